@@ -21,7 +21,7 @@
                 description: >-
                   Requests of the operator to the API server per second; watches count as GET, lease renewals as PUT.
                   The dashed line is QPS, if the advisor knows it.
-                worry: On KubeRay up to 1.6 a plateau near a multiple of QPS, while keys wait, indicates client throttling.
+                worry: On KubeRay up to 1.6 a plateau near a multiple of QPS, while objects wait, indicates client throttling.
                 finding: client-throttled
                 unit: reqps
                 min: 0
@@ -136,7 +136,7 @@
                   Limiter wait divided by busy worker time: the most that raising QPS can save. A wait counts when it
                   ends, so the share is rough in short windows. It is capped at 100%.
                 worry: >-
-                  It is above {limiter_share:.0%}; the overview's panel Advice says which settings to change. Above
+                  It is above {limiter_share:.0%}; the overview's panel Recommended settings says which settings to change. Above
                   {limiter_noticed_share:.0%}, the bucket is sometimes empty.
                 finding: client-throttled
                 unit: percentunit

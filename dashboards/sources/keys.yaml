@@ -1,23 +1,23 @@
 - name: keys
   dashboard:
-    title: KubeRay / Keys
+    title: KubeRay / Objects
     time: {from: now-1h, to: now}
     refresh: 1m
     templates: [variables, sidecar-variable, operator-variable, address-variable]
     rows:
       - row:
-          title: Keys that take the workers
+          title: Objects that occupy the workers
           panels:
             - note:
                 title: How to read this
-                description: Where the figures by key come from.
+                description: Where the figures by object come from.
                 height: 3
                 content: >-
-                  A key is one object for one controller; only one worker can reconcile it at a time. The operator has
-                  no metrics by key, so the watcher derives these from its log. It tracks the top keys and sums the rest
+                  Only one worker of a controller can reconcile an object at a time. The operator has
+                  no metrics by object, so the watcher derives these from its log. It tracks the top objects and sums the rest
                   as other. At info level times are lower bounds.
             - table-panel:
-                title: Keys that are hot now
+                title: Objects that are hot now
                 span: 8
                 height: 7
                 description: >-
@@ -36,7 +36,7 @@
                       format: table
                       instant: true
             - stat-panel:
-                title: Hot keys
+                title: Hot objects
                 span: 4
                 height: 7
                 description: Number of objects that each keep a worker busy now, up to ten.
@@ -45,6 +45,7 @@
                 unit: none
                 warn: 1
                 no_data: '{needs_sidecar}'
+                no_data_short: '{needs_sidecar_short}'
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -99,11 +100,11 @@
                       format: table
                       instant: true
             - timeseries:
-                title: Workers taken by each key
+                title: Workers occupied by each object
                 description: >-
-                  Workers occupied by each top key, and by all other keys together. One key can occupy at most one
+                  Workers occupied by each top object, and by all other objects together. One object can occupy at most one
                   worker.
-                worry: One key is near 1 for minutes, or takes more than {hot_key_share:.0%} of the busy time.
+                worry: One object is near 1 for minutes, or takes more than {hot_key_share:.0%} of the busy time.
                 finding: hot-key
                 unit: none
                 min: 0
@@ -138,10 +139,10 @@
                         (max by (cluster, namespace, controller) (controller_runtime_max_concurrent_reconciles{{{ctl}}}) > 0)
                       legendFormat: '{{{{controller}}}} {{{{object_namespace}}}}'
             - timeseries:
-                title: Reconciles of each key
-                description: Reconciles per second of the keys that are reconciled most often.
+                title: Reconciles of each object
+                description: Reconciles per second of the objects that are reconciled most often.
                 worry: >-
-                  One key is above {hot_key_per_second:g} per second, which no timer of KubeRay explains; above
+                  One object is above {hot_key_per_second:g} per second, which no timer of KubeRay explains; above
                   {hot_key_loop_per_second:g} it is a loop or a busy writer.
                 finding: hot-key
                 unit: ops
@@ -157,11 +158,11 @@
                         (rate(kuberay_advisor_key_reconciles_total{{{side}, object_name!="other"}}[$__rate_interval])) > 0)
                       legendFormat: '{{{{controller}}}} {{{{object_namespace}}}}/{{{{object_name}}}}'
             - timeseries:
-                title: Errors and conflicts of each key
+                title: Errors and conflicts of each object
                 description: >-
-                  Failed reconciles per second of the keys that fail most, and those of them that failed with a write
+                  Failed reconciles per second of the objects that fail most, and those of them that failed with a write
                   conflict.
-                worry: One key fails repeatedly. Its retry delay doubles, so the rate is low but never zero.
+                worry: One object fails repeatedly. Its retry delay doubles, so the rate is low but never zero.
                 finding: error-retries
                 unit: ops
                 min: 0
@@ -179,10 +180,10 @@
                         (rate(kuberay_advisor_key_conflicts_total{{{side}}}[$__rate_interval])) > 0)
                       legendFormat: '{{{{controller}}}} {{{{object_namespace}}}}/{{{{object_name}}}} conflicts'
             - table-panel:
-                title: Keys over the whole time shown
+                title: Busiest objects in the time shown
                 span: 8
-                description: The heaviest keys over the time range of the dashboard, with busy time, reconciles, errors and conflicts.
-                worry: The first key uses many times as much as the second.
+                description: The heaviest objects over the time range of the dashboard, with busy time, reconciles, errors and conflicts.
+                worry: The first object uses many times as much as the second.
                 finding: hot-key
                 unit: none
                 no_data: '{needs_sidecar}'
@@ -219,31 +220,32 @@
                       format: table
                       instant: true
             - stat-panel:
-                title: Time that no key accounts for
+                title: Reconcile time of unknown objects
                 span: 4
                 description: >-
                   Reconcile time since the watcher started that the operator's metrics show but its log does not; it can
-                  belong to any key. Also an upper bound of one key's part of the series other.
+                  belong to any object. Also an upper bound of one object's part of the series other.
                 worry: >-
-                  It is as large as the busy time of the top key. Log level 5 gives exact times, but can crash KubeRay
+                  It is as large as the busy time of the top object. Log level 5 gives exact times, but can crash KubeRay
                   1.7 and 1.8.
                 finding: insufficient-data
                 unit: s
                 no_data: '{needs_sidecar}'
+                no_data_short: '{needs_sidecar_short}'
                 targets:
                   - prometheus-target:
                       expr: sum by ({byc}) (kuberay_advisor_unattributed_reconcile_seconds{{{side}}})
                       legendFormat: '{{{{controller}}}} not in the log'
                   - prometheus-target:
                       expr: max by ({byc}) (kuberay_advisor_key_busy_error_seconds{{{side}}})
-                      legendFormat: '{{{{controller}}}} one key of other'
+                      legendFormat: '{{{{controller}}}} one object of other'
       - row:
-          title: Ready times and keys that stand still
+          title: Time until ready, and objects that are stuck
           panels:
             - timeseries:
                 title: Time until ready, for each Pod
                 description: >-
-                  Mean time from creation or scale-up to ready, for keys that became ready in the last ten minutes. It
+                  Mean time from creation or scale-up to ready, for objects that became ready in the last ten minutes. It
                   is divided by the number of Pods, so that small and large clusters are comparable.
                 worry: It rises while Pods start as fast as before. It includes scheduling and image pulls.
                 finding: bottleneck-elsewhere
@@ -299,7 +301,7 @@
                   RayClusters, RayJobs and RayServices that are held up, by the reason that Kubernetes or the operator's
                   log states. The kind Operator is the operator itself.
                 worry: A reason other than queued lasts. The advisor's report has the objects, the message and the fix.
-                finding: bottleneck-elsewhere
+                page: objects
                 unit: none
                 min: 0
                 warn: 1
@@ -310,7 +312,7 @@
                       expr: max by ({by}, kind, reason) (kuberay_advisor_blocked_objects{{{watch}}})
                       legendFormat: '{{{{namespace}}}} {{{{kind}}}} {{{{reason}}}}'
             - timeseries:
-                title: Keys that wait for Pods in vain
+                title: RayClusters waiting for a Pod to appear or go
                 description: >-
                   RayClusters that KubeRay does not scale, because a created Pod has not appeared or a deleted one is
                   still there. KubeRay checks again within five minutes, and its own metrics do not show this.

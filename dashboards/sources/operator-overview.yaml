@@ -10,11 +10,10 @@
           panels:
             - stat-panel:
                 title: State
-                span: 2
                 height: 4
                 description: The platform's state now, as in the service. What the workloads' teams must fix does not count.
                 worry: It is warning or critical. Unknown means that the service has no current data.
-                finding: workers-saturated
+                page: overview
                 unit: none
                 mappings:
                   - type: value
@@ -24,6 +23,7 @@
                       '2': {text: warning, color: orange}
                       '3': {text: critical, color: red}
                 no_data: '{needs_service}'
+                no_data_short: '{needs_service_short}'
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -33,18 +33,18 @@
                       legendFormat: '{{{{operator}}}}'
             - stat-panel:
                 title: Incident
-                span: 2
                 height: 4
                 description: >-
                   For how long requests have been missing the objective, and the finding that causes it. The service's
                   page Incidents has the objects that wait, and the next step.
                 worry: It shows a time. Unknown means that the service has no current data.
-                finding: workers-saturated
+                page: incidents
                 unit: s
                 steps: [{from: null, colour: red}]
                 text_mode: value_and_name
                 mappings: [{type: value, options: {'0': {text: none, color: green}, '-1': {text: unknown, color: blue}}}]
                 no_data: '{needs_service}'
+                no_data_short: '{needs_service_short}'
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -53,17 +53,17 @@
                       legendFormat: '{{{{operator}}}} {{{{cause}}}}'
             - stat-panel:
                 title: Requests in time
-                span: 2
                 height: 4
                 description: >-
                   Share of the requests in the time shown that were within the objective's delay: of starts, repairs or
                   clean-ups, whichever is lowest. Without a watcher it is the service's figure, or else the share of the time
                   in which the rules saw neither late requests nor an operator that was down.
-                worry: It is below the objective's ratio, by default 95%.
-                finding: workers-saturated
+                worry: It is below the objective's ratio, by default {objective_ratio:.0%}.
+                page: incidents
                 unit: percentunit
-                steps: [{from: null, colour: text}]
+                steps: [{from: null, colour: red}, {from: '{objective_ratio}', colour: green}]
                 no_data: '{needs_delay}'
+                no_data_short: '{needs_delay_short}'
                 mappings: [{type: value, options: {'-1': {text: not measured, color: blue}}}]
                 targets:
                   - prometheus-target:
@@ -84,11 +84,12 @@
                   Median and 95th percentile of the operator delay of the starts and repairs that were served in the time shown.
                   Without a watcher it is the mean of the estimate.
                 worry: The 95th percentile is above the objective's delay, by default 10 s.
-                finding: workers-saturated
+                page: incidents
                 unit: s
                 steps: [{from: null, colour: text}]
                 text_mode: value_and_name
                 no_data: '{needs_delay}'
+                no_data_short: '{needs_delay_short}'
                 none: {if: 'kuberay_advisor_oldest_open_request_seconds{{{watch}}}'}
                 targets:
                   - prometheus-target:
@@ -106,27 +107,9 @@
                         avg_over_time(operator:kuberay_delay_seconds:estimate{{{rule}}}[$__range])
                         unless on (cluster, namespace) kuberay_advisor_oldest_open_request_seconds{{{watch}}}
                       legendFormat: '{{{{namespace}}}} estimate'
-            - stat-panel:
-                title: Recommendation
-                height: 4
-                description: >-
-                  The settings that the service recommends to change, with their new values. The panel Advice has all of them.
-                worry: It shows a setting. The service's page Advisory has the reason and the patch.
-                finding: setting-not-applied
-                unit: short
-                steps: [{from: null, colour: orange}]
-                text_mode: value_and_name
-                mappings: [{type: value, options: {'-2': {text: no change, color: green}}}]
-                no_data: '{needs_service}'
-                targets:
-                  - prometheus-target:
-                      expr: >-
-                        max by (operator, setting) (kuberay_advisor_recommended{{{adv}}} and kuberay_advisor_recommended_direction{{{adv}}} != 0)
-                        or on (operator) 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 2
-                      legendFormat: '{{{{operator}}}} {{{{setting}}}}'
             - timeseries:
                 title: Operator delay
-                span: 12
+                span: 8
                 height: 9
                 description: >-
                   How long the starts and repairs that were just served had waited for the operator, and the oldest request that
@@ -134,7 +117,7 @@
                   objective, from the rules; clean-ups may take two minutes. Red marks are incidents, purple ones changes of
                   settings, and a time without any curve was not observed.
                 worry: The 95th percentile, a waiting request or the estimate stays above the objective.
-                finding: workers-saturated
+                page: incidents
                 unit: s
                 min: 0
                 wide_range: true
@@ -162,26 +145,62 @@
                   - prometheus-target:
                       expr: max by () (operator:kuberay_delay_seconds:objective{{{rule}}})
                       legendFormat: objective
+            - stat-panel:
+                title: Recommendation
+                span: 4
+                height: 9
+                description: >-
+                  The settings that the service recommends to change, with their new values. The panel Recommended settings
+                  has all of them.
+                worry: It shows a setting. The service's page Advisory has the reason and the patch.
+                page: overview
+                unit: none
+                steps: [{from: null, colour: orange}]
+                text_mode: value_and_name
+                mappings: [{type: value, options: {'-2': {text: no change, color: green}}}]
+                no_data: '{needs_service}'
+                no_data_short: '{needs_service_short}'
+                targets:
+                  - prometheus-target:
+                      expr: >-
+                        label_replace(2 ^ (-20) * max by (operator, setting) (kuberay_advisor_recommended{{{adv}, setting="memory_bytes"}}
+                        and kuberay_advisor_recommended_direction{{{adv}}} != 0), "setting", "memory in MiB", "", "")
+                        or max by (operator, setting) (kuberay_advisor_recommended{{{adv}, setting!="memory_bytes"}}
+                        and kuberay_advisor_recommended_direction{{{adv}}} != 0)
+                        or on (operator) 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 2
+                      legendFormat: '{{{{operator}}}} {{{{setting}}}}'
             - table-panel:
                 title: Latest incidents
                 height: 6
                 description: >-
-                  The last incident of each cause in the time shown. The service's page Incidents has all of them, with their
-                  length and who waited.
+                  One row for each incident in the time shown, with the cause of its last phase. The service's page Incidents
+                  has all phases, the length and who waited.
                 worry: The same cause comes back; Recommendation says whether a setting helps.
-                finding: workers-saturated
+                page: incidents
                 unit: dateTimeAsIso
                 no_data: '{needs_service}'
                 none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: cause}
                 sort: Begin
-                columns: {operator: Operator, cause: Cause, Value: Begin}
+                columns: {operator: Operator, cause: Last cause, begin: null, Value: Begin}
                 overrides:
+                  Last cause:
+                    mappings: [{type: value, options: {open: {text: not known, color: text}}}]
                   Begin:
                     mappings: [{type: value, options: {'0': {text: '-', color: green}}}]
                 steps: [{from: null, colour: text}]
+                # An incident has a series for each phase's cause, and all of them have its begin as their value. count_values
+                # turns that value into a label, which identifies the incident. The first half of the query gives each series
+                # its begin again, and the second half keeps the series of each incident that was seen last.
                 targets:
                   - prometheus-target:
-                      expr: 1000 * max by (operator, cause) (max_over_time(kuberay_advisor_incident_start_timestamp_seconds{{{adv}}}[$__range]))
+                      expr: >-
+                        1000 * max_over_time((
+                        count_values by (operator, cause) ("begin", max by (operator, cause) (kuberay_advisor_incident_start_timestamp_seconds{{{adv}}}))
+                        * on (operator, cause) group_left () max by (operator, cause) (kuberay_advisor_incident_start_timestamp_seconds{{{adv}}})
+                        )[$__range:15s])
+                        and topk by (operator, begin) (1, max_over_time((
+                        time() * count_values by (operator, cause) ("begin", max by (operator, cause) (kuberay_advisor_incident_start_timestamp_seconds{{{adv}}}))
+                        )[$__range:15s]))
                       format: table
                       instant: true
             - table-panel:
@@ -191,7 +210,7 @@
                   Ray objects that are blocked now, by their namespace and reason, and who must fix it. Click a
                   namespace to see its objects. The service needs a watcher to know them.
                 worry: The owner is the platform, or one reason appears in many namespaces.
-                finding: bottleneck-elsewhere
+                page: objects
                 unit: none
                 no_data: '{needs_service}'
                 none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: reason}
@@ -220,20 +239,22 @@
                 unit: none
                 mappings: [{type: value, options: {'0': {text: down, color: red}, '1': {text: up, color: green}}}]
                 no_data: No target. Does it run, and is it scraped?
+                no_data_short: No target
                 targets:
                   - prometheus-target:
                       expr: max by ({by}) (up{{{op}}})
                       legendFormat: '{{{{namespace}}}}'
             - stat-panel:
-                title: Leads
+                title: Has a leader
                 span: 2
                 height: 4
                 description: Whether a scraped replica holds the lease. Without a leader nothing is reconciled.
                 worry: There is no leader for longer than a minute.
                 finding: not-leader
                 unit: none
-                mappings: [{type: value, options: {'0': {text: nobody, color: red}, '1': {text: leader, color: green}}}]
+                mappings: [{type: value, options: {'0': {text: 'no', color: red}, '1': {text: 'yes', color: green}}}]
                 no_data: No replica reports leader status; leader election may be off.
+                no_data_short: No leader status
                 targets:
                   - prometheus-target:
                       expr: max by ({by}) (leader_election_master_status{{{op}}})
@@ -242,13 +263,14 @@
                 title: Mean queue wait
                 span: 2
                 height: 4
-                description: Mean wait of the keys that reached a worker, over all controllers.
+                description: Mean wait of the objects that reached a worker, over all controllers.
                 worry: It is above {wait_target_seconds:g} s. The row Workers and queue shows when it began.
-                finding: workers-saturated
+                page: overview
                 unit: s
                 warn: '{wait_warning_seconds}'
                 critical: '{wait_target_seconds}'
                 no_data: '{needs_operator}'
+                no_data_short: '{needs_operator_short}'
                 none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}'}
                 targets:
                   - prometheus-target:
@@ -265,6 +287,7 @@
                 unit: percentunit
                 warn: '{error_ratio}'
                 no_data: '{needs_operator}'
+                no_data_short: '{needs_operator_short}'
                 none: {if: 'controller_runtime_max_concurrent_reconciles{{{ctl}}}'}
                 targets:
                   - prometheus-target:
@@ -283,6 +306,7 @@
                   - {from: null, colour: orange}
                   - {from: 1, colour: green}
                 no_data: No RayCluster, or KubeRay before 1.4, which does not expose them.
+                no_data_short: No RayCluster metrics
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -301,7 +325,7 @@
                   accurate than controller_runtime_active_workers, which misses short reconciles between scrapes.
                 worry: >-
                   It stays above {target_utilisation:.0%}, where any burst makes the wait grow steeply. High utilisation
-                  with an empty queue is fine. Low utilisation with a queue means that keys wait for something else.
+                  with an empty queue is fine. Low utilisation with a queue means that objects wait for something else.
                 finding: workers-saturated
                 unit: percentunit
                 min: 0
@@ -318,10 +342,10 @@
             - timeseries:
                 title: Backlog
                 description: >-
-                  Keys that are ready, over all priorities, and a lower bound of those that wait for a worker: depth
-                  minus busy workers, since each worker blocks at most one key. The dashed line is the number of workers.
-                worry: Keys wait for a worker for minutes, or the backlog grows and never empties.
-                finding: workers-saturated
+                  Objects in the queue, over all priorities, and a lower bound of those that wait for a worker: depth
+                  minus busy workers, since at most one object waits for each running reconcile. The dashed line is the number of workers.
+                worry: Objects wait for a worker for minutes, or the backlog grows and never empties.
+                page: overview
                 unit: none
                 min: 0
                 no_data: '{needs_operator}'
@@ -329,7 +353,7 @@
                 targets:
                   - prometheus-target:
                       expr: sum by ({byc}) (workqueue_depth{{{ctl}}})
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} ready'
+                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} queued'
                   - prometheus-target:
                       expr: >-
                         clamp_min(sum by ({byc}) (workqueue_depth{{{ctl}}})
@@ -341,13 +365,13 @@
             - timeseries:
                 title: Queue wait
                 description: >-
-                  Mean wait of the keys that reached a worker, over all priorities. It lags while a backlog grows, so
-                  the expected wait of a new key (queued keys / throughput) is shown too. The 0.99 quantile needs native
+                  Mean wait of the objects that reached a worker, over all priorities. It lags while a backlog grows, so
+                  the expected wait of a new object (queued objects / throughput) is shown too. The 0.99 quantile needs native
                   histograms, because the classic buckets are a factor of ten wide.
                 worry: >-
                   The mean is above {wait_warning_seconds:g} s, and seriously above {wait_target_seconds:g} s. This
-                  includes keys blocked by their own reconcile, which Queue and priorities shows. Recommendation says what to set.
-                finding: workers-saturated
+                  includes objects that wait for their own reconcile, which Queue and priorities shows. Recommendation says what to set.
+                page: overview
                 unit: s
                 min: 0
                 warn: '{wait_warning_seconds}'
@@ -367,7 +391,7 @@
                       legendFormat: '{{{{namespace}}}} {{{{controller}}}} expected'
                   - prometheus-target:
                       expr: >-
-                        histogram_quantile(0.99, sum by ({byc}) (rate(workqueue_queue_duration_seconds{{{ctl}}}[$__rate_interval])))
+                        histogram_quantile(0.99, sum by ({byc}) (rate(workqueue_queue_duration_seconds{{{ctl}}}[$__rate_interval]))) >= 0
                       legendFormat: '{{{{namespace}}}} {{{{controller}}}} 0.99 (native)'
             - timeseries:
                 title: Time of a reconcile
@@ -389,8 +413,8 @@
                       legendFormat: '{{{{namespace}}}} {{{{controller}}}} mean'
                   - prometheus-target:
                       expr: >-
-                        histogram_quantile(0.99, sum by ({byc}) (rate(controller_runtime_reconcile_time_seconds{{{ctl}}}[$__rate_interval])))
-                        or histogram_quantile(0.99, sum by ({byc}, le) (rate(controller_runtime_reconcile_time_seconds_bucket{{{ctl}}}[$__rate_interval])))
+                        histogram_quantile(0.99, sum by ({byc}) (rate(controller_runtime_reconcile_time_seconds{{{ctl}}}[$__rate_interval]))) >= 0
+                        or histogram_quantile(0.99, sum by ({byc}, le) (rate(controller_runtime_reconcile_time_seconds_bucket{{{ctl}}}[$__rate_interval]))) >= 0
                       legendFormat: '{{{{namespace}}}} {{{{controller}}}} 0.99'
             - timeseries:
                 title: Reconciles by result
@@ -434,7 +458,7 @@
                   overstates the API server's share on an idle operator.
                 worry: >-
                   The limiter takes more than {limiter_share:.0%}, or the API server more than {api_share:.0%} while
-                  keys wait. The panel Advice says which settings to change.
+                  objects wait. The panel Recommended settings says which settings to change.
                 finding: client-throttled
                 unit: percentunit
                 min: 0
@@ -521,7 +545,7 @@
                 description: >-
                   Share of the 100 ms periods in which the operator used up its CPU quota and was stopped. Without a
                   limit nothing is throttled.
-                worry: It is above {cpu_throttled_ratio:.0%} while keys wait. The panel Advice has the limit that it needs.
+                worry: It is above {cpu_throttled_ratio:.0%} while objects wait. The panel Recommended settings has the limit that it needs.
                 finding: cpu-limited
                 unit: percentunit
                 min: 0
@@ -609,6 +633,7 @@
                   - {from: null, colour: orange}
                   - {from: 600, colour: green}
                 no_data: '{needs_operator}'
+                no_data_short: '{needs_operator_short}'
                 targets:
                   - prometheus-target:
                       expr: time() - max by ({by}, instance) (process_start_time_seconds{{{op}}})
@@ -623,7 +648,7 @@
                 description: >-
                   The state without what the workloads' teams must fix. Unknown means that there are no current data.
                 worry: It is warning or critical; Findings says why. If it is unknown, see the service's page /data.
-                finding: workers-saturated
+                page: overview
                 unit: none
                 states:
                   - {value: 0, text: OK, colour: green}
@@ -644,7 +669,7 @@
                 description: >-
                   The state with the problems of every owner, such as one team's wrong image or quota.
                 worry: It is worse than the platform's state; Blocked objects names the namespace.
-                finding: bottleneck-elsewhere
+                page: overview
                 unit: none
                 states:
                   - {value: 0, text: OK, colour: green}
@@ -660,20 +685,20 @@
                         or kuberay_advisor_operator_state{{{adv}, state="unknown"}})
                       legendFormat: '{{{{operator}}}}'
             - table-panel:
-                title: Advice
+                title: Recommended settings
                 span: 6
                 height: 7
                 description: >-
-                  The service's standing recommendation, which stays while the operator is idle: current and advised
-                  value of each setting, and the direction. Unknown settings have no row, and settings without advice
-                  have no direction. CPU is in cores, memory in bytes, and QPS in requests per second for each kind of object.
+                  The service's recommendation, which stays while the operator is idle: current and recommended value
+                  of each setting, and the direction. Unknown settings have no row, and settings without a recommendation
+                  have no direction. CPU is in cores, memory in MiB, and QPS in requests per second for each kind of object.
                 worry: A setting is to be raised. The service's page Advisory has the reason and the patch.
-                finding: setting-not-applied
+                page: overview
                 unit: none
                 no_data: '{needs_service}'
                 none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: setting}
                 sort: Operator
-                columns: {operator: Operator, setting: Setting, 'Value #A': Now, 'Value #B': Advised, 'Value #C': Direction}
+                columns: {operator: Operator, setting: Setting, 'Value #A': Now, 'Value #B': Recommended, 'Value #C': Direction}
                 overrides:
                   Direction:
                     mappings:
@@ -681,15 +706,21 @@
                         options: {'-1': {text: lower, color: blue}, '0': {text: keep, color: green}, '1': {text: raise, color: orange}}
                 targets:
                   - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_current{{{adv}}})
+                      expr: >-
+                        label_replace(2 ^ (-20) * max by (operator, setting) (kuberay_advisor_current{{{adv}, setting="memory_bytes"}}), "setting", "memory in MiB", "", "")
+                        or max by (operator, setting) (kuberay_advisor_current{{{adv}, setting!="memory_bytes"}})
                       format: table
                       instant: true
                   - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_recommended{{{adv}}})
+                      expr: >-
+                        label_replace(2 ^ (-20) * max by (operator, setting) (kuberay_advisor_recommended{{{adv}, setting="memory_bytes"}}), "setting", "memory in MiB", "", "")
+                        or max by (operator, setting) (kuberay_advisor_recommended{{{adv}, setting!="memory_bytes"}})
                       format: table
                       instant: true
                   - prometheus-target:
-                      expr: max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}}})
+                      expr: >-
+                        label_replace(max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}, setting="memory_bytes"}}), "setting", "memory in MiB", "", "")
+                        or max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}, setting!="memory_bytes"}})
                       format: table
                       instant: true
             - timeseries:
@@ -697,7 +728,7 @@
                 height: 7
                 description: The ten namespaces and reasons with most blocked Ray objects. The service needs a watcher to know them.
                 worry: Many curves begin together, which points to the platform rather than to a team.
-                finding: bottleneck-elsewhere
+                page: objects
                 unit: none
                 min: 0
                 no_data: '{needs_service}'
@@ -714,7 +745,7 @@
                   Findings of the last analysis, whether each is ongoing or over, and the share of the lost time that it
                   explains. Click a code to see what it means and what to do. An operator without current data has none.
                 worry: A critical finding is ongoing.
-                finding: workers-saturated
+                page: overview
                 unit: none
                 no_data: '{needs_service}'
                 none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: code}
@@ -742,9 +773,9 @@
                 span: 6
                 height: 6
                 description: >-
-                  Expected mean queue wait with the advised settings. The quantiles 0.1 and 0.9 form an 80% interval; 0
+                  Expected mean queue wait with the recommended settings. The quantiles 0.1 and 0.9 form an 80% interval; 0
                   and 1 are bounds from a formula. Compare it with the panel Queue wait.
-                worry: It is above {wait_target_seconds:g} s even with the advised settings, so settings alone do not help.
+                worry: It is above {wait_target_seconds:g} s even with the recommended settings, so settings alone do not help.
                 finding: bottleneck-elsewhere
                 unit: s
                 min: 0
@@ -760,12 +791,13 @@
                 title: Age of the last analysis
                 height: 6
                 description: Time since the operator was last analysed; the service does so every five minutes by default.
-                worry: It is above 15 minutes, so findings and advice are out of date.
+                worry: It is above 15 minutes, so findings and recommendation are out of date.
                 finding: metrics-missing
                 unit: s
                 warn: 900
                 critical: 3600
                 no_data: '{needs_service}'
+                no_data_short: '{needs_service_short}'
                 none: {if: 'kuberay_advisor_operator_state{{{adv}}}'}
                 targets:
                   - prometheus-target:
@@ -781,6 +813,7 @@
                 warn: 1
                 critical: 3
                 no_data: '{needs_service}'
+                no_data_short: '{needs_service_short}'
                 targets:
                   - prometheus-target:
                       expr: max by (operator, source) (kuberay_advisor_analysis_failures_in_a_row{{{adv}}})

@@ -1,8 +1,8 @@
 # The four dashboards, in the YAML of grafana-dashboard-builder. `make dashboards` writes ../*.json from it.
 #
-# A name in braces stands for a value below or for a threshold of the advisor ({wait_target_seconds}); with a format
-# after a colon it becomes part of a text ({limiter_share:.0%}). So braces of PromQL are doubled, and those of a legend
-# doubled again. Panels and variables are explained in scripts/dashboards/components.py.
+# A name in braces stands for a value below or for a threshold of the advisor ({wait_target_seconds}, {objective_ratio});
+# with a format after a colon it becomes part of a text ({limiter_share:.0%}). So braces of PromQL are doubled, and those of a
+# legend doubled again. Panels and variables are explained in scripts/dashboards/components.py.
 #
 # The limits that have no threshold of their own: 900 and 3600 seconds are three and twelve analyses that did not come;
 # 30 seconds and one of twenty are what the advisor calls starving (advisor/signals/metrics/priority_history.py).
@@ -31,3 +31,8 @@
     needs_service: This needs the advisor's service, scraped by this data source; see kuberay-advisor docs service.
     needs_delay: This needs the advisor's watcher, or its recording rules for an estimate; see kuberay-advisor docs alerts.
     needs_operator: No operator metrics. Check that it is scraped, that it has a leader, and the filters above.
+    # The same in a few words, for stat panels.
+    needs_sidecar_short: Needs the watcher
+    needs_service_short: Needs the service
+    needs_delay_short: Needs watcher or rules
+    needs_operator_short: No operator metrics

@@ -15,14 +15,14 @@
                 height: 3
                 content: >-
                   KubeRay up to 1.6 has the classic queue: first in, first out, with an empty priority label. From 1.7
-                  on keys of the first list and of the resync have priority -100, all others 0, and 0 always goes first.
-                  A key that changes during its reconcile is blocked but counts as ready, so a queue with idle workers
-                  means hot keys, not missing workers.
+                  on objects of the first list and of the resync have priority -100, all others 0, and 0 always goes first.
+                  An object that changes during its reconcile waits for that reconcile, but counts as queued, so a queue with idle workers
+                  means hot objects, not missing workers.
             - timeseries:
-                title: Ready keys by priority
+                title: Objects in the queue, by priority
                 description: >-
                   Queue depth by controller and priority. Older releases show only the sum. A priority appears with its
-                  first ready key.
+                  first queued object.
                 worry: Priority 0 does not empty, or -100 does not shrink while 0 is processed.
                 finding: priority-starvation
                 unit: none
@@ -34,12 +34,12 @@
                       expr: sum by ({byc}, priority) (workqueue_depth{{{ctl}}})
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}}'
             - timeseries:
-                title: Keys in and out
+                title: Objects queued and finished
                 description: >-
-                  Keys added and keys finished per second. A delayed key counts when its delay ends. Events that were
-                  merged into a queued key do not count.
-                worry: More keys are added than finished for minutes; the difference is the growth of the backlog.
-                finding: workers-saturated
+                  Objects added and objects finished per second. A delayed object counts when its delay ends. Events that were
+                  merged into a queued object do not count.
+                worry: More objects are added than finished for minutes; the difference is the growth of the backlog.
+                page: overview
                 unit: ops
                 min: 0
                 no_data: '{needs_operator}'
@@ -51,12 +51,12 @@
                       expr: sum by ({byc}) (rate(workqueue_work_duration_seconds_count{{{ctl}}}[$__rate_interval]))
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} out'
             - timeseries:
-                title: Keys that wait behind their own run
+                title: Objects that wait for their own reconcile
                 description: >-
-                  Ready keys while a worker is idle. These are hot keys, which wait for their own reconcile and not for
-                  a worker. Other keys may still need more workers: see Recommendation in the overview. The panel is empty while all workers are busy, when only the watcher can identify blocked
-                  keys, and while ready keys outnumber busy workers, as during start-up.
-                worry: It is above 0 most of the time. The Keys dashboard names them.
+                  Queued objects while a worker is idle. These are hot objects, which wait for their own reconcile and not for
+                  a worker. Other objects may still need more workers: see Recommendation in the overview. The panel is empty
+                  while all workers are busy, when only the watcher can identify hot objects, and while queued objects outnumber busy workers, as during start-up.
+                worry: It is above 0 most of the time. The dashboard Objects names them.
                 finding: hot-key
                 unit: none
                 min: 0
@@ -71,12 +71,12 @@
                         < max by ({byc}) (controller_runtime_max_concurrent_reconciles{{{ctl}}})
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}}'
             - timeseries:
-                title: Longest run
+                title: Longest running reconcile
                 description: >-
                   Age of the oldest running reconcile. The operator's gauge misses reconciles that end between scrapes,
                   so the watcher's peak of the last minute is shown too.
                 worry: >-
-                  A steady rise means a stuck worker, not load. Above {wait_target_seconds:g} s one key holds up others.
+                  A steady rise means a stuck worker, not load. Above {wait_target_seconds:g} s one object holds up others.
                 finding: external-call-slow
                 unit: s
                 min: 0
@@ -90,7 +90,7 @@
                       expr: max by ({byc}) (kuberay_advisor_peak_longest_running_seconds{{{side}}})
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} peak'
             - heat-map:
-                title: Queue wait, all priorities, by decades
+                title: Distribution of queue waits
                 description: >-
                   Distribution of queue waits in the operator's buckets. Each is a factor of ten wide, so it cannot
                   distinguish 2 s from 9 s.
@@ -130,10 +130,10 @@
             - timeseries:
                 title: Wait by priority
                 description: >-
-                  Mean queue wait by priority, of the keys that reached a worker. A starved priority shows up only in
+                  Mean queue wait by priority, of the objects that reached a worker. A starved priority shows up only in
                   the next panel.
                 worry: Priority 0 is above {wait_warning_seconds:g} s; -100 may wait long after a restart.
-                finding: workers-saturated
+                page: overview
                 unit: s
                 min: 0
                 warn: '{wait_warning_seconds}'
@@ -147,10 +147,10 @@
                         / (sum by ({byc}, priority) (rate(kuberay_advisor_workqueue_queue_duration_seconds_count{{{side}}}[$__rate_interval])) > 0)
                       legendFormat: '{{{{namespace}}}} {{{{controller}}}} priority {{{{priority}}}}'
             - timeseries:
-                title: Age of the oldest ready key
+                title: Longest wait in the queue
                 description: >-
-                  How long the oldest key of each priority has waited, or 0 if there is none. Unlike a histogram, this
-                  includes keys that never reach a worker.
+                  How long the oldest object of each priority has waited, or 0 if there is none. Unlike a histogram, this
+                  includes objects that never reach a worker.
                 worry: It rises in a straight line. Half a minute at a lower priority, while others are served, is starvation.
                 finding: priority-starvation
                 unit: s
@@ -166,7 +166,7 @@
                 title: Starving priorities
                 height: 5
                 description: >-
-                  A priority is starved when its oldest key has waited 30 s and it gets at most 5% of the reconciles.
+                  A priority is starved when its oldest object has waited 30 s and it gets at most 5% of the reconciles.
                 worry: Starvation lasts longer than a burst.
                 finding: priority-starvation
                 unit: none
@@ -183,10 +183,10 @@
                         (0.05 * (sum by ({byc}) (rate(kuberay_advisor_workqueue_queue_duration_seconds_count{{{side}}}[$__rate_interval])) > 0)))
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}}'
             - timeseries:
-                title: Keys handed out by priority
+                title: Reconciles started, by priority
                 height: 5
-                description: Keys given to a worker per second, by priority. 0 always goes first.
-                worry: A priority with ready keys gets none.
+                description: Objects given to a worker per second, by priority. 0 always goes first.
+                worry: A priority with queued objects gets none.
                 finding: priority-starvation
                 unit: ops
                 min: 0
@@ -197,11 +197,11 @@
                       expr: sum by ({byc}, priority) (rate(kuberay_advisor_workqueue_queue_duration_seconds_count{{{side}}}[$__rate_interval]))
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}}'
             - timeseries:
-                title: Blocked keys
+                title: Waiting for their own reconcile, by priority
                 description: >-
-                  Ready keys that are blocked by their own reconcile, by priority, beside all ready keys.
-                  A blocked key waits for that reconcile; the others wait for a worker.
-                worry: Most ready keys are blocked for minutes.
+                  Queued objects that wait for the end of their own reconcile, by priority, beside all queued objects.
+                  The others wait for a worker.
+                worry: Most queued objects wait for their own reconcile, for minutes.
                 finding: hot-key
                 unit: none
                 min: 0
@@ -209,10 +209,10 @@
                 targets:
                   - prometheus-target:
                       expr: sum by ({byc}, priority) (kuberay_advisor_blocked_keys{{{side}}})
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}} blocked'
+                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}} own reconcile'
                   - prometheus-target:
                       expr: sum by ({byc}, priority) (kuberay_advisor_workqueue_depth{{{side}}} unless on (cluster, namespace, pod) leader_election_master_status{{{op}, pod!=""}} == 0)
-                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}} ready'
+                      legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}} queued'
             - timeseries:
                 title: Error of the watcher's depth
                 description: >-
@@ -230,9 +230,9 @@
                 title: Queue wait of priority 0
                 description: >-
                   Distribution of queue waits in the watcher's buckets, from 1 ms to 600 s. With the classic queue it
-                  covers all keys.
+                  covers all objects.
                 worry: The bands above {wait_warning_seconds:g} s darken.
-                finding: workers-saturated
+                page: overview
                 unit: s
                 no_data: '{needs_sidecar}'
                 targets:
@@ -244,7 +244,7 @@
                       legendFormat: '{{{{le}}}}'
             - timeseries:
                 title: Busy workers by priority
-                description: Workers in a reconcile, by the priority of its key, at the scrape of the watcher.
+                description: Workers in a reconcile, by the priority of its object, at the scrape of the watcher.
                 worry: >-
                   Priority -100 keeps workers busy while priority 0 waits; only reconciles that are already running
                   should do that.

@@ -61,6 +61,6 @@
         name: advisor
         label: Advisor at
         description: >-
-          URL of the advisor's service, such as http://127.0.0.1:8095; panels link to its pages about findings, or to
+          URL of the advisor's service, such as http://127.0.0.1:8095; panels link to its pages, or to
           KubeRay's guide until it is set.
         text: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html#

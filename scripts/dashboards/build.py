@@ -19,6 +19,13 @@ _SOURCE: Final = {"type": "prometheus", "uid": "${datasource}"}
 _COLUMNS: Final = 24
 _SPAN: Final = 12
 _THRESHOLDS: Final = Path(__file__).resolve().parents[2] / "advisor" / "diagnosis" / "thresholds.py"
+_OBJECTIVE: Final = Path(__file__).resolve().parents[2] / "advisor" / "model" / "incident.py"
+PAGES: Final = {
+    "overview": ("/", "The present state, its cause and the recommendation"),
+    "incidents": ("/incidents", "The incidents and their causes"),
+    "objects": ("/objects", "The objects and what blocks them"),
+}
+"""The service's pages to which a panel may link, with path and title of the link."""
 FOREIGN: Final = {
     "kuberay_advisor_": "the advisor's service and its watcher are targets of their own, with variables of their own",
     "operator:": "recording rules sum over the instances",
@@ -30,11 +37,16 @@ _NAME: Final = re.compile(r"\b([a-z][a-z0-9_:]*)(?=\{)")
 
 
 def threshold_defaults(source: Path = _THRESHOLDS) -> dict[str, float]:
-    """Return the defaults of ``Thresholds``, read from its source: the builder's environment lacks the package."""
+    """Return the defaults of ``Thresholds``."""
+    return _read_defaults(source, "Thresholds")
+
+
+def _read_defaults(source: Path, class_name: str) -> dict[str, float]:
+    """Return the defaults of a class's fields, read from its source: the builder's environment lacks the package."""
     (found,) = (
         node
         for node in ast.parse(source.read_text(encoding="utf-8")).body
-        if isinstance(node, ast.ClassDef) and node.name == "Thresholds"
+        if isinstance(node, ast.ClassDef) and node.name == class_name
     )
     return {
         node.target.id: ast.literal_eval(node.value)
@@ -55,9 +67,10 @@ def files(
 
     from scripts.dashboards import components  # noqa: F401
 
+    limits = threshold_defaults() | {"objective_ratio": _read_defaults(_OBJECTIVE, "Objective")["ratio"]}
     made: dict[str, Json] = {}
     for project in DefinitionParser().load_projects(sorted(sources.glob("*.yaml"))):
-        for context in project.get_contexts(dict(threshold_defaults())):
+        for context in project.get_contexts(limits):
             for dashboard in project.get_dashboards():
                 built = dashboard.gen_json(context)
                 made[dashboard.name] = complete(
@@ -224,11 +237,14 @@ def flat_panels(dashboard: Mapping[str, Any]) -> Iterator[Json]:
 
 
 def _completed(panel: Json) -> Json:
-    """Add the data source, letters for the queries and a link to the finding."""
-    finding = panel.pop("finding", None)
-    if finding is not None:
-        page = f"${{advisor}}/findings/{finding}"
-        panel["links"] = [{"title": f"What it means: {finding}", "url": page, "targetBlank": True}]
+    """Add the data source, letters for the queries and the link; a text panel has none of them."""
+    if "targets" in panel:
+        if "page" in panel:
+            path, title = PAGES[panel.pop("page")]
+        else:
+            finding = panel.pop("finding")
+            path, title = f"/findings/{finding}", f"What it means: {finding}"
+        panel["links"] = [{"title": title, "url": f"${{advisor}}{path}", "targetBlank": True}]
         panel["datasource"] = _SOURCE
         panel["targets"] = [
             _target(target, letter) for target, letter in zip(panel["targets"], string.ascii_uppercase, strict=False)

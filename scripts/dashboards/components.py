@@ -14,28 +14,35 @@ Json = dict[str, Any]
 _WARN, _CRITICAL, _PLAIN, _NEUTRAL, _NONE = "orange", "red", "green", "text", "blue"
 _WIDE_RANGE: Json = {"scaleDistribution": {"type": "symlog", "log": 10, "linearThreshold": 1}, "showPoints": "auto"}
 _LEGEND: Json = {"displayMode": "table", "placement": "bottom", "showLegend": True, "calcs": ["lastNotNull", "max"]}
+_STAT_TEXT_PIXELS: Json = {"titleSize": 14, "valueSize": 24}
+"""Without fixed sizes, Grafana shrinks a text until it fits on one line, however small that makes it."""
 
 
 class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no types
     """A panel with queries.
 
-    Keys: title, description (how to read it), worry (when to act), finding (code of the linked page), unit, no_data
-    (reasons for missing data), targets. Optional: span (of 12), height (in Grafana's grid), min, max, decimals, and
-    thresholds as warn and critical, or as steps. A panel whose series exist only while there is something to show has
-    the key none: a series (if) that proves that its source is there, and the label (as) that then says "none". So
-    no_data is only for a source that is missing.
+    Keys: title, description (how to read it), worry (when to act), unit, no_data (reasons for missing data), targets.
+    Optional: span (of 12), height (in Grafana's grid), min, max, decimals, and thresholds as warn and critical, or as
+    steps.
+
+    A panel that shows the sign of one cause links to it with the key finding, a finding's code. A panel that shows a
+    symptom with many possible causes has the key page instead: one of the service's pages in `build.PAGES`.
+
+    A panel whose series exist only while there is something to show has the key none: a series (if) that proves that
+    its source is there, and the label (as) that then says "none". So no_data is only for a source that is missing.
     """
 
     _default_span = 6
     kind: ClassVar[str]
 
     def gen_json_from_data(self, data: Json, context: object) -> Json:
-        """Return the panel, with span, height and finding for `build`."""
+        """Return the panel, with span, height, and finding or page for `build`."""
         panel: Json = super().gen_json_from_data(data, context)
         panel["type"] = self.kind
         panel["description"] = f"{data['description'].strip()}\n\nWorry: {data['worry'].strip()}"
         panel["height"] = data.get("height", 8)
-        panel["finding"] = data["finding"]
+        link_key = "page" if "page" in data else "finding"
+        panel[link_key] = data[link_key]
         panel["targets"] = self.registry.create_component(Targets, {"targets": data["targets"]}).gen_json()
         if "none" in data:
             panel["targets"][0]["expr"] += f" or on () {self.format_none(data['none'])}"
@@ -155,7 +162,11 @@ class HeatMap(QueryPanel):
 
 
 class StatPanel(QueryPanel):
-    """Present values. One more key: text_mode, to show the name of a single series too."""
+    """Present values, one below the other.
+
+    More keys: text_mode, to show the name of a single series too; and no_data_short. A stat has room for only a few
+    words, so it shows no_data_short in place of a missing value, and has no_data in its description.
+    """
 
     kind = "stat"
     _default_span = 3
@@ -167,7 +178,11 @@ class StatPanel(QueryPanel):
         mappings = [*data.get("mappings", ()), no_data]
         if "none" in data:
             mappings.append({"type": "value", "options": {"-1": {"text": "none", "color": _NONE}}})
-        panel: Json = super().gen_json_from_data({**data, "mappings": mappings}, context)
+        texts = {
+            "description": f"{data['description'].strip()}\n\nWithout data: {data['no_data'].strip()}",
+            "no_data": data["no_data_short"],
+        }
+        panel: Json = super().gen_json_from_data({**data, **texts, "mappings": mappings}, context)
         panel["targets"] = [{**target, "instant": True} for target in panel["targets"]]
         return panel
 
@@ -181,8 +196,9 @@ class StatPanel(QueryPanel):
             "colorMode": "value",
             "graphMode": "none",
             "justifyMode": "auto",
-            "orientation": "auto",
+            "orientation": "horizontal",
             "reduceOptions": {"calcs": ["lastNotNull"], "fields": "", "values": False},
+            "text": _STAT_TEXT_PIXELS,
             "textMode": data.get("text_mode", "auto"),
         }
 
@@ -278,10 +294,11 @@ class SourceVariable(TemplatesItemBase):  # type: ignore[misc]  # the builder ha
     """A variable for the data source; keys: name, label, query (its type)."""
 
     def gen_json_from_data(self, data: Json, context: object) -> Json:
-        """Return a variable with one value."""
+        """Return a variable that starts on Grafana's default data source, and not on the first by name."""
         return {
             **{key: data[key] for key in ("name", "label", "query")},
             "type": "datasource",
+            "current": {"text": "default", "value": "default"},
             "multi": False,
             "includeAll": False,
             "refresh": 1,

@@ -259,7 +259,7 @@ def _states(cell: Cell) -> Iterator[Markup]:
                 style = cell.states.get(value, ("", "first"))[1]
                 yield element("rect", class_=f"state fill {style}", x=x, y=y, width=wide + 0.2, height=24.0)
     for at, (text, style) in enumerate(cell.states.values()):
-        x, y = 12.0 + at * 140.0, _height(cell) - 14.0
+        x, y = 12.0 + at * 115.0, _height(cell) - 14.0
         yield element("rect", class_=f"state fill {style}", x=x, y=y - 8.0, width=10.0, height=8.0)
         yield element("text", text, class_="legend", x=x + 15.0, y=y)
 

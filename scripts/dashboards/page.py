@@ -17,7 +17,6 @@ _UNITS: Final = {
     "bytes": "bytes",
     "Bps": "bytes per second",
     "none": "number",
-    "short": "number",
     "dateTimeAsIso": "time",
 }
 _UNITS_PER_SECOND: Final = {"ops": "per second", "reqps": "requests per second"}
@@ -29,7 +28,7 @@ Four dashboards for Grafana, in `dashboards/`: {names}.
 
 They support KubeRay 1.4 to 1.8. They use the operator's metrics, and those of the [watcher](sidecar.md) and
 [service](service.md) if these are scraped. A panel whose source is missing says what it needs. A value, row or curve
-"none" shows that the source is there and has nothing to show, such as no finding, or no key that has waited. Three
+"none" shows that the source is there and has nothing to show, such as no finding, or no object that has waited. Three
 panels on KubeRay's own series about RayClusters cannot tell the two apart, because KubeRay exposes nothing for them
 while there is no RayCluster; their text names both reasons. The queries are in the JSON files.
 
@@ -65,8 +64,13 @@ which lacks the functions for native histograms, pass `--classic-histograms`.
 {choices}
 
 Panels sum over an operator's replicas, leaving out standbys where they would count twice. Rates use `$__rate_interval`,
-so set the scrape interval in the data source. Thresholds are the advisor's default [settings](settings.md). Each panel
-links to its finding, at the address in "Advisor at". Red marks are incidents, and purple ones changes of settings.
+so set the scrape interval in the data source. Thresholds are the advisor's default [settings](settings.md);
+the chart gives "Requests in time" the ratio of your objective. Red marks are incidents, and purple ones changes of
+settings.
+
+Each panel has a link into the service, at the address in "Advisor at". A panel that shows the sign of one cause links
+to that finding. A symptom, such as a long wait, has many possible causes, so its panel links to the page that names the
+cause.
 
 ## Testing
 
@@ -74,7 +78,8 @@ links to its finding, at the address in "Advisor at". Red marks are incidents, a
 options against Grafana 11.6's schemas and its known pitfalls, and run every
 query in a real Prometheus over recordings of real operators
 ([results](../benchmarks/results/dashboards-data.md)). The pictures
-below are drawn from such recordings by this project's own code."""
+below are drawn from such recordings by this project's own code. A test compares the recommendation in the picture with
+that of the program."""
 
 
 def page() -> str:
@@ -96,7 +101,9 @@ def _choices(dashboards: dict[str, Json]) -> Iterator[str]:
     seen: dict[str, str] = {}
     for dashboard in dashboards.values():
         for variable in dashboard["templating"]["list"]:
-            seen.setdefault(variable["label"], variable.get("description", "The Prometheus to query."))
+            seen.setdefault(
+                variable["label"], variable.get("description", "The Prometheus to query; at first Grafana's default.")
+            )
     return (f"| {label} | {text} |" for label, text in seen.items())
 
 
@@ -116,16 +123,21 @@ def _dashboard(name: str, dashboard: Json) -> Iterator[str]:
 
 def _panel(panel: Json) -> Iterator[str]:
     reads, _, worry = panel["description"].partition("\n\nWorry: ")
-    found = _FINDING.search(panel["links"][0]["url"])
-    assert found is not None, panel["title"]
     yield f"#### {panel['title']}"
     yield reads
     facts = (
         f"- **When to worry**: {worry}",
         f"- **Shows**: {_shown(panel)}",
-        f"- **Finding**: [{found[1]}](findings/{found[1]}.md)",
+        _describe_link(panel["links"][0]["url"]),
     )
     yield "\n".join(facts)
+
+
+def _describe_link(url: str) -> str:
+    finding = _FINDING.search(url)
+    if finding is None:
+        return f"- **Page of the service**: `{url.removeprefix('${advisor}')}`"
+    return f"- **Finding**: [{finding[1]}](findings/{finding[1]}.md)"
 
 
 def _shown(panel: Json) -> str:

@@ -16,6 +16,7 @@ import httpx
 
 from advisor.analysis import Options, analyse
 from advisor.model.formatting import format_instant
+from advisor.model.report import Report
 from advisor.sources.recordings.recording import RecordingSource
 from scripts.dashboards.build import flat_panels
 from scripts.dashboards.drawing import Cell, Curve, draw_dashboard
@@ -37,7 +38,7 @@ _RECORDED: Final = {
 """Recording and caption of each dashboard."""
 _STEP: Final = 2.0
 _INTERVAL: Final = "8s"
-_COLOURS: Final = {"green": "fourth", "blue": "first", "red": "second", "orange": "second"}
+_COLOURS: Final = {"green": "fourth", "blue": "first", "red": "fifth", "orange": "second"}
 _LABEL: Final = re.compile(r"\{\{(\w+)\}\}")
 
 
@@ -155,13 +156,19 @@ def _text(value: str | float, states: Mapping[str, str]) -> str:
     return states.get(f"{value:g}", f"{value:,.4g}")
 
 
+def analyse_recording(name: str, recordings: Path) -> Report:
+    """Return the program's report of a dashboard's recording; the service in the picture shows this report."""
+    recording, _ = _RECORDED[name]
+    return analyse(RecordingSource(recordings / recording), Options())
+
+
 def draw(name: str, recordings: Path, folder: Path) -> str:
     """Draw a dashboard with its recording; ``folder`` is for temporary files."""
     recording, description = _RECORDED[name]
     setup = json.loads((recordings / recording / "setup.json").read_text(encoding="utf-8"))
     history = folder / f"{name}.om"
-    source = RecordingSource(recordings / recording)
-    write_history(recordings / recording, history, analyse(source, Options()))
+    report = analyse_recording(name, recordings)
+    write_history(recordings / recording, history, report, report.incidents)
     with (
         served(system_tool(), history, flags=LOOKBACK) as address,
         httpx.Client(base_url=address, trust_env=False) as client,

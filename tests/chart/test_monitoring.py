@@ -222,6 +222,23 @@ def test_dashboards_select_the_same_jobs_as_the_rules(helm: Helm) -> None:
     assert [variable["allValue"] for variable in variables if variable["name"] == "job"] == ["ray/.*"] * 4
 
 
+@pytest.mark.parametrize(("values", "ratio"), [({}, 0.95), ({"serve.config.objective.ratio": 0.999}, 0.999)])
+def test_only_the_threshold_of_requests_in_time_follows_the_objective(
+    helm: Helm, values: dict[str, object], ratio: float
+) -> None:
+    manifests = helm.rendered({"dashboards.enabled": True, **values})
+    boards = [manifest for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]
+    panels = [panel for board in boards for text in board["data"].values() for panel in flat_panels(json.loads(text))]
+    following = [
+        panel["title"]
+        for panel in panels
+        if "fieldConfig" in panel
+        for step in panel["fieldConfig"]["defaults"]["thresholds"]["steps"]
+        if step["value"] == ratio
+    ]
+    assert following == ["Requests in time"]
+
+
 def test_each_dashboard_is_a_labelled_config_map(helm: Helm) -> None:
     maps = [
         manifest

@@ -6,16 +6,19 @@ The sidecar's core replays the recording. The service analyses it, or the much q
 import gzip
 import re
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+import msgspec
+
 from advisor.analysis import analyse
 from advisor.analysis.fleet import summarise_report
-from advisor.model.incident import Objective
+from advisor.model.incident import Incident, Objective
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
+from advisor.service.record.values import RecordedIncident
 from advisor.sidecar.keys.request_meter import RequestMeter
 from advisor.sources.kubernetes.kinds import KINDS
 from advisor.sources.recordings.recording import RecordingSource
@@ -42,13 +45,16 @@ _END: Final = "# EOF\n"
 _SAMPLE: Final = re.compile(r"^[^#].*$", re.MULTILINE)
 
 
-def write_history(recording: Path, path: Path, report: Report | None = None) -> None:
+def write_history(
+    recording: Path, path: Path, report: Report | None = None, incidents: Sequence[Incident] = ()
+) -> None:
     """Write the metrics of operator, sidecar and service for `prometheusserver`.
 
     Args:
         recording: the recording's folder.
         path: the output file.
         report: the service's report; by default that of the shipped example, unless a quota blocks objects.
+        incidents: those that the service records, each while it lasts.
     """
     if report is None:
         report = analyse(RecordingSource(recording), UNSIMULATED) if "quota" in recording.name else example()
@@ -65,11 +71,11 @@ def write_history(recording: Path, path: Path, report: Report | None = None) -> 
                 meter.add_change(changes.popleft())
             text = render_exposition(replace(view, delays=meter.view(time)))
             to.writelines(with_target(_timed(text, time), _SIDECAR))
-        to.writelines(with_target(_service(times, report), _SERVICE))
+        to.writelines(with_target(_service(times, report, incidents), _SERVICE))
         to.write(_END)
 
 
-def _service(times: Iterable[float], report: Report) -> Iterator[str]:
+def _service(times: Iterable[float], report: Report, incidents: Sequence[Incident]) -> Iterator[str]:
     world = World(targets=(schedule(OPERATOR),))
     moments = list(times)
     world.now = moments[0]
@@ -77,6 +83,11 @@ def _service(times: Iterable[float], report: Report) -> Iterator[str]:
     world.store.add_change(OPERATOR, moments[0], "concurrency", 8.0, 1.0)
     client = world.client()
     for time in moments:
+        for number, incident in enumerate(incidents, start=1):
+            if incident.since <= time:
+                is_over = incident.until is not None and incident.until <= time
+                known = incident if is_over else msgspec.structs.replace(incident, until=None)
+                world.store.record.put_incident(RecordedIncident(id=number, operator=OPERATOR, incident=known))
         answer = client.get("/metrics")
         assert answer.status_code == 200
         yield from _timed(answer.text, time)

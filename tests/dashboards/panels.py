@@ -29,6 +29,14 @@ class Panel:
     def type(self) -> str:
         return str(self.json["type"])
 
+    @property
+    def missing_data_reason(self) -> str:
+        """The reasons for missing data; a stat has them in its description, and shows only a few words."""
+        if self.type != "stat":
+            return str(self.json["fieldConfig"]["defaults"]["noValue"])
+        reads = self.json["description"].partition("\n\nWorry: ")[0]
+        return str(reads.partition("\n\nWithout data: ")[2])
+
     def __str__(self) -> str:
         return f"{self.dashboard}: {self.title}"
 

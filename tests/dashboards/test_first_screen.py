@@ -22,15 +22,31 @@ GAUGES = {
     f'kuberay_advisor_oldest_open_request_seconds{{{SIDECAR},category="repair"}}': 8,
     f'kuberay_advisor_overdue_open_requests{{{SIDECAR},category="repair"}}': 0,
     f'kuberay_advisor_overdue_open_requests{{{SIDECAR},category="start"}}': 0,
-    'kuberay_advisor_incident_start_timestamp_seconds{operator="one",cause="hot-key"}': START,
     'kuberay_advisor_platform_state{operator="one",state="critical"}': 1,
     'kuberay_advisor_operator_state{operator="one",state="critical"}': 1,
+    'kuberay_advisor_current{operator="one",setting="concurrency"}': 1,
+    'kuberay_advisor_current{operator="one",setting="memory_bytes"}': 512 * 2**20,
+    'kuberay_advisor_recommended{operator="one",setting="concurrency"}': 1,
+    'kuberay_advisor_recommended{operator="one",setting="memory_bytes"}': 2**30,
+    'kuberay_advisor_recommended_direction{operator="one",setting="concurrency"}': 0,
+    'kuberay_advisor_recommended_direction{operator="one",setting="memory_bytes"}': 1,
     f"kuberay_advisor_loop_steps_per_second{{{LOOP}}}": 3,
     f"kuberay_advisor_loop_api_requests_per_second{{{LOOP}}}": 6,
     f'leader_election_master_status{{{OPERATOR},pod="standby"}}': 0,
     f'kuberay_advisor_oldest_ready_age_seconds{{{SIDECAR},controller="raycluster",pod="standby"}}': 449,
     f'kuberay_advisor_oldest_ready_age_seconds{{{SIDECAR},controller="raycluster",pod="leader"}}': 2,
 }
+EARLIER_BEGIN = START - 100
+LATER_BEGIN = START + 200
+PHASES = [
+    # The incident's begin, the phase's cause, and the seconds after START at which the phase is scraped.
+    (EARLIER_BEGIN, "open", range(0, 30, 2)),
+    (EARLIER_BEGIN, "hot-key", range(30, 60, 2)),
+    (EARLIER_BEGIN, "cpu-limited", range(60, 90, 2)),
+    (EARLIER_BEGIN, "hot-key", range(90, 120, 2)),
+    (LATER_BEGIN, "hot-key", range(210, 240, 2)),
+    (LATER_BEGIN, "api-server-slow", range(240, 302, 2)),
+]
 RATES = {
     f'kuberay_advisor_request_delay_seconds_count{{{SIDECAR},category="start"}}': 100,
     f'kuberay_advisor_request_delay_seconds_count{{{SIDECAR},category="repair"}}': 4,
@@ -45,18 +61,26 @@ RATES = {
 
 
 @pytest.fixture(scope="module")
-def ask(system_prometheus_of, tmp_path_factory):
+def client(system_prometheus_of, tmp_path_factory):
     path, times = tmp_path_factory.mktemp("first-screen") / "series.om", range(0, 62, 2)
     lines = [f"{name} {value} {START + time}\n" for name, value in GAUGES.items() for time in times]
     lines += [f"{name} {rate * time} {START + time}\n" for name, rate in RATES.items() for time in times]
+    for begin, cause, scrapes in PHASES:
+        name = f'kuberay_advisor_incident_start_timestamp_seconds{{operator="one",cause="{cause}"}}'
+        lines += [f"{name} {begin} {START + time}\n" for time in scrapes]
     path.write_text("".join(lines) + "# EOF\n", encoding="utf-8")
     with httpx.Client(base_url=system_prometheus_of(path, flags=LOOKBACK), **CLIENT) as client:
+        yield client
 
-        def list_values(expr):
-            answer = client.post("/api/v1/query", data={"query": filled(expr, "20s", "40s"), "time": START + 60})
-            return [float(series["value"][1]) for series in answer.json()["data"]["result"]]
 
-        yield list_values
+def list_series(client, expr, *, seconds=60, span="40s"):
+    """Return labels and value of each series of a query, some seconds after START."""
+    answer = client.post("/api/v1/query", data={"query": filled(expr, "20s", span), "time": START + seconds})
+    return [(series["metric"], float(series["value"][1])) for series in answer.json()["data"]["result"]]
+
+
+def list_queries(title):
+    return [query.expr for query in queries() if query.panel.title == title]
 
 
 @pytest.mark.parametrize(
@@ -68,18 +92,37 @@ def ask(system_prometheus_of, tmp_path_factory):
         ("Usual delay", "alone", [40]),
         ("Operator delay", "watched", [0.5, 0.95, 8]),
         ("Operator delay", "alone", [40, 20]),
-        ("Latest incidents", "watched", [1000 * START]),
         ("Platform state", "watched", [3]),
         ("State with workloads", "watched", [3]),
         ("Loops", "watched", [3, 0.8, 0.5]),
-        ("Age of the oldest ready key", "watched", [2]),
+        ("Longest wait in the queue", "watched", [2]),
     ],
 )
-def test_panel_shows_the_known_values(ask, title, namespace, values):
-    own = [query.expr.replace("$namespace", namespace) for query in queries() if query.panel.title == title]
-    assert [value for expr in own for value in ask(expr)] == pytest.approx(values)
+def test_panel_shows_the_known_values(client, title, namespace, values):
+    own = [expr.replace("$namespace", namespace) for expr in list_queries(title)]
+    assert [value for expr in own for _, value in list_series(client, expr)] == pytest.approx(values)
 
 
-def test_incident_is_marked_while_it_lasts(ask):
+def test_each_incident_is_one_row_with_the_cause_of_its_last_phase(client):
+    (expr,) = list_queries("Latest incidents")
+    rows = [
+        (milliseconds / 1000, labels["cause"])
+        for labels, milliseconds in list_series(client, expr, seconds=300, span="5m")
+    ]
+    assert sorted(rows) == [(EARLIER_BEGIN, "hot-key"), (LATER_BEGIN, "api-server-slow")]
+
+
+def test_memory_is_shown_in_mebibytes(client):
+    def get_by_setting(expr):
+        return {labels["setting"]: value for labels, value in list_series(client, expr)}
+
+    assert list(map(get_by_setting, list_queries("Recommendation"))) == [{"memory in MiB": 1024}]
+    present, recommended, direction = map(get_by_setting, list_queries("Recommended settings"))
+    assert present == {"concurrency": 1, "memory in MiB": 512}
+    assert recommended == {"concurrency": 1, "memory in MiB": 1024}
+    assert direction == {"concurrency": 0, "memory in MiB": 1}
+
+
+def test_incident_is_marked_while_it_lasts(client):
     marks = {own["name"]: own for own in DASHBOARDS["operator-overview"]["annotations"]["list"]}
-    assert ask(marks["Incidents"]["expr"]) == [1]
+    assert [value for _, value in list_series(client, marks["Incidents"]["expr"], seconds=50)] == [1]

@@ -3,12 +3,25 @@
 Options are from `@grafana/schema` 11.6. The paths are in github.com/grafana/grafana.
 """
 
+import textwrap
+
 import jsonschema
 import pytest
 
-from tests.dashboards.panels import panels
+from advisor.model.advice import KNOBS
+from tests.dashboards.panels import DASHBOARDS, panels
 
 NUMBER, FLAG, TEXT = {"type": "number"}, {"type": "boolean"}, {"type": "string"}
+MIN_TEXT_PIXELS = 12
+WINDOW_PIXELS = 1280
+GRID_COLUMNS = 24
+GRID_ROW_PIXELS = 38
+PANEL_TITLE_PIXELS = 32
+PANEL_MARGIN_PIXELS = 40
+"""The gap between panels, and the paddings of a panel and of its value."""
+LETTER_WIDTH_RATIO = 0.55
+"""A letter's mean width in relation to the font's size, estimated."""
+LINE_HEIGHT_RATIO = 1.2
 
 
 def only(**properties):
@@ -32,6 +45,7 @@ OPTIONS = {
         justifyMode="auto center",
         orientation="auto horizontal vertical",
         reduceOptions=only(calcs=REDUCERS, fields=TEXT, values=FLAG),
+        text=only(titleSize=NUMBER, valueSize=NUMBER),
         textMode="auto value value_and_name name none",
     ),
     "table": only(showHeader=FLAG, cellHeight="sm md lg auto", sortBy={"items": only(displayName=TEXT, desc=FLAG)}),
@@ -110,6 +124,44 @@ def test_stat_shows_neither_a_past_value_nor_a_green_text_for_missing_data(panel
     assert {(target["instant"], target["range"]) for target in panel.json["targets"]} == {(True, False)}
     special = [own["options"] for own in panel.json["fieldConfig"]["defaults"]["mappings"] if own["type"] == "special"]
     assert special == [{"match": "null", "result": {"color": "text"}}]
+
+
+@each("stat")
+def test_stat_has_fixed_and_legible_text_sizes(panel):
+    """Otherwise a text shrinks until it fits on one line, with no least size: `BigValueLayout.tsx`."""
+    sizes = panel.json["options"]["text"]
+    assert min(sizes["titleSize"], sizes["valueSize"]) >= MIN_TEXT_PIXELS
+    assert panel.json["options"]["orientation"] == "horizontal"  # each series gets the whole width for its name
+
+
+def measure_content(panel):
+    """Return width and height of a panel's content in pixels, in a laptop's window."""
+    place = panel.json["gridPos"]
+    width = place["w"] * WINDOW_PIXELS / GRID_COLUMNS - PANEL_MARGIN_PIXELS
+    height = place["h"] * GRID_ROW_PIXELS - PANEL_TITLE_PIXELS - PANEL_MARGIN_PIXELS
+    return width, height
+
+
+@each("stat")
+def test_text_for_missing_data_fits_into_its_stat(panel):
+    width, height = measure_content(panel)
+    size = panel.json["options"]["text"]["valueSize"]
+    letters_per_line = int(width / (LETTER_WIDTH_RATIO * size))
+    lines = textwrap.wrap(panel.json["fieldConfig"]["defaults"]["noValue"], letters_per_line)
+    assert len(lines) * LINE_HEIGHT_RATIO * size <= height
+
+
+def test_recommendation_has_room_for_all_settings():
+    (panel,) = (panel for panel in panels() if panel.title == "Recommendation")
+    _, height = measure_content(panel)
+    assert height / len(KNOBS) >= LINE_HEIGHT_RATIO * panel.json["options"]["text"]["valueSize"]
+
+
+@pytest.mark.parametrize("name", sorted(DASHBOARDS))
+def test_dashboard_opens_on_the_default_data_source(name):
+    """Otherwise it opens on the first by name: `DataSourceVariable.tsx` in github.com/grafana/scenes."""
+    (source,) = (variable for variable in DASHBOARDS[name]["templating"]["list"] if variable["type"] == "datasource")
+    assert source["current"] == {"text": "default", "value": "default"}
 
 
 @each("table")

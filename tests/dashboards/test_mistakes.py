@@ -9,13 +9,15 @@ import pytest
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.knowledge.metrics.catalogue import METRICS
+from advisor.model.incident import Objective
 from advisor.sidecar.export.metric_families import EXPOSED
 from advisor.signals.metrics.priority_history import STARVED_SECONDS
-from scripts.dashboards.build import flat_panels
+from scripts.dashboards.build import PAGES, flat_panels
 from scripts.embedded_controllers import EMBEDDED_RECORD
 from scripts.rules import symptoms
 from tests.dashboards.panels import DASHBOARDS, FOLDER, Panel, Query, panels, queries
 from tests.dashboards.parsed import calls, divisions, selected
+from tests.service.web.running_service import World
 from tests.support import ROOT
 
 KINDS = {metric.name: metric.kind for metric in METRICS} | {
@@ -34,6 +36,12 @@ DECADES = {
     if metric.buckets and metric.buckets[1] / metric.buckets[0] > 5 and len(metric.buckets) < 15
 }
 """Histograms whose bounds are a factor of ten apart."""
+SYMPTOMS = re.compile(
+    r"kuberay_advisor_(platform_state|operator_state|incident_|request_delay|overdue_|recommended|current|finding)"
+    r"|kuberay_advisor_(namespace_)?blocked_objects"
+)
+JARGON = re.compile(r"(?<![\w-])([Kk]eys?|[Aa]dvice|[Aa]dvised|Leads|in vain|decades)(?![\w-])")
+"""Words that only those understand who know the work queue or our code."""
 PANELS = [panel for panel in panels() if panel.type != "text"]
 QUERIES = list(queries())
 each_panel = pytest.mark.parametrize("panel", PANELS, ids=str)
@@ -75,6 +83,19 @@ def test_queries_use_no_fixed_range_or_irate(query: Query) -> None:
 def test_divisions_are_guarded_against_zero(query: Query) -> None:
     for division in divisions(query.expr):
         assert re.search(r"> 0\)+$", str(division.rhs)), str(division.rhs)
+
+
+@each_query
+def test_quantiles_are_guarded_against_nan(query: Query) -> None:
+    """A quantile of no observations is NaN, for which Grafana's legend shows the text for a missing source."""
+    quantile_count = sum(call.func.name == "histogram_quantile" for call in calls(query.expr))
+    assert query.expr.count(") >= 0") >= quantile_count
+
+
+@each_panel
+def test_no_value_is_shown_in_thousands_or_billions(panel: Panel) -> None:
+    """The unit short shows 1 GiB as "1.07 Bil", and a burst of 1200 as "1.2 K"."""
+    assert panel.json["fieldConfig"]["defaults"]["unit"] != "short"
 
 
 @each_query
@@ -126,10 +147,11 @@ def test_times_and_quantiles_are_not_stacked(panel: Panel) -> None:
 def test_each_panel_has_description_empty_text_unit_and_thresholds(panel: Panel) -> None:
     reads, _, worry = panel.json["description"].partition("\n\nWorry: ")
     defaults = panel.json["fieldConfig"]["defaults"]
-    assert len(reads) > 50
+    assert len(reads.partition("\n\nWithout data: ")[0]) > 50
     assert len(worry) > 20
     assert worry.endswith(".")
-    assert len(defaults["noValue"]) > 40
+    assert len(panel.missing_data_reason) > 40
+    assert defaults["noValue"]
     assert defaults["unit"]
     assert defaults["thresholds"]["steps"][0]["value"] is None
     assert not re.search(r"\{\w", str({**panel.json, "targets": [], "links": []}).replace("${", "").replace("{{", ""))
@@ -137,16 +159,43 @@ def test_each_panel_has_description_empty_text_unit_and_thresholds(panel: Panel)
 
 @each_panel
 def test_text_for_a_missing_source_does_not_also_mean_none(panel: Panel) -> None:
-    text = panel.json["fieldConfig"]["defaults"]["noValue"]
-    assert not re.search(r"\. (This needs|No operator metrics|KubeRay exposes this)", text)
+    assert not re.search(r"\. (This needs|No operator metrics|KubeRay exposes this)", panel.missing_data_reason)
 
 
 @each_panel
-def test_each_link_leads_to_a_finding(panel: Panel) -> None:
+def test_each_link_leads_to_a_finding_or_another_page_of_the_service(panel: Panel) -> None:
     (link,) = panel.json["links"]
     found = re.fullmatch(r"\$\{advisor\}/findings/([a-z0-9-]+)", link["url"])
-    assert found is not None
-    assert (ROOT / "docs" / "findings" / f"{found[1]}.md").is_file()
+    if found is None:
+        assert link["url"] in {f"${{advisor}}{path}" for path, _ in PAGES.values()}
+    else:
+        assert (ROOT / "docs" / "findings" / f"{found[1]}.md").is_file()
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_service_has_the_linked_page(name: str) -> None:
+    path, _ = PAGES[name]
+    assert World().client().get(path, follow_redirects=True).status_code == 200
+
+
+@each_panel
+def test_panel_of_a_symptom_links_to_no_single_cause(panel: Panel) -> None:
+    """A state, an incident or a delay has many possible causes."""
+    first_series = selected(panel.json["targets"][0]["expr"])[0].name
+    if SYMPTOMS.search(first_series):
+        assert "/findings/" not in panel.json["links"][0]["url"]
+
+
+def test_only_panels_of_the_workers_use_link_to_their_saturation() -> None:
+    linking = {panel.title for panel in PANELS if panel.json["links"][0]["url"].endswith("/workers-saturated")}
+    assert linking == {"Utilisation of the workers", "Share of the workers by namespace"}
+
+
+def test_titles_and_descriptions_have_no_jargon() -> None:
+    texts = [dashboard["title"] for dashboard in DASHBOARDS.values()]
+    for panel in panels(with_rows=True):
+        texts += [panel.title, panel.json.get("description", ""), panel.json.get("options", {}).get("content", "")]
+    assert [text for text in texts if JARGON.search(text)] == []
 
 
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))
@@ -182,8 +231,8 @@ def test_overview_starts_with_objective_and_advice_then_stats_that_need_only_the
     unfolded = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] != "row"]
     top, figures = unfolded[:8], unfolded[8:]
     assert [panel["title"] for panel in top] == [
-        *("State", "Incident", "Requests in time", "Usual delay", "Recommendation"),
-        *("Operator delay", "Latest incidents", "Blocked objects"),
+        *("State", "Incident", "Requests in time", "Usual delay"),
+        *("Operator delay", "Recommendation", "Latest incidents", "Blocked objects"),
     ]
     assert second["gridPos"]["y"] <= 20  # rows of 38 px that fit a screen of 900
     assert [figure["type"] for figure in figures] == ["stat"] * 5
@@ -234,6 +283,7 @@ def steps(dashboard: str, title: str) -> list[Any]:
 
 def test_panel_thresholds_match_the_diagnosis() -> None:
     product = Thresholds()
+    assert steps("operator-overview", "Requests in time") == [Objective().ratio]
     assert steps("operator-overview", "Queue wait") == [product.wait_warning_seconds, product.wait_target_seconds]
     assert steps("operator-overview", "Utilisation of the workers") == [product.target_utilisation]
     assert steps("operator-overview", "Failed share of reconciles") == [product.error_ratio]
@@ -246,8 +296,8 @@ def test_panel_thresholds_match_the_diagnosis() -> None:
     assert steps("client-and-api", "API time by verb, without the limiter") == [product.slow_write_seconds]
     assert steps("client-and-api", "Conflicts of writes") == [product.conflict_ratio]
     assert steps("client-and-api", "Answers 429") == [product.too_many_requests_ratio]
-    assert steps("keys", "Reconciles of each key") == [product.hot_key_per_second, product.hot_key_loop_per_second]
-    assert steps("queue-and-priorities", "Age of the oldest ready key")[1] == STARVED_SECONDS
+    assert steps("keys", "Reconciles of each object") == [product.hot_key_per_second, product.hot_key_loop_per_second]
+    assert steps("queue-and-priorities", "Longest wait in the queue")[1] == STARVED_SECONDS
 
 
 def test_sources_have_no_unexpected_literal_thresholds() -> None:
@@ -269,9 +319,9 @@ def test_cpu_cluster_and_queue_panels_exclude_standby_replicas() -> None:
         "operator-overview: CPU [0]",
         "operator-overview: RayClusters [0]",
         "operator-overview: RayClusters [1]",
-        "queue-and-priorities: Age of the oldest ready key [0]",
+        "queue-and-priorities: Longest wait in the queue [0]",
         "queue-and-priorities: Starving priorities [0]",
-        "queue-and-priorities: Blocked keys [1]",
+        "queue-and-priorities: Waiting for their own reconcile, by priority [1]",
     }
 
 

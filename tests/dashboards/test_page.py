@@ -1,11 +1,16 @@
 """docs/dashboards.md and its pictures."""
 
 import re
+from pathlib import Path
 from types import ModuleType
 from xml.etree import ElementTree as ET
 
 import pytest
 
+from advisor.analysis.fleet import summarise_report
+from advisor.model.advice import Direction
+from advisor.model.formatting import format_instant
+from tests.dashboards.advisor_series import OPERATOR
 from tests.dashboards.panels import DASHBOARDS, panels, queries
 from tests.dashboards.scripted import script
 from tests.support import ROOT
@@ -49,6 +54,23 @@ def test_each_picture_shows_every_panel(name: str) -> None:
     for panel in panels():
         if panel.dashboard == name:
             assert any(str(title).startswith(panel.title) for title in titles), panel.title
+
+
+def test_picture_has_the_recommendation_and_the_incident_of_the_program(shared: Path) -> None:
+    """If this fails after a change of the advice, run `make dashboards-pictures`."""
+    report = script("pictures").analyse_recording("operator-overview", shared / "recordings")
+    picture = ET.parse(ROOT / "docs" / "pictures" / "dashboard-operator-overview.svg")
+    cards = [[text.text for text in card.findall(f"{SVG}text")] for card in picture.iter(f"{SVG}g")]
+    texts_by_title = {title: texts for title, *texts in filter(None, cards)}
+
+    expected = []
+    for setting, knob in summarise_report(report).knobs():
+        if knob.direction in (Direction.RAISE, Direction.LOWER):
+            expected += [f"{knob.value:g}", f"{OPERATOR} {setting}"]
+    assert texts_by_title["Recommendation"] == expected
+
+    (incident,) = report.incidents
+    assert texts_by_title["Latest incidents"][-3:] == [OPERATOR, incident.cause, format_instant(incident.since)]
 
 
 class TestDrawing:

@@ -116,9 +116,7 @@ def test_each_query_has_data_on_some_recording(recording_queries: RecordingQueri
 
 def test_empty_panels_on_kuberay_1_6_give_a_reason(recording_queries: RecordingQueries) -> None:
     empty = empty_panels(recording_queries.of("saturated-classic-queue"))
-    no_value_texts = {
-        str(panel): panel.json["fieldConfig"]["defaults"]["noValue"] for panel in panels() if panel.type != "text"
-    }
+    no_value_texts = {str(panel): panel.missing_data_reason for panel in panels() if panel.type != "text"}
     for panel in empty:
         reasons = (SINCE_17, "watcher", "service", "No RayCluster", "was busy", "were busy", "cAdvisor")
         assert any(reason in no_value_texts[panel] for reason in reasons), panel
@@ -147,8 +145,8 @@ def test_panels_show_the_injected_faults(recording_queries: RecordingQueries) ->
     assert refused["client-and-api: Answers 429 [0]"].highest > 0.05
     assert refused["client-and-api: Retries inside the client [0]"].highest > 1.0
     hot = recording_queries.of("hot-key-big-scale-up")
-    assert hot["keys: Hot keys [0]"].highest == 1.0
-    assert hot["keys: Workers taken by each key [0]"].highest > 0.5
+    assert hot["keys: Hot objects [0]"].highest == 1.0
+    assert hot["keys: Workers occupied by each object [0]"].highest > 0.5
     resync = recording_queries.of("restart-resync")
     assert 2.0 < resync["queue-and-priorities: Wait by priority [0]"].highest < 4.0
     assert resync["queue-and-priorities: Starving priorities [0]"].highest == 0.0
@@ -240,7 +238,7 @@ def test_panels_ignore_standbys_neighbours_and_embedded_controllers(
     assert [value for _, value in found["operator-overview: Utilisation of the workers [0]"]] == [pytest.approx(0.75)]
     assert found["operator-overview: Throttled periods [0]"] == []
     assert [value for _, value in found["operator-overview: Backlog [0]"]] == [1.0]
-    assert [value for _, value in found["queue-and-priorities: Keys that wait behind their own run [0]"]] == [1.0]
+    assert [value for _, value in found["queue-and-priorities: Objects that wait for their own reconcile [0]"]] == [1.0]
 
 
 def empty_panels(found: Answers) -> set[str]:

@@ -42,6 +42,8 @@ WHOLE: Final = Case(
         **_histogram("rest_client_request_size_bytes", 'verb="PUT"', 5000),
         **_histogram("kuberay_advisor_workqueue_queue_duration_seconds", 'controller="raycluster",priority="0"', 90),
         **_histogram("kuberay_advisor_request_delay_seconds", 'category="start"', 90),
+        # Without the bucket +Inf, a quantile is NaN.
+        'controller_runtime_reconcile_time_seconds_bucket{controller="raycluster",le="+Inf"}': (60, 60),
         'kuberay_advisor_request_delay_seconds_bucket{category="start",le="+Inf"}': (60, 60),
         'kuberay_advisor_overdue_requests_total{category="start"}': (0, 6),
         'kuberay_advisor_overdue_open_requests{category="start"}': (0, 2),

@@ -22,6 +22,10 @@ data:
     {{- $text := include "kuberay-advisor.histograms" (list $ ($.Files.Get $path)) }}
     {{- /* What "All" is for the variable Job, from dashboards/sources/variables.yaml. */}}
     {{- $text = replace (quote ".*kuberay-operator.*") (quote $.Values.prometheusRule.operatorJob) $text }}
+    {{- with dig "objective" "ratio" nil $.Values.serve.config }}
+    {{- /* The threshold of "Requests in time", from dashboards/sources/operator-overview.yaml. */}}
+    {{- $text = regexReplaceAll `"value": 0[.]95\b` $text (printf `"value": %v` (float64 .)) }}
+    {{- end }}
     {{- if $address }}
     {{- /* What "Advisor at" is at first, from dashboards/sources/variables.yaml. */}}
     {{- $text = regexReplaceAll `"https://docs[.]ray[.]io/[^"]*#"` $text (quote $address) }}

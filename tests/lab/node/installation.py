@@ -32,7 +32,7 @@ _PANELS_WITH_DATA: Final = (
     "Incident",
     "Recommendation",
     "Operator",
-    "Leads",
+    "Has a leader",
     "Backlog",
     "Peaks between scrapes",
 )
