@@ -1,5 +1,6 @@
 """Cases: one episode with the derived figures that several rules need."""
 
+import math
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -243,7 +244,7 @@ class Case:
         limits = self.thresholds
         backlog = controller.backlog_mean if controller.backlog_mean.known else controller.backlog_peak
         has_lasting_backlog = backlog.at_least(1.0) and self.signals.window.seconds >= limits.wait_target_seconds
-        if has_lasting_backlog and not controller.queue_wait_seconds_mean.known:
+        if has_lasting_backlog and self.has_unmeasured_queue(controller):
             return Severity.WARNING
 
         mean_seconds = controller.queue_wait_seconds_mean.or_else(0.0)
@@ -253,6 +254,30 @@ class Case:
         if mean_seconds >= limits.wait_warning_seconds or oldest_seconds >= limits.wait_target_seconds:
             return Severity.WARNING
         return Severity.INFO
+
+    def has_unmeasured_queue(self, controller: ControllerSignals) -> bool:
+        """Whether keys are queued, and no figure says how long they wait.
+
+        A key's wait is counted only when a worker takes the key. Samples over minutes see most waits end, but a saved
+        scrape does not: after 8 waits of 0.8 s, 100 keys may still be queued. So a short mean in saved scrapes stands
+        for the queued keys only if the queue is short too.
+        """
+        queued = (controller.depth_mean, controller.backlog_mean, controller.backlog_peak)
+        if not any(keys.at_least(1.0) for keys in queued):
+            return False
+        wait = controller.queue_wait_seconds_mean
+        if not wait.known:
+            return True
+        if self.signals.saved_metrics is None or wait.at_least(self.thresholds.wait_warning_seconds):
+            return False
+        return not self._is_queue_short(controller)
+
+    def _is_queue_short(self, controller: ControllerSignals) -> bool:
+        """Whether few keys are queued, and the last of them is taken in time; unknown workers count as one."""
+        keys = max(controller.depth_mean.or_else(0.0), controller.depth_peak.or_else(0.0))
+        workers = controller.max_concurrent_reconciles.or_else(1.0)
+        drain_seconds = keys * controller.work_seconds_mean.or_else(math.inf) / workers
+        return keys < _FEW_OBJECTS and drain_seconds < self.thresholds.wait_target_seconds
 
     @staticmethod
     def waited_for_start(controller: ControllerSignals) -> bool:
@@ -286,8 +311,7 @@ class Case:
 
     def _looks_overloaded(self, controller: ControllerSignals) -> bool:
         is_mostly_busy = controller.utilisation.at_least(self.thresholds.target_utilisation)
-        has_queue_of_unknown_wait = controller.depth_mean.at_least(1.0) and not controller.queue_wait_seconds_mean.known
-        return is_mostly_busy or has_queue_of_unknown_wait
+        return is_mostly_busy or self.has_unmeasured_queue(controller)
 
     @cached_property
     def seems_idle(self) -> bool:
@@ -313,7 +337,10 @@ class Case:
         return bool(controllers) and all(map(self._is_wait_known, controllers))
 
     def _is_wait_known(self, controller: ControllerSignals) -> bool:
-        if controller.waiting_key_seconds.known or controller.queue_wait_seconds_mean.known:
+        if self.has_unmeasured_queue(controller) and not controller.backlog_peak.known:
+            # Without the backlog, `harm_of` cannot tell waits for a worker from those for a key's own reconcile.
+            return self._is_queue_short(controller)
+        if controller.waiting_key_seconds.known or self._is_mean_wait_enough(controller):
             return True
         if controller.adds_per_second.value == 0.0:
             return True
@@ -323,6 +350,13 @@ class Case:
         # A key can still wait for its own reconcile, so that has to be quick too.
         is_quick = controller.work_seconds_mean.below(self.thresholds.wait_warning_seconds)
         return is_quick and self.cannot_queue(controller)
+
+    def _is_mean_wait_enough(self, controller: ControllerSignals) -> bool:
+        """Whether the mean wait is known. In saved scrapes, a short one also needs the depth of the queue."""
+        wait, saved = controller.queue_wait_seconds_mean, self.signals.saved_metrics
+        if saved is not None and "workqueue_depth" not in saved.names:
+            return wait.at_least(self.thresholds.wait_warning_seconds)
+        return wait.known
 
     @property
     def _sees_queues(self) -> bool:

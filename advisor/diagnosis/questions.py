@@ -1,6 +1,7 @@
 """Questions for the figures that would decide between possible causes, and how to get each."""
 
 import json
+import re
 from collections.abc import Sequence
 from typing import Final
 
@@ -8,6 +9,7 @@ from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.case import Case
 from advisor.model.finding import FindingCode, Question
 from advisor.signals.facts.facts_signals import CONTROLLER_KEYS
+from advisor.signals.operator_signals import SavedMetrics
 
 _MAX_QUESTIONS = 3
 _SIGNALS: Final = {key: name for name, key in CONTROLLER_KEYS.items()}
@@ -15,12 +17,21 @@ _RATE: Final = "sum(rate({0}[5m]))"
 _MEAN: Final = "sum(rate({0}_sum{1}[5m])) / sum(rate({0}_count{1}[5m]))"
 _RECONCILES: Final = _RATE.format("controller_runtime_reconcile_total{controller=NAME}")
 _OBJECTS: Final = ("how many objects of NAME exist", "kubectl get KIND --all-namespaces --no-headers | wc -l")
+_SAVED_WORDS: Final = ("workqueue_", "active_workers", "concurrent_reconciles", "reconcile_", "rest_client_")
+"""Parts of the names of the metrics that tell the causes of a delay apart."""
+_SAVE_METRICS: Final = (
+    "for pause in 60 0; do curl --silent --include http://127.0.0.1:8080/metrics; sleep $pause; done "
+    f"| grep -E '^Date|^process_|{'|'.join(_SAVED_WORDS)}' > metrics.txt"
+)
+"""Two scrapes and their times. They replace the earlier paste, since scrapes of different metrics are not combined."""
+_METRIC: Final = re.compile(r"\b(?:workqueue|controller_runtime|rest_client)_\w+")
+_OR: Final = "; or "
 
 _QUESTIONS: Final = {
     "limiter_wait_seconds_mean": (
         "how long API requests wait in the client's limiter",
         _MEAN.format("rest_client_rate_limiter_duration_seconds", "")
-        + "; or 'Waited for ... due to client-side throttling' lines in the operator's log",
+        + f"{_OR}'Waited for ... due to client-side throttling' lines in the operator's log",
     ),
     "request_seconds_mean": ("how long an API request takes", _MEAN.format("rest_client_request_duration_seconds", "")),
     "requests_per_second": ("how many API requests the operator sends", _RATE.format("rest_client_requests_total")),
@@ -113,7 +124,7 @@ def best_questions(candidates: Sequence[Candidate], case: Case) -> tuple[Questio
     ranked = sorted(gains, key=lambda figure: abs(gains[figure] - total / 2.0))
     if not case.shows_delay:  # no rivals have to be told apart: the likeliest cause has to be confirmed
         ranked = list(dict.fromkeys((*list(gains)[:1], *ranked)))
-    return tuple(_make_question(figure, candidates) for figure in ranked[:_MAX_QUESTIONS])
+    return tuple(_make_question(figure, candidates, case.signals.saved_metrics) for figure in ranked[:_MAX_QUESTIONS])
 
 
 def _is_known(figure: str, case: Case) -> bool:
@@ -124,17 +135,32 @@ def _is_known(figure: str, case: Case) -> bool:
     return not case.ranges[f"{part}.{_SIGNALS.get(key, key)}"].is_open
 
 
-def _make_question(figure: str, candidates: Sequence[Candidate]) -> Question:
+def _make_question(figure: str, candidates: Sequence[Candidate], saved: SavedMetrics | None) -> Question:
     controller, _, key = figure.partition(".")[2].rpartition(".")
     if figure.startswith("demand.objects."):
         controller, key = figure.removeprefix("demand.objects."), "objects"
     words, how = _QUESTIONS.get(key, (figure, "measure it, and state it in a facts file"))
+    if saved is not None:
+        how = _replace_query(how, saved)
     return Question(
         figure=figure,
         tells_apart=_list_decided_causes(figure, candidates),
         how=how.replace("NAME", json.dumps(controller)),
         text=words.replace("NAME", controller),
+        is_scrape=how == _SAVE_METRICS,
     )
+
+
+def _replace_query(how: str, saved: SavedMetrics) -> str:
+    """Return a way to a figure that needs no Prometheus, for somebody who has saved the operator's metrics."""
+    metrics = _METRIC.findall(how)
+    if not metrics:
+        return how
+    is_filtered = not all(any(word in name for name in saved.names) for word in _SAVED_WORDS)
+    if is_filtered or set(metrics) <= set(saved.names):
+        return _SAVE_METRICS
+    # The operator does not expose the metric, so another scrape would not have it either.
+    return how.rpartition(_OR)[2]
 
 
 def _list_decided_causes(figure: str, candidates: Sequence[Candidate]) -> tuple[FindingCode, ...]:

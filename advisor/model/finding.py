@@ -130,3 +130,4 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
     tells_apart: tuple[FindingCode, ...]
     how: str
     text: str = ""  # such as "how long keys of rayjob wait in the queue"
+    is_scrape: bool = False  # whether `how` is a command that saves the metrics for another analysis

@@ -35,6 +35,14 @@ class LackingWorkers(msgspec.Struct, frozen=True):
     wanted_count: int
 
 
+class SavedMetrics(msgspec.Struct, frozen=True, kw_only=True):
+    """What saved scrapes show besides their facts. People filter them, so a share may lack its total."""
+
+    names: tuple[str, ...]  # of the metrics that were kept
+    error_count: float = 0.0  # failed reconciles of all controllers
+    answer_shares: dict[str, float] = {}  # of all API requests, by HTTP status; known also where no rate is
+
+
 class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     """All signals of one operator in one window."""
 
@@ -46,6 +54,7 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     queue: str  # ``priority``, ``classic`` or ``unknown``
     absent_series: tuple[str, ...]  # missing series that this operator should expose
     api_server: ApiServerSignals | None = None  # None if the input has no series of the API server
+    saved_metrics: SavedMetrics | None = None  # None unless the figures are from saved scrapes
     profile: Profile = KUBERAY
     restart_times: tuple[float, ...] = ()  # without rollouts
     work: dict[str, ControllerWork] = msgspec.field(default_factory=dict)

@@ -127,7 +127,7 @@ def test_question_is_about_the_controller_that_works(analyse):
     report = analyse("".join(line for line in text.splitlines(keepends=True) if not line.startswith("workqueue")))
     about = [question for question in report.ask if question.figure.startswith("controllers.")]
     assert about
-    assert all("busy" in question.text and '"busy"' in question.how for question in about)
+    assert all("busy" in question.text and question.is_scrape for question in about)
 
 
 @pytest.mark.parametrize("prefix", ["kubevirt_", "tekton_pipelines_controller_"])

@@ -25,7 +25,7 @@ from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts, Oper
 from advisor.model.inputs.settings import SettingSource
 from advisor.model.inputs.source_data import ReadNote, Setup
 from advisor.model.report import SourceInfo
-from advisor.signals.facts.facts_signals import FactsObservation
+from advisor.signals.facts.facts_signals import Details, FactsObservation
 from advisor.signals.facts.stated_figures import Origins, differ, fill_gaps
 from advisor.signals.settings import get_flag_concurrency, resolve_arguments
 from advisor.sources.files.profiles import select_profile
@@ -145,7 +145,8 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
         by_flags, assumed = _arguments(combined.facts, chosen, setup)
         combined = combine((by_flags, *precise, *stated, *rough, assumed))
     origins = Origins(combined.sources, "not in the input")
-    observed = FactsObservation(combined.facts, chosen, origins, setup, None if scraped is None else scraped.api_server)
+    details = Details() if scraped is None else Details(scraped.api_server, scraped.saved_metrics)
+    observed = FactsObservation(combined.facts, chosen, origins, setup, details)
     # Only facts files are checked: a scrape's gauges need not agree with its averages since the start.
     contradictions = [note for _, facts in contents.facts for note in note_contradictions(FactsObservation(facts))]
     info = SourceInfo(

@@ -19,7 +19,7 @@ from advisor.signals.metrics.api_server import ApiServerSeries
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.observations import Observations
-from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.operator_signals import OperatorSignals, SavedMetrics
 from advisor.sources.metrics.api_server_metrics import SERVER_ALONE, SERVER_ALONE_HINT, is_api_server
 from advisor.sources.metrics.cut_families import drop_cut_families, list_parts
 from advisor.sources.metrics.pasted_metrics import LAST_GC, PastedScrape, SavedScrapes
@@ -54,6 +54,7 @@ class ScrapeEvidence(NamedTuple):
     choice: ProfileChoice
     notes: tuple[ReadNote, ...]  # skipped lines, and the time that the figures are about
     api_server: ApiServerSignals | None = None
+    saved_metrics: SavedMetrics | None = None
 
 
 class _Scrape(NamedTuple):
@@ -72,6 +73,17 @@ class _Scrape(NamedTuple):
     def work(self) -> float:
         """Work that the process has counted."""
         return sum(sample.value for sample in self.samples.samples if sample.name in _WORK)
+
+    @property
+    def error_count(self) -> float:
+        """Reconciles of the process that have failed, by either of the two metrics that count them."""
+        by_own_metric = by_result = 0.0
+        for name, labels, value in self.samples.samples:
+            if name == "controller_runtime_reconcile_errors_total":
+                by_own_metric += value
+            elif name == "controller_runtime_reconcile_total" and ("result", "error") in labels:
+                by_result += value
+        return max(by_own_metric, by_result)
 
 
 def derive_scrape_evidence(
@@ -114,7 +126,19 @@ def derive_scrape_evidence(
     )
     notes.append(ReadNote(where=where, message=_describe_span(span, seconds)))
     exact, average = (_settings(facts), facts) if since_start else (facts, Facts())
-    return ScrapeEvidence(where, exact, average, observed.choice, tuple(notes), api_server)
+    saved = SavedMetrics(
+        names=tuple(sorted({sample.name for sample in last.samples.samples})),
+        error_count=last.error_count if since_start else last.error_count - first.error_count,
+        answer_shares=_measure_answer_shares(signals.client),
+    )
+    return ScrapeEvidence(where, exact, average, observed.choice, tuple(notes), api_server, saved)
+
+
+def _measure_answer_shares(client: ClientSignals) -> dict[str, float]:
+    """Return each HTTP status's share of the API requests."""
+    rates = {code: signal.or_else(0.0) for code, signal in client.requests_per_second_by_code.items()}
+    total = sum(rates.values())
+    return {code: rate / total for code, rate in rates.items()} if total else {}
 
 
 def _read_api_server(scrapes: list[_Scrape], origin: str) -> ApiServerSignals | None:

@@ -1,7 +1,7 @@
 """Reconciles fail and are retried."""
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.candidates import EVEN, REMOTE, SLIGHT, Candidate, get_support, name_figures
+from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, get_support, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
@@ -179,9 +179,24 @@ def _suspect(case: Case) -> Candidate | None:
     # Keys in back-off are in no queue, so a backlog speaks against failures.
     weight = REMOTE if case.backlogged else SLIGHT
     reason = "how many reconciles fail is not known"
-    if case.has_external_timeouts:
+    if failures := _describe_failures_of_unknown_share(case):
+        weight, reason = LIKELY, failures
+    elif case.has_external_timeouts:
         weight, reason = EVEN, "calls to other services fail"
     return Candidate(_PAGE.code, weight, reason, name_figures(case, "error_ratio"), get_support(weight))
+
+
+def _describe_failures_of_unknown_share(case: Case) -> str:
+    """Say what has failed, where the share of failed reconciles is unknown; "" if no figure shows failures."""
+    if case.failed_ratio is not None:
+        return ""
+    client, saved = case.signals.client, case.signals.saved_metrics
+    if saved is not None and saved.error_count >= case.thresholds.fewest_errors:
+        return f"{saved.error_count:,.0f} reconciles have failed, out of an unknown number"
+    failed_ratio = client.refused_ratio.or_else(0.0) + client.server_error_ratio.or_else(0.0)
+    if failed_ratio >= case.thresholds.error_ratio:
+        return f"{failed_ratio:.0%} of the API requests were refused or have failed"
+    return ""
 
 
 RULE = Rule(

@@ -12,8 +12,11 @@ _PAGE = Page(
     title="Nothing holds the operator back",
     decisions=(Decision("Nothing waits"),),
     meaning="Keys are processed without delay, reconciles succeed, and the operator has room.",
-    condition="No other finding of warning or above, and a queue wait that is known and below what people notice.",
-    refuted_by="Any other finding; a standby; too few samples.",
+    condition=(
+        "No other finding of warning or above, and a queue wait that is known and below what people notice. Saved "
+        "scrapes must also show that the queue is short, since their mean wait leaves out the keys that still wait."
+    ),
+    refuted_by="Any other finding; a standby; too few samples; queued keys or failures that no figure accounts for.",
     what_to_do="Keep the settings.",
     what_not_to_do="Do not tune settings that delay nothing.",
     rests_on=(
@@ -111,7 +114,7 @@ def _get_work(case: Case, controller: ControllerSignals) -> tuple[float, float]:
 def _suspect(case: Case) -> Candidate | None:
     """Likely if workers are mostly idle or have hardly any keys; a known short wait makes it a finding."""
     main = get_main_controller(case)
-    if main is None or case.waiting_is_known:
+    if main is None or case.waiting_is_known or any(map(case.has_unmeasured_queue, case.served)):
         return None
     if main.utilisation.below(case.thresholds.target_utilisation):
         reason = f"reconcile workers of {main.controller} are idle for much of the time"

@@ -7,7 +7,7 @@ from typing import Final
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch, Prediction
-from advisor.model.finding import FindingCode, Severity
+from advisor.model.finding import FindingCode, Question, Severity
 from advisor.model.formatting import capitalise, describe_quantity, format_instant, format_value
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.report import EpisodeReport, Report
@@ -54,8 +54,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     if step.changes_settings:
         yield from _make_change(report)
     elif question := steps.get_question(report):
-        key = Span(question.figure, "code")
-        yield Entry("Then", [Paragraph(("Add it to a facts file as ", key, ", and analyse again with --facts."))])
+        yield Entry("Then", [_describe_next_analysis(question)])
     changes = steps.describe_changes(report)
     if not (step.changes_settings or changes):  # changes stand beside the load that they are for
         yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=_USEFUL)
@@ -74,6 +73,12 @@ def make_entries(report: Report) -> Iterator[Block]:
     yield Entry("Data", [Paragraph(line, is_note=True) for line in about], views=View.BRIEF)
     about = (wording.source_line(report), wording.profile_line(report, verbose=True))
     yield Entry("Data", [Paragraph(line, is_note=True) for line in about], views=View.VERBOSE | View.MARKDOWN)
+
+
+def _describe_next_analysis(question: Question) -> Paragraph:
+    if question.is_scrape:
+        return Paragraph("Analyse metrics.txt in the place of the scrapes that you gave.")
+    return Paragraph(("Add it to a facts file as ", Span(question.figure, "code"), ", and analyse again with --facts."))
 
 
 def make_step_blocks(step: steps.NextStep) -> list[Block]:

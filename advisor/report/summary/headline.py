@@ -28,7 +28,9 @@ _NOTICEABLE_START_SECONDS: Final = 2.0
 _STANDOUT_SHARE: Final = 2.0 / 3.0
 """With this share of the load, an object or namespace causes twice as much as all others together."""
 _MAX_GROUPS: Final = 4
+_NOTICEABLE_DEPTH: Final = 2.0
 _WAIT: Final = ".queue_wait_seconds_mean"
+_DEPTH: Final = ".depth_mean"
 
 
 def make_headline(report: Report) -> str:
@@ -121,7 +123,20 @@ def _describe_finding(report: Report, finding: Finding) -> str:
         return f"{cause}."
     is_over = finding.until is not None
     wait = "" if rule_for(finding.code).has_unrelated_waits else describe_wait(report, is_over=is_over)
+    if not wait and report.candidates:
+        wait = _describe_queue(report)
     return f"{wait}{wait and ': '}{cause}.{_describe_standout(report, is_over=is_over)}"
+
+
+def _describe_queue(report: Report) -> str:
+    """Say how many objects are in the longest queue, for figures without times; "" if hardly any is."""
+    depths = {
+        name.removesuffix(_DEPTH): figure.value for name, figure in report.figures.items() if name.endswith(_DEPTH)
+    }
+    longest = max(depths, key=depths.__getitem__, default=None)
+    if longest is None or report.state is not None or depths[longest] < _NOTICEABLE_DEPTH:
+        return ""
+    return f"{depths[longest]:,.0f} {format_kind(longest.removeprefix('controllers.'))}s are in the queue"
 
 
 def describe_wait(report: Report, *, is_over: bool) -> str:

@@ -115,11 +115,17 @@ def _make_own_step(report: Report) -> NextStep:
         may_help = reason.is_operator or reason.is_vague or reason.may_need_setting
         return NextStep(reason.fix if may_help else f"{reason.fix} No operator setting helps.", reason.next_step)
     if question := get_question(report):
-        what = question.text or question.figure
-        return NextStep(f"Find out {what} before you change a setting: {question.how}")
+        return _make_question_step(question)
     if first.severity is Severity.INFO and not first.refuses:
         return _NOTHING
     return _make_finding_step(report)
+
+
+def _make_question_step(question: Question) -> NextStep:
+    text = f"Find out {question.text or question.figure} before you change a setting"
+    if question.is_scrape:
+        return NextStep(f"{text}. Save two scrapes:", question.how)
+    return NextStep(f"{text}: {question.how}")
 
 
 def _make_finding_step(report: Report) -> NextStep:

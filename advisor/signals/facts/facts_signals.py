@@ -7,7 +7,7 @@ means but no window, so counts are those of one hour.
 from collections.abc import Mapping, Sequence
 from copy import copy
 from functools import cache
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 import msgspec
 
@@ -39,7 +39,7 @@ from advisor.signals.episodes import CutRules
 from advisor.signals.facts.stated_figures import FACTS_FILE, Origins, fill_gaps
 from advisor.signals.laws import complete
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget, with_external_share
-from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.operator_signals import OperatorSignals, SavedMetrics
 from advisor.signals.settings import apply_arguments, fill_cpu_limit
 
 _Group = TypeVar("_Group", bound=msgspec.Struct)
@@ -56,6 +56,16 @@ CONTROLLER_KEYS: Final = {
 """Keys of the facts file by the name of their signal, if these differ."""
 
 
+class Details(NamedTuple):
+    """What saved scrapes and logs show, but facts have no key for."""
+
+    api_server: ApiServerSignals | None = None
+    saved_metrics: SavedMetrics | None = None
+
+
+_NO_DETAILS: Final = Details()
+
+
 class FactsObservation:
     """One facts file as an observation with a single load episode."""
 
@@ -68,7 +78,7 @@ class FactsObservation:
         chosen: ProfileChoice | None = None,
         origins: Origins = FACTS_FILE,
         setup: Setup | None = None,
-        api_server: ApiServerSignals | None = None,
+        details: Details = _NO_DETAILS,
     ) -> None:
         seen = SeenOperator(operator=facts.operator.name, controllers=tuple(facts.controllers))
         self.choice = chosen or recognise_profile(seen)
@@ -81,7 +91,7 @@ class FactsObservation:
             window=HOUR,
             settings=_settings(facts, self.choice.profile),
             controllers=tuple(_controller(origins, name, controller) for name, controller in facts.controllers.items()),
-            client=_client(origins, facts.client),
+            client=_client(origins, facts.client, details.saved_metrics),
             process=_signals(origins, ProcessSignals, "process", facts.process),
             demand=_signals(origins, DemandSignals, "demand", facts.demand, objects=objects),
         )
@@ -90,7 +100,9 @@ class FactsObservation:
             settings = apply_arguments(figures.settings, setup, self.choice.profile)
             figures = msgspec.structs.replace(figures, settings=settings)
         signals = _operator_signals(origins, figures, facts, self.choice.profile)
-        self._signals = msgspec.structs.replace(signals, api_server=api_server)
+        self._signals = msgspec.structs.replace(
+            signals, api_server=details.api_server, saved_metrics=details.saved_metrics
+        )
 
     def episodes(self, rules: CutRules) -> tuple[Episode, ...]:
         """Return the single episode."""
@@ -209,12 +221,13 @@ def _certain_wait(facts: ControllerFacts) -> float | None:
     return max(bucket, facts.queue_wait_seconds_mean or 0.0)
 
 
-def _client(origins: Origins, facts: ClientFacts) -> ClientSignals:
+def _client(origins: Origins, facts: ClientFacts, saved: SavedMetrics | None) -> ClientSignals:
     codes = facts.requests_per_second_by_code
-    counted = sum(codes.values())
+    answers = codes if codes or saved is None else saved.answer_shares
+    counted = sum(answers.values())
 
     def part(name: str, *wanted: str) -> Signal:
-        share = sum(rate for code, rate in codes.items() if code.startswith(wanted)) / counted if counted else None
+        share = sum(rate for code, rate in answers.items() if code.startswith(wanted)) / counted if counted else None
         return _signal(origins, share, name, f"client.requests_per_second_by_code.{' and '.join(wanted)}")
 
     return _signals(
