@@ -7,7 +7,13 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-from tests.support import ROOT
+from advisor.analysis.inputs.file_loading import load_files
+from advisor.analysis.inputs.loading import LoadedInput, ignore_progress
+from advisor.analysis.pipeline import make_report
+from advisor.model.inputs.source_data import Setup
+from advisor.model.report import Report
+from advisor.sources.forms import FileSpec, open_files
+from tests.support import ROOT, UNSIMULATED
 
 EXAMPLE: Final = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 STARTED: Final = 1795980668.24
@@ -45,3 +51,14 @@ def save(file: Path, text: str, at: float) -> Path:
     file.write_text(text, encoding="utf-8")
     os.utime(file, (at, at))
     return file
+
+
+def load_saved(*files: Path) -> LoadedInput:
+    """Load saved scrapes and logs."""
+    with open_files([FileSpec(path) for path in files]) as contents:
+        return load_files(contents, Setup(), ignore_progress)
+
+
+def analyse_files(*files: Path) -> Report:
+    """Return the report of saved scrapes and logs."""
+    return make_report(load_saved(*files), UNSIMULATED)

@@ -169,7 +169,7 @@ def _mark_delays(
 def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options: Options) -> Report:
     """Return the report of what was observed, with the present settings in the place of the advice."""
     verdict, present, measure = diagnosed.verdict, diagnosed.present, diagnosed.measure
-    signals, profile = verdict.case.signals, loaded.observed.choice.profile
+    signals, choice = verdict.case.signals, loaded.observed.choice
     figures, absent = collect_figures(signals, options.policy)
     if verdict.case.scrapes is None:  # nobody counted the reconciles of the nominal hour
         figures = {name: figure for name, figure in figures.items() if not name.endswith(".reconciles")}
@@ -199,7 +199,9 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
         unready=verdict.case.whole.demand.unready,
         timeline=loaded.timeline,
         delay_timeline=chart_delay(loaded, measure),
-        profile=ProfileUsed(name=profile.name, title=profile.title, why=loaded.observed.choice.why),
+        profile=ProfileUsed(
+            name=choice.profile.name, title=choice.profile.title, why=choice.why, is_assumed=choice.is_assumed
+        ),
         candidates=verdict.candidates if is_open else (),
         ask=verdict.questions if is_open else (),
         reasons=present.reasons,

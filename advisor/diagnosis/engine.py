@@ -7,6 +7,7 @@ import msgspec
 
 from advisor.diagnosis.candidates import Candidate, Support
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.causes import describe_timer_demand
 from advisor.diagnosis.findings import RULES, insufficient_data
 from advisor.diagnosis.questions import best_questions
 from advisor.diagnosis.rule import Role, Rule
@@ -118,7 +119,16 @@ def diagnose(case: Case) -> Diagnosis:
         return _undecided(case, others, left, left)
     if doubt >= _SLIGHT_DOUBT and claim.confidence is Confidence.HIGH:
         claim = msgspec.structs.replace(claim, confidence=Confidence.MEDIUM)
+    rule = rule_for(claim.code)
+    if rule.is_bottleneck or rule.is_about_capacity:
+        claim = _add_timer_demand(case, claim)
     return Diagnosis(case, drop_settled_checks(_share_out((claim, *others))))
+
+
+def _add_timer_demand(case: Case, finding: Finding) -> Finding:
+    """Add the workers that a timer needs, since less load is a remedy for every limit."""
+    demand = describe_timer_demand(case)
+    return msgspec.structs.replace(finding, summary=f"{finding.summary} {demand}") if demand else finding
 
 
 def drop_settled_checks(findings: Sequence[Finding]) -> tuple[Finding, ...]:
@@ -188,7 +198,7 @@ def _undecided(
 ) -> Diagnosis:
     """Return a diagnosis without a cause; notes and missing series are kept."""
     notes = [finding for finding in others if not is_cause(finding) and finding.code is not FindingCode.HEALTHY]
-    refusal = insufficient_data.undecided(case, supported, candidates)
+    refusal = _add_timer_demand(case, insufficient_data.undecided(case, supported, candidates))
     return Diagnosis(case, (refusal, *sorted(notes, key=_order)), candidates, supported)
 
 

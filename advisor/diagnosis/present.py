@@ -214,9 +214,17 @@ def _judge_without_times(verdict: Diagnosis, grounds: Grounds) -> Present:
         findings = [found for found in verdict.findings if not (is_lost and found.code is FindingCode.NOT_LEADER)]
         return _add_reasons(verdict, verdict, findings, ongoing, grounds)
     if has_cause or not reasons:
-        return Present(verdict.findings, None, verdict)
+        return Present(verdict.findings, _date_finding(verdict.primary), verdict)
     state = State(is_ongoing=False, since=reasons[0].first_seen, until=reasons[0].last_seen)
     return replace(_add_reasons(verdict, verdict, verdict.findings, reasons[:1], grounds), state=state)
+
+
+def _date_finding(finding: Finding) -> State | None:
+    """Return the state by a finding's own times, which it has if a log shows them."""
+    if finding.since is None:
+        return None
+    until = None if finding.until is None else format_instant(finding.until)
+    return State(is_ongoing=until is None, since=format_instant(finding.since), until=until)
 
 
 def _find_lasting(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -> list[Finding]:

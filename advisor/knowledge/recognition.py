@@ -1,7 +1,7 @@
 """Choice of the profile that fits an operator best.
 
 A stated name decides; else the number of matching controllers, then leases, series and labels. Among equal profiles the
-first one is chosen.
+first one is chosen. Without any sign, KubeRay is assumed, and the choice says so.
 """
 
 from collections.abc import Collection, Mapping
@@ -39,10 +39,11 @@ class ProfileChoice(msgspec.Struct, frozen=True, kw_only=True):
     profile: Profile
     why: str
     program: str = ""  # what an operator without a profile seems to be, by the prefix of its own series
+    is_assumed: bool = False  # whether nothing shows which operator it is
 
 
-def recognise_profile(seen: SeenOperator) -> ProfileChoice:
-    """Return the profile that fits an operator best."""
+def recognise_profile(seen: SeenOperator, *, is_about_ray: bool = False) -> ProfileChoice:
+    """Return the profile that fits an operator best; ``is_about_ray`` if the input has Ray's objects, Pods or log."""
     if seen.operator is not None:
         named = next(
             (profile for profile in PROFILES if seen.operator.lower() in profile.recognised_by.operators), None
@@ -68,7 +69,8 @@ def recognise_profile(seen: SeenOperator) -> ProfileChoice:
             profile=GENERIC,
             why=f"no profile knows its controllers {format_names(sorted(seen.controllers), _MAX_NAMED)}",
         )
-    return ProfileChoice(profile=KUBERAY, why="no controller was seen, and nothing indicates another operator")
+    why = "no controller was seen, and nothing indicates another operator"
+    return ProfileChoice(profile=KUBERAY, why=why, is_assumed=not is_about_ray)
 
 
 def list_matches(profile: Profile, seen: SeenOperator) -> dict[str, list[str]]:

@@ -89,6 +89,7 @@ class ProfileUsed(msgspec.Struct, frozen=True, kw_only=True):
     name: str
     title: str
     why: str
+    is_assumed: bool = False  # whether nothing in the input shows which operator it is
 
 
 class Report(msgspec.Struct, frozen=True, kw_only=True):

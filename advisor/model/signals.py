@@ -271,6 +271,11 @@ class KeyLoad(msgspec.Struct, frozen=True, kw_only=True):
     hot_share: float | None = None
     hot_reconciles: int | None = None
 
+    @property
+    def full_name(self) -> str:
+        """Namespace and name; a cluster-scoped object has only a name."""
+        return f"{self.namespace}/{self.name}" if self.namespace else self.name
+
 
 class NamespaceLoad(msgspec.Struct, frozen=True, kw_only=True):
     """Load of one namespace."""

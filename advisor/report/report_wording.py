@@ -116,6 +116,8 @@ def source_line(report: Report, *, has_counts: bool = True) -> str:
         ]
     counts = ((source.samples, "sample"), (source.log_lines, "log line"), (source.object_changes, "object change"))
     parts += [f"{count:,} {noun}{'s' if count > 1 else ''}" for count, noun in counts if count and has_counts]
+    if report.profile is not None and report.profile.is_assumed:
+        parts.append("assumed to be KubeRay's")
     return f"{report.operator} operator{version}: {', '.join(parts)}"
 
 

@@ -22,7 +22,7 @@ from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
 from advisor.signals.episodes import CutRules, cut_episodes, set_apart
-from advisor.signals.facts.stated_figures import fill_gaps
+from advisor.signals.facts.stated_figures import fill_signals
 from advisor.signals.metrics.activity import ActivitySeries
 from advisor.signals.metrics.api_server import ApiServerSeries
 from advisor.signals.metrics.client import ClientSeries
@@ -93,7 +93,8 @@ class Observations:
         self._instances = Instances(store)
         self.controllers, self.controllers_left_out = controller_series(store, self._instances)
         self.seen = observe_operator(store, [controller.name for controller in self.controllers])
-        self.choice = chosen or recognise_profile(self.seen)
+        is_about_ray = bool(timeline.changes or digest.records or setup.container)
+        self.choice = chosen or recognise_profile(self.seen, is_about_ray=is_about_ray)
         """The operator's profile and the reason for its choice."""
         self._profile = self.choice.profile
         self._client = ClientSeries(store, self._instances, is_kuberay=self._profile.is_kuberay)
@@ -313,7 +314,7 @@ class Observations:
             lost_leases=self._lost_leases,
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
-        return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
+        return measured if self.stated is None else fill_signals(measured, self.stated)
 
     @cached_property
     def _lease_outages(self) -> tuple[Stop, ...]:

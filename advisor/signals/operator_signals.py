@@ -43,6 +43,13 @@ class SavedMetrics(msgspec.Struct, frozen=True, kw_only=True):
     answer_shares: dict[str, float] = {}  # of all API requests, by HTTP status; known also where no rate is
 
 
+class LoggedThrottling(msgspec.Struct, frozen=True, kw_only=True):
+    """The lines about waits in the client's limiter, in a log that is analysed without samples."""
+
+    line_count: int
+    log_seconds: float  # 0 if the lines have no times
+
+
 class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     """All signals of one operator in one window."""
 
@@ -55,6 +62,7 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     absent_series: tuple[str, ...]  # missing series that this operator should expose
     api_server: ApiServerSignals | None = None  # None if the input has no series of the API server
     saved_metrics: SavedMetrics | None = None  # None unless the figures are from saved scrapes
+    logged_throttling: LoggedThrottling | None = None
     profile: Profile = KUBERAY
     restart_times: tuple[float, ...] = ()  # without rollouts
     work: dict[str, ControllerWork] = msgspec.field(default_factory=dict)

@@ -9,16 +9,11 @@ from typing import Final
 
 import pytest
 
-from advisor.analysis.inputs.file_loading import load_files
-from advisor.analysis.inputs.loading import ignore_progress
-from advisor.analysis.pipeline import make_report
 from advisor.diagnosis.engine import is_cause
 from advisor.model.finding import FindingCode
-from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
-from advisor.sources.forms import FileSpec, open_files
-from tests.pastes import list_scrape_times, paste, save
-from tests.support import SHARED, UNSIMULATED, run
+from tests.pastes import analyse_files, list_scrape_times, paste, save
+from tests.support import SHARED, run
 
 DRAWS: Final = 40
 BACKLOG_KEYS: Final = 20
@@ -55,11 +50,6 @@ def add_up(lines: Sequence[str], family: str) -> float:
 
 def find_deepest(scrapes) -> int:
     return max(range(len(scrapes)), key=lambda index: add_up(scrapes[index][1], DEPTH))
-
-
-def analyse_files(*files: Path) -> Report:
-    with open_files([FileSpec(path) for path in files]) as contents:
-        return make_report(load_files(contents, Setup(), ignore_progress), UNSIMULATED)
 
 
 def analyse_subset(scrapes, last: int, kept: str, random: Random, folder: Path) -> tuple[Report, str]:

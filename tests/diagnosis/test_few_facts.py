@@ -219,3 +219,21 @@ def test_ten_retries_a_second_point_to_the_retry_bucket_without_other_rates():
 def test_few_reconciles_exclude_the_limiter_unless_each_may_create_many_pods(controller, may_be_limiter):
     report = analyse(f"controllers: {{{controller}: {{{BACKLOG}, reconcile_seconds_mean: 30}}}}, client: {{qps: 100}}")
     assert ("client-throttled" in list_candidates(report)) is may_be_limiter
+
+
+@pytest.mark.parametrize(
+    ("other_facts", "first"),
+    [("", "insufficient-data"), (", client: {qps: 5, limiter_wait_seconds_mean: 0.4}", "client-throttled")],
+)
+def test_workers_that_a_timer_needs_are_named_whatever_the_cause(other_facts, first):
+    controller = "max_concurrent_reconciles: 2, reconcile_seconds_mean: 0.6, queue_wait_seconds_mean: 1080"
+    demand = "demand: {objects: {board: 4000}, resync_seconds: 120}"
+    finding = analyse(f"controllers: {{board: {{{controller}}}}}, {demand}{other_facts}").findings[0]
+    assert finding.code == first
+    assert "needs 20 reconcile workers (4,000 objects x 600 ms every 120 s), and it has 2" in finding.summary
+
+
+def test_timer_that_the_workers_can_serve_is_not_named():
+    controller = "max_concurrent_reconciles: 2, reconcile_seconds_mean: 0.6, queue_wait_seconds_mean: 20"
+    demand = "demand: {objects: {board: 40}, resync_seconds: 120}"
+    assert "alone needs" not in analyse(f"controllers: {{board: {{{controller}}}}}, {demand}").findings[0].summary

@@ -1,6 +1,6 @@
 """Combines facts, log lines and scrapes without times into one observation; the most precise source wins."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from copy import copy
 from dataclasses import replace
 from pathlib import Path
@@ -123,9 +123,7 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     # From the most precise to the least.
     precise, rough = [Evidence(_OPTIONS, Facts(operator=OperatorFacts(version=setup.version)))], []
     notes: list[ReadNote] = []
-    groups: set[str] = set()
     for path, excerpt in excerpts.items():
-        groups |= excerpt.groups
         precise.append(Evidence(path.name, msgspec.structs.replace(excerpt.facts, controllers={})))
         rough.append(Evidence(path.name, Facts(controllers=excerpt.facts.controllers)))
     if pasted is not None:
@@ -135,18 +133,17 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
         precise.append(Evidence(scraped.source, scraped.exact))
         rough.insert(0, Evidence(f"{scraped.source}, averages since the process started", scraped.average))
         notes += scraped.notes
-        if chosen is None and operator.name is None:
+        if chosen is None and operator.name is None and not scraped.choice.is_assumed:
             chosen = scraped.choice
     combined = combine((*precise, *stated, *rough))
     is_named = combined.facts.operator.name is not None or combined.facts.controllers
     if chosen is None and not is_named:
-        chosen = _recognise_other_operator(groups, pasted)
+        chosen = _recognise_from_texts(excerpts.values(), pasted)
     if setup.args:
         by_flags, assumed = _arguments(combined.facts, chosen, setup)
         combined = combine((by_flags, *precise, *stated, *rough, assumed))
     origins = Origins(combined.sources, "not in the input")
-    details = Details() if scraped is None else Details(scraped.api_server, scraped.saved_metrics)
-    observed = FactsObservation(combined.facts, chosen, origins, setup, details)
+    observed = FactsObservation(combined.facts, chosen, origins, setup, _collect_details(excerpts.values(), scraped))
     # Only facts files are checked: a scrape's gauges need not agree with its averages since the start.
     contradictions = [note for _, facts in contents.facts for note in note_contradictions(FactsObservation(facts))]
     info = SourceInfo(
@@ -170,13 +167,28 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     return replace(loaded, all_clear=all_clear, remedy=pasted.remedy)
 
 
-def _recognise_other_operator(groups: set[str], pasted: "Pasted | None") -> ProfileChoice | None:
-    """Return the generic profile if the API groups in the log, or its Pod, are not KubeRay's."""
+def _collect_details(excerpts: "Collection[LogExcerpt]", scraped: "ScrapeEvidence | None") -> Details:
+    """Return what the facts leave out; of several logs the first one counts, as it does for their facts."""
+    details = Details(throttling=next((excerpt.throttling for excerpt in excerpts if excerpt.throttling), None))
+    load = next((excerpt.load for excerpt in excerpts if excerpt.load is not None and excerpt.load.keys), None)
+    if load is not None:
+        details = details._replace(keys=load.keys, window=load.window)
+    if scraped is not None:
+        details = details._replace(api_server=scraped.api_server, saved_metrics=scraped.saved_metrics)
+    return details
+
+
+def _recognise_from_texts(excerpts: "Collection[LogExcerpt]", pasted: "Pasted | None") -> ProfileChoice:
+    """Return the profile by the controllers and API groups in the logs, by their Pod, or by any mention of Ray."""
+    groups = {group for excerpt in excerpts for group in excerpt.groups}
+    controllers = {name for excerpt in excerpts for name in excerpt.other_controllers}
+    if controllers and _KUBERAY_GROUP not in groups:
+        return recognise_profile(SeenOperator(controllers=controllers))
     if groups and _KUBERAY_GROUP not in groups:
         return ProfileChoice(profile=GENERIC, why=f"its requests are for {format_names(sorted(groups), 1)}")
     if pasted is not None and pasted.other_operator is not None:
         return ProfileChoice(profile=GENERIC, why=f"the log is that of {pasted.other_operator.name}")
-    return None
+    return recognise_profile(SeenOperator(), is_about_ray=pasted is not None and pasted.is_about_ray)
 
 
 def _read_texts(contents: Contents, progress: Progress) -> "tuple[Contents, dict[Path, LogExcerpt], Pasted | None]":

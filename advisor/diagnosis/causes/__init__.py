@@ -40,6 +40,7 @@ from advisor.diagnosis.causes.long_reconciles import (
     is_scaling_up,
 )
 from advisor.diagnosis.causes.resyncs import (
+    describe_timer_demand,
     get_period_seconds,
     has_just_started,
     is_periodic_backlog,
@@ -71,6 +72,7 @@ __all__ = [
     "count_unfinished_workers",
     "cpu_bound",
     "cpu_share",
+    "describe_timer_demand",
     "do_others_queue",
     "errors_dominate",
     "excess_share",

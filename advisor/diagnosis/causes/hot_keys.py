@@ -20,13 +20,22 @@ def one_key_decides(case: Case) -> bool:
 
 
 def find_hot_key(case: Case) -> KeyLoad | None:
-    """Return the hot key that was reconciled most. Stated figures have no times, so their means have to show it."""
-    stated, limits = case.hottest, case.thresholds
-    if stated is not None and not stated.name:
-        is_looping = get_key_rate(case, stated) >= limits.hot_key_loop_per_second
-        return stated if is_looping or stated.busy_share >= limits.hot_key_share else None
-    hot = (key for key in case.signals.keys if key.hot_share is not None and key.hot_share >= limits.hot_key_share)
-    return max(hot, key=lambda key: key.hot_reconciles or 0, default=None)
+    """Return the hot key that was reconciled most. Without samples, the means of the busiest key may show it too."""
+    busiest, limits = case.hottest, case.thresholds
+    hot = [key for key in case.signals.keys if key.hot_share is not None and key.hot_share >= limits.hot_key_share]
+    if hot:
+        return max(hot, key=lambda key: key.hot_reconciles or 0)
+    if busiest is None or (busiest.name and case.scrapes is not None):
+        return None
+    is_looping = get_key_rate(case, busiest) >= limits.hot_key_loop_per_second
+    return busiest if is_looping or _get_load_share(case, busiest) >= limits.hot_key_share else None
+
+
+def _get_load_share(case: Case, key: KeyLoad) -> float:
+    """Return a key's share of the time, or of the reconciles if the log has one line for each, and so no durations."""
+    if key.name and not key.busy_seconds and case.reconciles:
+        return key.reconciles / case.reconciles
+    return key.busy_share
 
 
 def _waits_for_one_key(controller: ControllerSignals, thresholds: Thresholds) -> bool:

@@ -9,6 +9,7 @@ import math
 from advisor.diagnosis.case import Case
 from advisor.knowledge.defaults import DEFAULT_RESYNC_SECONDS, LEASE_WRITES_PER_SECOND
 from advisor.model.finding import Severity
+from advisor.model.formatting import format_value
 from advisor.model.signals import ControllerSignals
 
 _MIN_RESYNC_SHARE = 0.6
@@ -68,6 +69,29 @@ def _estimate_resync_utilisation(case: Case, controller: ControllerSignals) -> f
     if not period or not objects or not work_seconds or not workers:
         return None
     return objects / period * work_seconds / workers
+
+
+def describe_timer_demand(case: Case) -> str:
+    """Say how many workers a stated period needs, if it alone keeps them all busy; "" otherwise.
+
+    4,000 objects that take 0.6 s each, every 120 s, need 20 workers. That holds whatever makes a reconcile slow.
+    """
+    period = case.signals.demand.resync_seconds.value
+    for controller in case.signals.controllers:
+        objects = case.signals.demand.objects.get(controller.controller)
+        work_seconds, workers = controller.work_seconds_mean.value, controller.max_concurrent_reconciles.value
+        if not period or objects is None or not work_seconds:
+            continue
+        needed = objects.or_else(0.0) * work_seconds / period
+        if needed < _MAX_DRAINING_UTILISATION * (workers or 1.0):
+            continue
+        present = "" if workers is None else f", and it has {workers:.0f}"
+        return (
+            f"The periodic resync of {controller.controller} alone needs {needed:,.{0 if needed >= 10.0 else 1}f} "
+            f"reconcile workers ({objects.or_else(0.0):,.0f} objects x {format_value(work_seconds, 'seconds')} every "
+            f"{period:g} s){present}. A longer period needs fewer."
+        )
+    return ""
 
 
 def _is_most_of_the_load(case: Case, controller: ControllerSignals) -> bool | None:

@@ -1,5 +1,7 @@
 """The operator's own client limiter takes the workers' time."""
 
+from msgspec.structs import replace
+
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, SLIGHT, Candidate, Support, estimate_request_seconds, name_figures
 from advisor.diagnosis.case import Case
@@ -151,17 +153,27 @@ def _list_evidence(case: Case) -> tuple[Evidence, ...]:
             evidence("write latency, estimated from reconcile times", signals.client.inferred_write_seconds_mean),
             evidence("limiter wait of an API request, 0.99 quantile", signals.client.limiter_wait_seconds_p99),
             evidence("longest limiter wait in the log", signals.log.throttle_wait_seconds_peak),
+            _describe_throttling_lines(case),
         ]
-        # An excerpt with two lines in 13 s gives the figure 2, which is no rate. Its longest wait is the evidence.
-        if case.scrapes or causes.throttled_in_log(case) or not signals.log.throttle_wait_seconds_peak.known:
-            label = f"throttling lines {'in the log' if case.scrapes else 'per hour'}"
-            shown.append(evidence(label, signals.log.throttle_lines))
 
     qps = signals.settings.qps
     qps_text = format_setting("qps", qps.value, UNKNOWN_SIGNAL)
     burst_text = format_setting("burst", signals.settings.burst.value, UNKNOWN_SIGNAL)
     text = f"QPS {qps_text}, Burst {burst_text}"
     return (*shown, Evidence(text=text, value=qps.value, unit=Unit.PER_SECOND.value, origin=qps.detail))
+
+
+def _describe_throttling_lines(case: Case) -> Evidence:
+    """Return the lines as they were counted; only a facts file states them for an hour."""
+    lines, logged = case.signals.log.throttle_lines, case.signals.logged_throttling
+    if case.scrapes or lines.value is None:
+        return evidence("throttling lines in the log", lines)
+    if logged is None:
+        hours = case.signals.window.seconds / 3600.0
+        return evidence("throttling lines per hour", replace(lines, value=lines.value / hours))
+    length = f" in {format_value(logged.log_seconds, Unit.SECONDS)}" if logged.log_seconds else ""
+    text = f"throttling lines in the log: {logged.line_count:,}{length}"
+    return Evidence(text=text, value=logged.line_count, unit=Unit.COUNT.value, origin="operator log")
 
 
 def _summarise(case: Case) -> str:

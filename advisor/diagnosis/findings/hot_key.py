@@ -29,7 +29,8 @@ _PAGE = Page(
         "thresholds, and the report says so if yours differ. No other key may wait for a worker. Or, without a "
         "log, keys stay in the queue although workers are idle and one reconcile runs long. Or a controller's objects "
         "are each reconciled every second or faster, for minutes and without creating anything, even if no key waits. "
-        "It begins and ends with the key's own load, and is critical only if the key's own Pods wait."
+        "It begins and ends with the key's own load, and is critical only if the key's own Pods wait. "
+        "Another operator's log is read by the fields that controller-runtime adds to each line."
     ),
     refuted_by="Other keys waiting for a worker so long that it is noticed, or many keys that each come seldom.",
     what_to_do=(
@@ -61,6 +62,7 @@ _BUSY_CORES = 2.0
 _MAX_CREATING_SHARE = 0.1
 """Creations for each reconcile from which the reconciles are real work. Assumed."""
 
+_MAX_NAMED = 2
 _SHOW_WRITERS = ("--output=yaml", "--show-managed-fields")
 
 
@@ -140,6 +142,8 @@ def _examine_loop(case: Case) -> Finding | None:
         return None
     worst = max(looping, key=lambda controller: controller.reconciles_per_second.or_else(0.0))
     keys = _count_keys(case, worst) or 1.0
+    cost = "Nothing waits, but this" if case.waiting_is_known else "This"
+    named = [key for key in case.signals.keys if key.name and key.controller == worst.controller]
     each = format_value(worst.reconciles_per_second.or_else(0.0) / keys, "per_second")
     return finding(
         case,
@@ -148,9 +152,10 @@ def _examine_loop(case: Case) -> Finding | None:
         confidence=Confidence.MEDIUM,
         summary=(
             f"The objects of {worst.controller} ({keys:.0f}) are reconciled {each} each on average, more often than a "
-            "timer causes. Nothing waits, but this costs CPU and API requests."
+            f"timer causes. {cost} costs CPU and API requests."
         ),
         shown=(
+            *(_describe_key(case, key) for key in named[:_MAX_NAMED]),
             evidence(f"reconciles of {worst.controller}", worst.reconciles_per_second),
             evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
             evidence("API requests", case.signals.client.requests_per_second),
@@ -173,7 +178,7 @@ def _examine_one_key(case: Case) -> Finding | None:
     worst = case.longest_waiting or own or case.signals.controllers[0]
     busy_share = 1.0 if key is None else key.busy_share
     name = "" if key is None else _name(key)
-    shown = [] if key is None else [_describe_key(key)]
+    shown = [] if key is None else [_describe_key(case, key)]
     shown += [
         evidence("objects in the backlog, peak", worst.backlog_peak),
         evidence("scrapes with objects waiting while reconcile workers were idle", worst.blocked_ratio),
@@ -205,21 +210,25 @@ def _examine_one_key(case: Case) -> Finding | None:
     return replace(found, until=last) if has_ended else found
 
 
-def _describe_key(key: KeyLoad) -> Evidence:
+def _describe_key(case: Case, key: KeyLoad) -> Evidence:
     """Return a key's share of the time, with its counts where the log gives them."""
-    if key.hot_share is None:
+    if not key.name:
         text = f"{_name(key)}: {key.busy_share:.0%} of the busy time"
         return Evidence(text=text, value=key.busy_share, unit="ratio", origin="facts file")
+    if key.hot_share is None:
+        text = f"{key.controller} {_name(key)}: {key.reconciles} reconciles"
+        return Evidence(text=text, value=key.reconciles, unit="count", origin="operator log")
     text = (
-        f"{key.controller} {_name(key)}: {key.hot_share:.0%} of its controller's busy time, "
-        f"{key.reconciles} reconciles, {key.pods_created} Pods created"
+        f"{key.controller} {_name(key)}: {key.hot_share:.0%} of its controller's busy time, {key.reconciles} reconciles"
     )
+    if case.signals.profile.is_kuberay:
+        text += f", {key.pods_created} Pods created"
     return Evidence(text=text, value=key.hot_share, unit="ratio", origin="operator log")
 
 
 def _name(key: KeyLoad) -> str:
     """Namespace and name; a facts file may give the controller's hottest key without a name."""
-    return f"{key.namespace}/{key.name}" if key.name else f"the busiest object of {key.controller}"
+    return key.full_name if key.name else f"the busiest object of {key.controller}"
 
 
 def _list_steps(key: KeyLoad | None) -> tuple[str, ...]:
@@ -228,7 +237,10 @@ def _list_steps(key: KeyLoad | None) -> tuple[str, ...]:
     if causes.is_scaling_up(key):
         why = f"{key.namespace}/{key.name} gets its Pods one after another ({key.pods_created} here)"
         return (f"split the worker group over several clusters, or make the API server faster: {why}",)
-    words = ("kubectl", "get", f"{key.controller}/{key.name}", f"--namespace={key.namespace}", *_SHOW_WRITERS)
+    # A controller is named after its kind, unless its author has chosen a name such as "pod-gc".
+    kind = key.controller if key.controller.isalnum() else "KIND"
+    namespace = (f"--namespace={key.namespace}",) if key.namespace else ()
+    words = ("kubectl", "get", f"{kind}/{key.name}", *namespace, *_SHOW_WRITERS)
     return ("find the client that keeps writing to it, and make it write less", shlex.join(words))
 
 

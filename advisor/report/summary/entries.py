@@ -33,6 +33,10 @@ _MAX_LISTED: Final = 3
 _MAX_PHASES: Final = 4
 _USER_QUANTITIES: Final = ("ready_seconds_mean", "queue_wait_seconds_mean", "limiter_wait_seconds_mean")
 """Predicted quantities, the most noticeable first."""
+_ASSUMED_OPERATOR: Final = (
+    "The input does not name its operator, and these flags and values are KubeRay's. For another operator, add "
+    "--profile generic."
+)
 # Ranks of the entries that a terminal may leave out; it begins with the highest.
 _IMPORTANT, _USEFUL, _EXTRA = 1, 2, 3
 
@@ -192,6 +196,8 @@ def _make_change(report: Report) -> Iterator[Block]:
     yield Entry("Limit", [limit], rank=_IMPORTANT if steps.is_step_back(report) else _EXTRA)
     if risk := describe_risk(report):
         yield Entry("Risk", [Paragraph(risk)], rank=_USEFUL)
+    if report.profile is not None and report.profile.is_assumed:
+        yield Entry("Assumed", [Paragraph(_ASSUMED_OPERATOR)])
     blocks: list[Block] = []
     for patch in choose_patches(advice.patches):
         title = Paragraph(patch.title, is_note=True)

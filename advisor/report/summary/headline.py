@@ -164,13 +164,14 @@ def _describe_standout(report: Report, *, is_over: bool) -> str:
     """Name the object with its writer, or the namespace, that causes most of the load, as a further sentence."""
     verb = "caused" if is_over else "causes"
     first = report.findings[0]
-    hot = [key for key in report.keys if key.hot_share and first.subject == f"{key.namespace}/{key.name}"]
+    hot = [key for key in report.keys if key.hot_share and first.subject == key.full_name]
     for key in hot or report.keys[:1]:
         if key.name and (key in hot or (key.busy_share >= _STANDOUT_SHARE and len(report.keys) > 1)):
             kind = format_kind(key.controller)
-            share = f"{key.hot_share:.0%} of the {kind} controller's" if key in hot else f"{key.busy_share:.0%} of the"
+            own = kind.removesuffix(" object")
+            share = f"{key.hot_share:.0%} of the {own} controller's" if key in hot else f"{key.busy_share:.0%} of the"
             writer = key.writer and f"; most of its changes {'came' if is_over else 'come'} from {key.writer}"
-            return f" {capitalise(kind)} {key.namespace}/{key.name} {verb} {share} load{writer}."
+            return f" {capitalise(kind)} {key.full_name} {verb} {share} load{writer}."
     for load in report.namespaces[:1]:
         if load.busy_share >= _STANDOUT_SHARE and len(report.namespaces) > 1:
             return f" Namespace {load.namespace} {verb} {load.busy_share:.0%} of the load."

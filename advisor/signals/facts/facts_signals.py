@@ -1,7 +1,7 @@
 """Signals from a facts file instead of samples.
 
 A missing fact is an unknown signal, unless it follows from the others by operational laws. A facts file has rates and
-means but no window, so counts are those of one hour.
+means but no window, so counts are those of one hour. Beside a log with reconciles, they are those of the log's time.
 """
 
 from collections.abc import Mapping, Sequence
@@ -36,10 +36,10 @@ from advisor.model.signals import (
     TimeBudget,
 )
 from advisor.signals.episodes import CutRules
-from advisor.signals.facts.stated_figures import FACTS_FILE, Origins, fill_gaps
+from advisor.signals.facts.stated_figures import FACTS_FILE, Origins, fill_signals
 from advisor.signals.laws import complete
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget, with_external_share
-from advisor.signals.operator_signals import OperatorSignals, SavedMetrics
+from advisor.signals.operator_signals import LoggedThrottling, OperatorSignals, SavedMetrics
 from advisor.signals.settings import apply_arguments, fill_cpu_limit
 
 _Group = TypeVar("_Group", bound=msgspec.Struct)
@@ -61,6 +61,9 @@ class Details(NamedTuple):
 
     api_server: ApiServerSignals | None = None
     saved_metrics: SavedMetrics | None = None
+    throttling: LoggedThrottling | None = None
+    keys: tuple[KeyLoad, ...] = ()  # the busiest objects of a log
+    window: Window = HOUR  # the time of that log, in which they were counted
 
 
 _NO_DETAILS: Final = Details()
@@ -80,6 +83,8 @@ class FactsObservation:
         setup: Setup | None = None,
         details: Details = _NO_DETAILS,
     ) -> None:
+        self.window = details.window
+        """The time that counts are about."""
         seen = SeenOperator(operator=facts.operator.name, controllers=tuple(facts.controllers))
         self.choice = chosen or recognise_profile(seen)
         """The operator's profile and the reason for its choice."""
@@ -88,7 +93,7 @@ class FactsObservation:
             for kind, count in facts.demand.objects.items()
         }
         stated = Figures(
-            window=HOUR,
+            window=self.window,
             settings=_settings(facts, self.choice.profile),
             controllers=tuple(_controller(origins, name, controller) for name, controller in facts.controllers.items()),
             client=_client(origins, facts.client, details.saved_metrics),
@@ -99,18 +104,17 @@ class FactsObservation:
         if setup is not None and setup.args:
             settings = apply_arguments(figures.settings, setup, self.choice.profile)
             figures = msgspec.structs.replace(figures, settings=settings)
-        signals = _operator_signals(origins, figures, facts, self.choice.profile)
-        self._signals = msgspec.structs.replace(
-            signals, api_server=details.api_server, saved_metrics=details.saved_metrics
-        )
+        self._signals = _operator_signals(origins, figures, facts, self.choice.profile, details)
 
     def episodes(self, rules: CutRules) -> tuple[Episode, ...]:
         """Return the single episode."""
-        return (Episode(EpisodeKind.LOAD, HOUR, "what the facts file describes, over one hour of its rates"),)
+        is_nominal = self.window == HOUR
+        about = "what the facts file describes, over one hour of its rates" if is_nominal else "the time of the log"
+        return (Episode(EpisodeKind.LOAD, self.window, about),)
 
     def signals(self, window: Window) -> OperatorSignals:
         """Return all signals."""
-        return self._signals if self.stated is None else fill_gaps(self._signals, self.stated, "", [])
+        return self._signals if self.stated is None else fill_signals(self._signals, self.stated)
 
     def with_cpu_limit(self, limit: Setting) -> "FactsObservation":
         """Return the observation with a CPU limit, for one that states none."""
@@ -123,34 +127,34 @@ class FactsObservation:
         limited._signals = msgspec.structs.replace(self._signals, settings=settings, process=process)  # noqa: SLF001 - its own class
         return limited
 
-    @property
-    def window(self) -> Window:
-        """The nominal window."""
-        return HOUR
 
-
-def _operator_signals(origins: Origins, figures: Figures, facts: Facts, profile: Profile) -> OperatorSignals:
+def _operator_signals(
+    origins: Origins, figures: Figures, facts: Facts, profile: Profile, details: Details
+) -> OperatorSignals:
     controllers, client, process = figures.controllers, figures.client, figures.process
     external = _signals(origins, ExternalSignals, "external", facts.external)
     outside = frozenset(name for name in facts.controllers if not profile.stays_inside(find_controller(name)))
     # If external calls are stated, controllers that the profile does not know may make them.
     callers = profile.external_callers | (frozenset() if facts.external.call_seconds_mean is None else outside)
-    inferred = inferred_write_seconds(controllers, client, process, HOUR, outside)
-    budget = time_budget(controllers, client, process, HOUR, callers)
+    inferred = inferred_write_seconds(controllers, client, process, figures.window, outside)
+    budget = time_budget(controllers, client, process, figures.window, callers)
     return OperatorSignals(
-        window=HOUR,
+        window=figures.window,
         settings=figures.settings,
         controllers=controllers,
         client=msgspec.structs.replace(client, inferred_write_seconds_mean=inferred),
         process=process,
         demand=figures.demand,
-        log=_log(origins, facts.client),
+        log=_log(origins, facts.client, details),
         external=external,
         budget=_with_external_calls(origins, budget, external, controllers, callers),
-        keys=_keys(controllers, figures.demand),
+        keys=_join_keys(details.keys, _keys(controllers, figures.demand)),
         namespaces=(),
         queue=facts.operator.queue,
         absent_series=facts.missing_metrics,
+        api_server=details.api_server,
+        saved_metrics=details.saved_metrics,
+        logged_throttling=details.throttling,
         profile=profile,
     )
 
@@ -249,8 +253,12 @@ def _client(origins: Origins, facts: ClientFacts, saved: SavedMetrics | None) ->
     )
 
 
-def _log(origins: Origins, facts: ClientFacts) -> LogSignals:
+def _log(origins: Origins, facts: ClientFacts, details: Details) -> LogSignals:
     """Return the signals of the operator's log; facts contain only its throttling lines."""
+    lines = facts.throttle_lines_per_hour
+    if lines is not None and details.window != HOUR:
+        stated_lines = lines * details.window.seconds / HOUR.seconds
+        lines = stated_lines if details.throttling is None else details.throttling.line_count
     return _signals(
         origins,
         LogSignals,
@@ -258,9 +266,7 @@ def _log(origins: Origins, facts: ClientFacts) -> LogSignals:
         None,
         throttled_kind="",
         commonest_error="",
-        throttle_lines=_signal(
-            origins, facts.throttle_lines_per_hour, "throttle_lines", "client.throttle_lines_per_hour"
-        ),
+        throttle_lines=_signal(origins, lines, "throttle_lines", "client.throttle_lines_per_hour"),
         throttle_wait_seconds_peak=_lower_bound(
             origins, facts.limiter_wait_seconds_max, "throttle_wait_seconds_peak", "client.limiter_wait_seconds_max"
         ),
@@ -326,8 +332,15 @@ def _settings(facts: Facts, profile: Profile) -> Settings:
     )
 
 
+def _join_keys(named: tuple[KeyLoad, ...], nameless: tuple[KeyLoad, ...]) -> tuple[KeyLoad, ...]:
+    """Return the keys of a log, and those without a name for the other controllers, the busiest first."""
+    logged = {key.controller for key in named}
+    keys = (*named, *(key for key in nameless if key.controller not in logged))
+    return tuple(sorted(keys, key=lambda key: -key.busy_seconds))
+
+
 def _keys(controllers: tuple[ControllerSignals, ...], demand: DemandSignals) -> tuple[KeyLoad, ...]:
-    """Return a key without a name for each controller with a known hottest key, the busiest first.
+    """Return a key without a name for each controller with a known hottest key.
 
     With few objects one of them has at least the average share of the reconciles.
     """
@@ -355,4 +368,4 @@ def _keys(controllers: tuple[ControllerSignals, ...], demand: DemandSignals) -> 
                 pods_created=0,
             )
         )
-    return tuple(sorted(keys, key=lambda key: -key.busy_seconds))
+    return tuple(keys)

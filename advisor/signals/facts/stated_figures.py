@@ -10,7 +10,8 @@ from advisor.knowledge.profile import Profile
 from advisor.knowledge.versions import find_controller
 from advisor.model.inputs.settings import Setting
 from advisor.model.signal import Signal, Unit, Window
-from advisor.model.signals import ControllerSignals, TimeBudget
+from advisor.model.signals import ControllerSignals, KeyLoad, TimeBudget
+from advisor.signals.operator_signals import OperatorSignals
 
 _Value = TypeVar("_Value")
 _MATERIAL_FACTOR: Final = 1.5
@@ -76,6 +77,24 @@ def fill_gaps(measured: _Value, stated: _Value, name: str, differences: list[str
         case ((None | "unknown" | ()), _):
             result = stated
     return cast("_Value", result)
+
+
+def fill_signals(measured: OperatorSignals, stated: OperatorSignals) -> OperatorSignals:
+    """Fill the gaps of the signals of one window with stated ones, which are about another window."""
+    keys = (_move_key(key, stated.window, measured.window) for key in stated.keys)
+    return fill_gaps(measured, msgspec.structs.replace(stated, keys=tuple(filter(None, keys))), "", [])
+
+
+def _move_key(key: KeyLoad, source: Window, target: Window) -> KeyLoad | None:
+    """Return a key's load for another window, at the same rate; None for a hot key whose time is outside of it."""
+    reconciles = round(key.reconciles * target.seconds / source.seconds)
+    if key.since is None or key.last is None:
+        return msgspec.structs.replace(key, reconciles=reconciles)
+    shared_seconds = target.overlap(key.since, key.last)
+    if not shared_seconds:
+        return None
+    reconciles = round((key.hot_reconciles or 0) * shared_seconds / (key.last - key.since))
+    return msgspec.structs.replace(key, reconciles=reconciles, hot_reconciles=reconciles)
 
 
 def _fill_signal(measured: Signal, stated: Signal, name: str, differences: list[str]) -> Signal:

@@ -6,9 +6,9 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from copy import copy
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
-import msgspec
+from msgspec.structs import replace
 
 from advisor.knowledge.logs import (
     DISCOVERY_QUERY,
@@ -22,17 +22,15 @@ from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts, Proc
 from advisor.model.inputs.source_data import LogRecord, ReadNote, Subject
 from advisor.model.signal import Window
 from advisor.signals.objects.log_signals import LogDigest
+from advisor.signals.operator_signals import LoggedThrottling
+from advisor.sources.logs.logged_load import LoggedLoad, measure_load
 from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.text.log_time import STAMP, LogClock, parse_delay
 
 _HOUR_SECONDS: Final = 3600.0
-_SHORTEST_SECONDS: Final = 60.0
-"""Shortest log that gives rates and shares of time, since a poll or burst takes seconds."""
-_MIN_RECONCILES: Final = 20
 _MIN_RATE_LINES: Final = 3
 """One burst can cause two throttling lines, so fewer than this show no rate."""
 _EDGE_LINES: Final = 20
-_LONGEST_SECONDS: Final = 24 * _HOUR_SECONDS
 _THROTTLED: Final = re.compile(
     r"(?:Throttling request took|Waited for(?= \S+ due to client-side throttling)) (?P<text>[\d.hmsuµμn]+)"
     r"|Waited before sending request\b.*?\bdelay\\?\"?\s*[=:]\s*\\?\"?(?P<field>[\d.hmsuµμn]+)",
@@ -55,6 +53,17 @@ class LogExcerpt(NamedTuple):
     groups: frozenset[str]  # API groups of controllers and throttled requests; they identify the operator
     lines: int
     notes: tuple[ReadNote, ...]  # what was skipped
+    load: LoggedLoad | None = None
+    throttling: LoggedThrottling | None = None
+    other_controllers: frozenset[str] = frozenset()  # that are not KubeRay's; they too identify the operator
+
+    def with_load(self, load: LoggedLoad) -> "LogExcerpt":
+        """Return the excerpt with a load, whose figures are added to the facts."""
+        controllers = dict(self.facts.controllers)
+        for name, figures in load.controllers.items():
+            workers = controllers.get(name, ControllerFacts()).max_concurrent_reconciles
+            controllers[name] = replace(figures, max_concurrent_reconciles=workers)
+        return self._replace(facts=replace(self.facts, controllers=controllers), load=load)
 
 
 class _TimeRange:
@@ -123,12 +132,19 @@ class _ThrottleScanner:
             elif klog is not None:
                 undated.take(self._clock.seconds(f"{_LEAP_YEAR}{klog[1]}T{klog[2]}"))
 
-    def measure_throttling_per_hour(self) -> float | None:
-        """Return the rate of throttling lines over the log's own length, if they are enough to show one."""
+    def count_throttling(self) -> LoggedThrottling | None:
+        """Return the throttling lines and the log's own length; None without such a line."""
         count, dated, undated = len(self.waits) + self.refusals, copy(self.dated), copy(self._undated)
         for line in (*self._first_lines, *self._last_lines):  # the parser skips most lines of other operators
             self._note_time(line.decode("utf-8", "replace"), dated, undated)
-        seconds = max(dated.window.seconds, undated.window.seconds) + THROTTLE_LINE_INTERVAL_SECONDS
+        seconds = max(dated.window.seconds, undated.window.seconds)
+        return LoggedThrottling(line_count=count, log_seconds=seconds) if count else None
+
+    def estimate_per_hour(self, throttling: LoggedThrottling | None) -> float | None:
+        """Return the rate of throttling lines over the log's own length, if they are enough to show one."""
+        if throttling is None:
+            return None
+        count, seconds = throttling.line_count, throttling.log_seconds + THROTTLE_LINE_INTERVAL_SECONDS
         has_rate = min(count, seconds / THROTTLE_LINE_INTERVAL_SECONDS) >= _MIN_RATE_LINES
         return count * _HOUR_SECONDS / seconds if has_rate else self.per_hour(count)
 
@@ -143,49 +159,22 @@ class _ThrottleScanner:
 def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None] = lambda _: None) -> LogExcerpt:
     """Return the figures of a log's lines, the oldest first; ``on_record`` is called for each record."""
     scanner, digest = _ThrottleScanner(), LogDigest()
-    workers: dict[str, float] = {}
+    workers: dict[str, ControllerFacts] = {}
     for record in LogParser().records(scanner.scan(lines)):
         digest.add(record)
         on_record(record)
         scanner.dated.take(record.time)
         if record.subject is Subject.WORKERS_STARTED and record.controller:
             if record.detail.isdigit() and int(record.detail):
-                workers[record.controller] = float(record.detail)
+                workers[record.controller] = ControllerFacts(max_concurrent_reconciles=float(record.detail))
+    throttling = scanner.count_throttling()
     facts = Facts(
-        controllers=_controllers(digest, scanner.dated, workers),
+        controllers=workers,
         client=ClientFacts(
             limiter_wait_seconds_max=max(scanner.waits, default=None),
-            throttle_lines_per_hour=scanner.measure_throttling_per_hour(),
+            throttle_lines_per_hour=scanner.estimate_per_hour(throttling),
         ),
         process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(max(scanner.lease_lines.values(), default=0))),
     )
-    return LogExcerpt(facts, frozenset(scanner.groups), scanner.lines, ())
-
-
-def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]) -> dict[str, ControllerFacts]:
-    """Compute each controller's facts, with rates for a sufficiently long log."""
-    figures: dict[str, dict[str, Any]] = {name: {"max_concurrent_reconciles": count} for name, count in workers.items()}
-    window = times.window
-    if not _SHORTEST_SECONDS <= window.seconds <= _LONGEST_SECONDS:
-        return {name: msgspec.convert(values, ControllerFacts) for name, values in figures.items()}
-    by_controller: dict[str, list[Any]] = {}
-    for key, totals in digest.totals(window).items():
-        by_controller.setdefault(key.controller, []).append(totals)
-    for name, keys in by_controller.items():
-        reconciles = round(sum(key.reconciles for key in keys))
-        busy = sum(key.busy_seconds for key in keys)
-        if not name or reconciles < _MIN_RECONCILES:
-            continue
-        figures.setdefault(name, {}).update(
-            distinct_keys=len(keys),
-            counted_reconciles=reconciles,
-            reconciles_per_second=reconciles / window.seconds,
-            error_ratio=min(1.0, sum(key.errors for key in keys) / reconciles),
-        )
-        if busy > 0.0:
-            figures[name].update(
-                active_workers_mean=busy / window.seconds,
-                reconcile_seconds_mean=busy / reconciles,
-                hottest_key_share=max(key.busy_seconds for key in keys) / busy,
-            )
-    return {name: msgspec.convert(values, ControllerFacts) for name, values in figures.items()}
+    excerpt = LogExcerpt(facts, frozenset(scanner.groups), scanner.lines, (), throttling=throttling)
+    return excerpt.with_load(measure_load(digest, scanner.dated.window, has_every_reconcile=True))

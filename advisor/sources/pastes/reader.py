@@ -42,6 +42,7 @@ from advisor.sources.pastes.objects import PastedState, make_snapshot
 from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, count_unsearched_lines, list_ray_texts
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
+from advisor.sources.pastes.standard_fields import OtherReconciles
 from advisor.sources.pastes.text import clean_line
 from advisor.sources.text.log_time import STAMP, LogClock
 from advisor.sources.text.text_stream import LineReader
@@ -83,6 +84,7 @@ class Pasted(NamedTuple):
     signs: Signs
     other_operator: ObjectId | None = None  # the Pod or Deployment of the log, if nothing in the texts is about Ray
     remedy: str = ""  # for lines that are no fault, but cost time
+    is_about_ray: bool = False  # whether any text names Ray, its objects or its Pods
 
 
 class _Harmless(NamedTuple):
@@ -134,8 +136,9 @@ class PasteReader:
             entries = reversed(kept) if is_newest_first(kept) else kept
         tracker = Judge()
         cleaned = (clean_line(line).encode() for line in head)  # the log's own times count more than a prefix
-        errors = LogErrors(tracker, _find_first_time(cleaned) or _find_first_time(head) or self._saved_at)
-        excerpt = summarise_log(errors.scan(EnvelopeRemover().remove(entries)), errors.add_record)
+        reference = _find_first_time(cleaned) or _find_first_time(head) or self._saved_at
+        errors = LogErrors(tracker, reference)
+        excerpt = _summarise(errors.scan(EnvelopeRemover().remove(entries)), errors, reference)
         others = output.other_lines[other_lines:]
         ray_texts = list(list_ray_texts(others, output.containers))
         self._ray_texts += ray_texts
@@ -156,6 +159,7 @@ class PasteReader:
         of_states = pasted.judge_log(errors.judge_states(), errors.end, is_excerpt=is_excerpt)
         self._state_reasons += add_logged_times(of_states, is_dated=errors.has_dates)
         messages = [reader.problem, *_describe_other_errors(errors, reasons), *cuts]
+        messages += [] if excerpt.load is None else [excerpt.load.note]
         if is_other_program(self._last_lines[-1]):
             messages += [f"{_OTHER_PROGRAM}: {_quote(reason.message)}" for reason in reasons if reason.is_operator]
             reasons = tuple(reason for reason in reasons if not reason.is_operator)
@@ -172,8 +176,9 @@ class PasteReader:
         self._notes += [ReadNote(where=path.name, message=message) for message in messages if message]
         self._longest_wait_seconds = max(self._longest_wait_seconds, excerpt.facts.client.limiter_wait_seconds_max or 0)
         # A ticket about Ray may also have the log of Kueue or another controller.
-        is_about_ray = _ABOUT_RAY.search(self._last_lines[-1]) is not None
-        return excerpt if is_about_ray else excerpt._replace(groups=excerpt.groups | errors.groups)
+        if _ABOUT_RAY.search(self._last_lines[-1]):
+            return excerpt._replace(other_controllers=frozenset())
+        return excerpt._replace(groups=excerpt.groups | errors.groups)
 
     def finish(self) -> Pasted:
         """Return what the files state."""
@@ -225,7 +230,7 @@ class PasteReader:
             notes.insert(0, ReadNote(where=where, message=_CHECK_MANIFEST))
         notes = [*_describe_harmless(self._harmless, joined), *self._notes, *notes]
         remedy = find_remedy({lines.meaning for lines in self._harmless})
-        return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other, remedy)
+        return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other, remedy, is_about_ray)
 
     def _describe_all_clear(self, snapshot: PastedState, *, has_unread_error: bool) -> str:
         """Return what to say if neither a reason nor a figure shows a cause."""
@@ -240,6 +245,15 @@ class PasteReader:
             return "The errors in the input are usual for a moment, and a fault if they repeat for minutes"
         may_explain = any(lines.may_explain for lines in self._harmless)
         return f"The errors in the input are {'usually harmless' if may_explain else 'harmless'}"
+
+
+def _summarise(lines: Iterable[bytes], errors: LogErrors, reference: float) -> LogExcerpt:
+    """Return the figures of a log: with the load of KubeRay's controllers, or else with that of others."""
+    others = OtherReconciles(reference)
+    excerpt = summarise_log(others.scan(lines), errors.add_record)
+    if excerpt.facts.controllers or not others.controllers:
+        return excerpt
+    return excerpt.with_load(others.measure_load())._replace(other_controllers=frozenset(others.controllers))
 
 
 def _make_refusal(
