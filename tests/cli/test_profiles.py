@@ -120,6 +120,7 @@ class TestReports:
             "name": "kuberay",
             "title": "KubeRay",
             "why": Mentions("raycluster, rayjob, rayservice"),
+            "is_assumed": False,
         }
 
     def test_custom_profile_supplies_flags_and_defaults(
@@ -204,6 +205,7 @@ class TestOtherCommands:
             "name": "cert-manager",
             "title": "cert-manager",
             "why": "the recording says so",
+            "is_assumed": False,
         }
         assert report(capsys, "--recording", str(tmp_path / "seen"))["profile"]["name"] == "generic"
 

@@ -49,12 +49,8 @@ class OtherReconciles:
         if not controller or not name or controller in KUBERAY.recognised_by.controllers:
             return
         self.controllers.add(controller)
-        stamp = fields.get("ts")
-        try:
-            time = (
-                self._clock.seconds_without_year(*stamp) if isinstance(stamp, KlogTime) else self._clock.seconds(stamp)
-            )
-        except (ValueError, OverflowError):
+        time = self._read_time(fields.get("ts"))
+        if not time:
             return
         record = LogRecord(
             time=time,
@@ -65,3 +61,12 @@ class OtherReconciles:
             reconcile_id=as_text(fields.get(RECONCILE_ID_FIELD)),
         )
         self._digest.add(record)
+
+    def _read_time(self, stamp: object) -> float:
+        """Return the Unix time of a line; 0 if it has none that can be read."""
+        try:
+            if isinstance(stamp, KlogTime):
+                return self._clock.seconds_without_year(*stamp)
+            return self._clock.seconds(stamp)
+        except (ValueError, OverflowError):
+            return 0.0
