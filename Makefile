@@ -236,6 +236,7 @@ week: .venv-test/.stamp ## watch a simulated healthy week; fails unless the plat
 regret: .venv-test/.stamp ## follow the advice on drawn loads and write docs/validation/regret.md (the first run takes the longest)
 	$(TEST)/python -m benchmarks.regret
 	$(TEST)/python -m benchmarks.regret.changing
+	$(TEST)/python -m benchmarks.regret.closed_loop
 
 .PHONY: mutants
 mutants: .venv-test/.stamp .venv-mutants/.stamp ## put drawn mistakes into the modules that decide, and list those that their tests miss

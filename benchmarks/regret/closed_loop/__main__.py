@@ -1,0 +1,52 @@
+"""Follows the advice during drawn backlogs, beside simple rules: ``python -m benchmarks.regret.closed_loop --help``.
+
+It prints the totals of each story, and tables that it also writes into the manual if it ran the published seeds.
+"""
+
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
+from typing import Final
+
+from benchmarks.regret.closed_loop.stories import draw_story
+from benchmarks.regret.closed_loop.table import format_tables
+from benchmarks.regret.closed_loop.timeline import describe_trial
+from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, run_trial
+from benchmarks.regret.command import make_parser, publish
+from benchmarks.regret.earlier_advisor import extract_earlier
+
+PUBLISHED_SEEDS: Final = range(30)
+"""Draw the first at random, and draw again after a change that was made with these in view.
+
+The advice was developed with these seeds, so they are not unseen: 0 to 29.
+"""
+
+
+def main() -> None:
+    """Run the trials in parallel."""
+    parser = make_parser("benchmarks.regret.closed_loop", "Follow the advice during drawn backlogs.", EARLIER)
+    parser.add_argument("--policy", action="append", choices=POLICIES, help="run only this policy; may be repeated")
+    given = parser.parse_args()
+    policies = [policy for policy in POLICIES if policy in (given.policy or POLICIES)]
+    if given.without_advice:
+        policies = [policy for policy in policies if policy != ADVICE]
+    if given.without_earlier:  # the rules begin after its first notice, so they are left out too
+        policies = [policy for policy in policies if policy == ADVICE]
+    if not policies:
+        parser.error("these options leave no policy to run")
+    if policies != [ADVICE]:
+        extract_earlier(given.cache, EARLIER)  # before several processes need it
+    timelines = policies[:1] if given.verbose else []
+    stories = [draw_story(seed) for seeds in given.seeds or [PUBLISHED_SEEDS] for seed in seeds]
+    trials = []
+    with ProcessPoolExecutor(given.jobs) as pool:
+        for trial in pool.map(partial(run_trial, cache=given.cache, policies=policies), stories):
+            trials.append(trial)
+            print("\n".join(describe_trial(trial, timelines)), flush=True)
+    tables = format_tables(trials)
+    print(tables, end="")
+    if not given.seeds and len(policies) == len(POLICIES):
+        publish("closed-loop", tables)
+
+
+if __name__ == "__main__":
+    main()

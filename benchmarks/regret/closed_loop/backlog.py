@@ -1,0 +1,92 @@
+"""Judges what the service said about a backlog, by the true backlog. The lab's shifts use these rules too.
+
+Suppose that a backlog drains at minute 10, and that its last late request is served at minute 16. An estimated end is
+then right if it is 4 to 9 minutes away, which is the true 6 minutes divided or multiplied by 1.5.
+"""
+
+from bisect import bisect_right
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from benchmarks.regret.closed_loop.run import Reading, Sample
+
+_TREND_SECONDS: Final = 60.0
+_MAX_ERROR_RATIO: Final = 1.5
+_MAX_ERROR_SECONDS: Final = 60.0
+MAX_SILENT_SECONDS: Final = 300.0
+_MIN_GROWTH_TURNS: Final = 10
+"""A backlog that grows by fewer turns in five minutes may do so by chance."""
+
+
+class EstimatedEnd(NamedTuple):
+    """One reading of a draining backlog. Both ends are counted from that reading."""
+
+    seconds: float
+    true_seconds: float
+    estimated_seconds: float | None  # None if the service named no end
+
+    @property
+    def is_right(self) -> bool:
+        """Whether there is an end, within a factor of 1.5 or a minute of the true one."""
+        if self.estimated_seconds is None:
+            return False
+        is_within_ratio = 1.0 / _MAX_ERROR_RATIO <= self.estimated_seconds / self.true_seconds <= _MAX_ERROR_RATIO
+        return is_within_ratio or abs(self.estimated_seconds - self.true_seconds) <= _MAX_ERROR_SECONDS
+
+
+def list_estimated_ends(
+    samples: Sequence[Sample], readings: Sequence[Reading], surprises: Sequence[float]
+) -> Iterator[EstimatedEnd]:
+    """Return the readings at which the backlog truly drained.
+
+    A backlog drains if a request is late, and fewer turns are owed than a minute before. It is gone when no waiting
+    request is late. Nobody can foresee a rollout or a new burst, so a reading does not count if one of the `surprises`
+    lies between the minute before it and the backlog's end. Nor does it count if the backlog outlasts the samples.
+    """
+    for reading in readings:
+        now = reading.seconds
+        present, earlier = _get_sample(samples, now), _get_sample(samples, now - _TREND_SECONDS)
+        if not present.late_count or present.owed_turns >= earlier.owed_turns:
+            continue
+        gone = next((sample.seconds for sample in samples if sample.seconds > now and not sample.late_count), None)
+        if gone is None or any(now - _TREND_SECONDS < surprise < gone for surprise in surprises):
+            continue
+        estimated_seconds = None if reading.clears_seconds is None else reading.clears_seconds - now
+        yield EstimatedEnd(now, gone - now, estimated_seconds)
+
+
+def find_silence(samples: Sequence[Sample], readings: Sequence[Reading], sufficient: Sequence[Sample]) -> float | None:
+    """Return the end of the first five minutes without values, in which a backlog grew that settings could stop.
+
+    A request must be late at each of those readings, and the backlog must grow in both halves of that time. Settings
+    could stop it if it grows at most half as much in `sufficient`, the samples of a run with sufficient settings.
+    """
+    silent_since: float | None = None
+    for reading in readings:
+        now = reading.seconds
+        if reading.values or not _get_sample(samples, now).late_count:
+            silent_since = None
+            continue
+        if silent_since is None:
+            silent_since = now
+        if now - silent_since >= MAX_SILENT_SECONDS and _has_grown_needlessly(samples, sufficient, now):
+            return now
+    return None
+
+
+def _has_grown_needlessly(samples: Sequence[Sample], sufficient: Sequence[Sample], now: float) -> bool:
+    begin, middle = now - MAX_SILENT_SECONDS, now - MAX_SILENT_SECONDS / 2.0
+    growth = _measure_growth(samples, begin, now)
+    has_kept_growing = _measure_growth(samples, begin, middle) > 0 and _measure_growth(samples, middle, now) > 0
+    could_be_stopped = _measure_growth(sufficient, begin, now) <= growth / 2.0
+    return growth >= _MIN_GROWTH_TURNS and has_kept_growing and could_be_stopped
+
+
+def _measure_growth(samples: Sequence[Sample], since: float, until: float) -> int:
+    return _get_sample(samples, until).owed_turns - _get_sample(samples, since).owed_turns
+
+
+def _get_sample(samples: Sequence[Sample], seconds: float) -> Sample:
+    """Return the last sample up to a time; before all samples, the first."""
+    index = bisect_right(samples, seconds, key=lambda sample: sample.seconds)
+    return samples[max(0, index - 1)]
