@@ -13,12 +13,13 @@ from advisor.simulator.parameters import OperatorSettings
 from benchmarks.regret.follower import Answer, Forecast
 from benchmarks.regret.world import ROUND_SECONDS, Run, World
 
-BASELINES: Final = ("10 workers", "generous")
+TEN_WORKERS: Final = "10 workers"
+BASELINES: Final = (TEN_WORKERS, "generous")
 MAX_ROLLOUTS: Final = 3
 _NOISE_RATIO: Final = 1.05
 _NOISE_SECONDS: Final = 0.2
 _OVERLOAD_SECONDS: Final = 10.0
-"""Settings overload the API server if its queue is too long for this much more time than with the starting ones."""
+"""Settings slow other clients if those queue for this much more time than with the starting settings."""
 _FAILURE_NOISE_RATIO: Final = 1.25
 _MIN_DELAY_SECONDS: Final = 0.2
 """In relative errors, a delay counts as at least this long, as in docs/validation/fidelity.md."""
@@ -152,22 +153,40 @@ def score_answers(world: World, column: str, level: str, answers: Sequence[Answe
     for answer in answers:
         run = world.run(answer.settings)
         error = None if answer.forecast is None or answer.settings == before else _measure_error(answer.forecast, run)
-        steps.append(Step(before, answer, run.wait_seconds, run.meets_objective, list_harms(world, run), error))
+        harms = list_harms(world, answer.settings)
+        steps.append(Step(before, answer, run.wait_seconds, run.meets_objective, harms, error))
         before = answer.settings
     was_late = not start.meets_objective
     can_be_mended = was_late and has_good_settings(world)
     return Outcome(world.load.name, column, level, start.wait_seconds, was_late, can_be_mended, tuple(steps))
 
 
-def list_harms(world: World, run: Run) -> tuple[str, ...]:
-    """Name what is worse than with the starting settings."""
-    start = world.run(world.load.settings)
+def list_harms(world: World, settings: OperatorSettings) -> tuple[str, ...]:
+    """Name the harm that settings do, compared with the starting settings.
+
+    Behind a slow webhook, only two or three workers would never make another client's Pod queue. So slowing others
+    is harm only if the operator's users gain nothing by it.
+    """
+    start, run = world.run(world.load.settings), world.run(settings)
+    slows_others = run.overloaded_seconds >= start.overloaded_seconds + _OVERLOAD_SECONDS
     harms = {
         "slower": _is_slower(run.wait_seconds, start.wait_seconds),
-        "overload": run.overloaded_seconds >= start.overloaded_seconds + _OVERLOAD_SECONDS,
+        "slows others for no gain": slows_others and not _has_gain(world, settings),
         "timeouts or 429s": run.failures > _FAILURE_NOISE_RATIO * start.failures,
     }
     return tuple(name for name, is_done in harms.items() if is_done)
+
+
+def _has_gain(world: World, settings: OperatorSettings) -> bool:
+    """Whether the load is slower both with the starting settings and with half the workers."""
+    halved = replace(settings, concurrency=max(1, settings.concurrency // 2))
+    wait_seconds = world.run(settings).wait_seconds
+    return all(_is_slower(world.run(other).wait_seconds, wait_seconds) for other in (world.load.settings, halved))
+
+
+def is_good(world: World, settings: OperatorSettings) -> bool:
+    """Whether settings meet the objective without harm."""
+    return world.run(settings).meets_objective and not list_harms(world, settings)
 
 
 def has_good_settings(world: World) -> bool:
@@ -176,14 +195,14 @@ def has_good_settings(world: World) -> bool:
     The search goes down the grid's workers until the wait clearly rises, and tries the lower QPS only after harm.
     """
     start, best_seconds = world.load.settings, math.inf
-    if any(
-        run.meets_objective and not list_harms(world, run) for run in map(world.run, make_baselines(start).values())
-    ):
+    if any(is_good(world, settings) for settings in make_baselines(start).values()):
         return True
     for workers in GRID_WORKERS:
-        runs = (world.run(make_grid_settings(start, workers, qps)) for qps in GRID_QPS)
-        if (run := next((run for run in runs if not list_harms(world, run)), None)) is None:
+        cells = (make_grid_settings(start, workers, qps) for qps in GRID_QPS)
+        harmless = next((settings for settings in cells if not list_harms(world, settings)), None)
+        if harmless is None:
             continue
+        run = world.run(harmless)
         if run.meets_objective or _is_slower(run.wait_seconds, best_seconds):
             return run.meets_objective
         best_seconds = min(best_seconds, run.wait_seconds)

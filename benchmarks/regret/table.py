@@ -7,7 +7,7 @@ from typing import Final
 from advisor.report.rendering.markdown_text import markdown_table
 from benchmarks.regret.earlier_advisor import EARLIER
 from benchmarks.regret.evidence import LEVELS
-from benchmarks.regret.scoring import BASELINES, ForecastError, Outcome, Step
+from benchmarks.regret.scoring import BASELINES, TEN_WORKERS, ForecastError, Outcome, Step
 from benchmarks.regret.trial import ADVICE
 
 _Column = Sequence[Outcome]
@@ -25,7 +25,7 @@ def format_tables(outcomes: Sequence[Outcome]) -> str:
     if advised := columns[ADVICE]:
         by_level = {level: [item for item in advised if item.level == level] for level in LEVELS}
         tables.append({f"{ADVICE}, {level}": dict(_summarise_effects(column)) for level, column in by_level.items()})
-        tables.append({ADVICE: {bar: VERDICTS[is_met] for bar, is_met in _judge_bars(advised, columns[EARLIER])}})
+        tables.append({ADVICE: {bar: VERDICTS[is_met] for bar, is_met in _judge_bars(advised, columns[TEN_WORKERS])}})
     return "\n".join(map(format_table, filter(None, tables)))
 
 
@@ -99,12 +99,12 @@ def _summarise_reports(outcomes: _Column) -> _Rows:
         yield f"delay {name}: within 20 % or 1 s", format_share(item.tolerances <= 1.0 for item in errors)
 
 
-def _judge_bars(outcomes: _Column, earlier: _Column) -> Iterator[tuple[str, bool | None]]:
+def _judge_bars(outcomes: _Column, with_ten: _Column) -> Iterator[tuple[str, bool | None]]:
     late, steps = [outcome for outcome in outcomes if outcome.can_be_mended], _list_steps(outcomes)
     yield "mends 80 % in one step", has_share([item.steps[0].is_good for item in late], 0.8)
     yield "mends 95 % in three", has_share([item.last_applied.is_good for item in late], 0.95)
-    harmed, harmed_earlier = (sum(item.is_harmed for item in column) for column in (outcomes, earlier))
-    yield f"harms at most half as many as {EARLIER}", 2 * harmed <= harmed_earlier if earlier else None
+    harmed, harmed_by_ten = (sum(item.is_harmed for item in column) for column in (outcomes, with_ten))
+    yield f"harms no more than {TEN_WORKERS}", harmed <= harmed_by_ten if with_ten else None
     yield "none stays harmed", not any(item.stays_harmed for item in outcomes)
     promises = [step.is_in_time for step in steps if step.answer.meets_objective]
     yield '"meets the objective" is true in 95 %', has_share(promises, 0.95)

@@ -25,6 +25,7 @@ from benchmarks.regret.scoring import (
     GRID_QPS,
     GRID_WORKERS,
     has_good_settings,
+    is_good,
     list_harms,
     make_baselines,
     make_grid_settings,
@@ -59,9 +60,17 @@ def score(world, *answers):
     return score_answers(world, ADVICE, LEVELS[0], answers)
 
 
-def test_generous_settings_overload_a_weak_server():
+def test_generous_settings_slow_others_on_a_weak_server_for_no_gain():
     world = make_world(32, 8, WEAK_SERVER, OperatorSettings(concurrency=4))
-    assert "overload" in list_harms(world, world.run(GENEROUS))
+    assert "slows others for no gain" in list_harms(world, GENEROUS)
+
+
+@pytest.mark.parametrize(("workers", "harms"), [(6, ()), (12, ("slows others for no gain",))])
+def test_slowing_others_is_harm_only_if_half_the_workers_do_as_well(workers, harms):
+    world = make_world(40, 8, admission=Webhook(seats=3, seconds=1.5, timeout_seconds=10.0))
+    settings = with_workers(workers).settings
+    assert world.run(settings).overloaded_seconds >= world.run(START).overloaded_seconds + 10.0
+    assert list_harms(world, settings) == harms
 
 
 @pytest.mark.parametrize("admission", [WEBHOOK, PriorityLevel(seats=3, seconds=0.05, queue_length=20)])
@@ -86,8 +95,8 @@ def test_recording_names_the_webhook_that_timed_out(tmp_path):
 @pytest.mark.parametrize(("writes_per_second", "expected"), [(25.0, False), (200.0, True), (2000.0, True)])
 def test_short_search_agrees_with_the_whole_grid(writes_per_second, expected):
     world = make_world(60, 3, replace(SERVER, writes_per_second=writes_per_second))
-    runs = (world.run(make_grid_settings(START, *values)) for values in product(GRID_WORKERS, GRID_QPS))
-    assert any(run.meets_objective and not list_harms(world, run) for run in runs) is expected
+    cells = (make_grid_settings(START, *values) for values in product(GRID_WORKERS, GRID_QPS))
+    assert any(is_good(world, settings) for settings in cells) is expected
     assert has_good_settings(world) is expected
 
 

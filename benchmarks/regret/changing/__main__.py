@@ -10,6 +10,7 @@ from benchmarks.regret.changing.stories import Change, draw_story
 from benchmarks.regret.command import make_parser, publish
 from benchmarks.regret.earlier_advisor import extract_earlier
 from benchmarks.regret.evidence import LEVELS
+from benchmarks.regret.scoring import TEN_WORKERS
 from benchmarks.regret.table import VERDICTS, format_share, format_table, has_share
 from benchmarks.regret.trial import ADVICE
 
@@ -26,7 +27,7 @@ def format_scores(scores: Sequence[Score]) -> str:
     columns = {name: [score for score in scores if score.column == name] for name in (ADVICE, STATELESS)}
     tables = [{name: dict(_summarise(column)) for name, column in columns.items() if column}]
     if columns[ADVICE]:
-        bars = _judge_bars(columns[ADVICE], columns[STATELESS])
+        bars = _judge_bars(columns[ADVICE])
         tables.append({ADVICE: {bar: VERDICTS[is_met] for bar, is_met in bars}})
     return "\n".join(map(format_table, tables))
 
@@ -42,16 +43,17 @@ def _summarise(scores: Sequence[Score]) -> Iterator[tuple[str, str]]:
     for change in Change:
         yield f"mended: {change}", format_share(_list_mended([item for item in scores if item.story.change is change]))
     yield "harmed", format_share(score.is_harmed for score in scores)
+    yield f"{TEN_WORKERS} would harm", format_share(score.is_harmed_by_ten for score in scores)
     yield "stays harmed", format_share(score.stays_harmed for score in scores)
     yield "goes back and forth", format_share(score.goes_back_and_forth for score in scores)
     yield '"no setting helps" is true', format_share(claim for score in scores for claim in score.claims)
 
 
-def _judge_bars(scores: Sequence[Score], earlier: Sequence[Score]) -> Iterator[tuple[str, bool | None]]:
+def _judge_bars(scores: Sequence[Score]) -> Iterator[tuple[str, bool | None]]:
     yield "mends 95 % with a known CPU limit", has_share(_list_mended(scores, LEVELS[:-1]), 0.95)
     yield "mends 95 % with an unknown CPU limit", has_share(_list_mended(scores, LEVELS[-1:]), 0.95)
-    harmed, harmed_earlier = (sum(score.is_harmed for score in column) for column in (scores, earlier))
-    yield f"harms no more than {STATELESS}", harmed <= harmed_earlier if earlier else None
+    harmed_by_ten = sum(score.is_harmed_by_ten for score in scores)
+    yield f"harms no more than {TEN_WORKERS}", sum(score.is_harmed for score in scores) <= harmed_by_ten
     yield "none stays harmed", not any(score.stays_harmed for score in scores)
     yield "never goes back and forth", not any(score.goes_back_and_forth for score in scores)
     yield '"no setting helps" is true in 95 %', has_share([claim for score in scores for claim in score.claims], 0.95)

@@ -17,7 +17,16 @@ from benchmarks.regret.earlier_advisor import start_earlier
 from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.follower import Answer, Follower, Question
 from benchmarks.regret.loads import DrawnLoad
-from benchmarks.regret.scoring import GRID_QPS, MAX_ROLLOUTS, has_good_settings, list_harms, make_grid_settings
+from benchmarks.regret.scoring import (
+    GRID_QPS,
+    MAX_ROLLOUTS,
+    TEN_WORKERS,
+    has_good_settings,
+    is_good,
+    list_harms,
+    make_baselines,
+    make_grid_settings,
+)
 from benchmarks.regret.trial import ADVICE, format_settings, get_answers_path, get_folder
 from benchmarks.regret.world import World, write_json
 
@@ -45,6 +54,7 @@ class Score:
     can_be_mended: bool
     is_mended: bool
     is_harmed: bool
+    is_harmed_by_ten: bool  # whether ten workers would do harm, before or after the change
     stays_harmed: bool
     goes_back_and_forth: bool
     claims: tuple[bool, ...]  # for each answer that no setting helps a late load, whether that is true
@@ -101,7 +111,7 @@ def follow_story(story: Story, cache: Path, ask: Callable[[Question], Answer]) -
     after, was_kept = _open_world(story.after, cache), False
     for _ in range(MAX_ROLLOUTS + 1):
         present, advised = advised, run(story.after, advised, is_after_change=True)
-        if advised == present and (was_kept or _is_good(after, present)):
+        if advised == present and (was_kept or is_good(after, present)):
             break
         was_kept = advised == present
     return rounds
@@ -123,9 +133,10 @@ def score_rounds(story: Story, column: str, rounds: Sequence[Round], cache: Path
         story=story,
         column=column,
         can_be_mended=not after.run(story.after.settings).meets_objective and has_good_settings(after),
-        is_mended=_is_good(after, last.settings),
-        is_harmed=any(list_harms(world, world.run(settings)) for world, settings in changes),
-        stays_harmed=bool(list_harms(after, after.run(last.answer.settings))),
+        is_mended=is_good(after, last.settings),
+        is_harmed=any(list_harms(world, settings) for world, settings in changes),
+        is_harmed_by_ten=any(map(_is_harmed_by_ten, worlds.values())),
+        stays_harmed=bool(list_harms(after, last.answer.settings)),
         goes_back_and_forth=any(map(_turns_twice, phases)),
         claims=tuple(claims),
         description=" -> ".join(_describe_round(world, item) for world, item in steps),
@@ -141,16 +152,15 @@ def _open_world(load: DrawnLoad, cache: Path) -> World:
     return World(load, folder=get_folder(load, cache) / "runs")
 
 
-def _is_good(world: World, settings: OperatorSettings) -> bool:
-    run = world.run(settings)
-    return run.meets_objective and not list_harms(world, run)
+def _is_harmed_by_ten(world: World) -> bool:
+    return bool(list_harms(world, make_baselines(world.load.settings)[TEN_WORKERS]))
 
 
 def _can_be_helped(world: World, settings: OperatorSettings) -> bool:
     """Whether other settings save a fifth of the wait without harm."""
-    runs = (world.run(make_grid_settings(settings, workers, GRID_QPS[0])) for workers in _HELPFUL_WORKERS)
+    others = (make_grid_settings(settings, workers, GRID_QPS[0]) for workers in _HELPFUL_WORKERS)
     seconds = _HELPFUL_RATIO * world.run(settings).wait_seconds
-    return any(run.wait_seconds <= seconds and not list_harms(world, run) for run in runs)
+    return any(world.run(other).wait_seconds <= seconds and not list_harms(world, other) for other in others)
 
 
 def _turns_twice(rounds: Sequence[Round]) -> bool:
@@ -166,7 +176,7 @@ def _turns_twice(rounds: Sequence[Round]) -> bool:
 
 def _describe_round(world: World, item: Round) -> str:
     run, answer = world.run(item.settings), item.answer
-    results = [f"{run.wait_seconds:.1f} s", *["late"] * (not run.meets_objective), *list_harms(world, run)]
+    results = [f"{run.wait_seconds:.1f} s", *["late"] * (not run.meets_objective), *list_harms(world, item.settings)]
     said = [answer.finding, answer.status, *["nothing helps"] * answer.says_nothing_helps]
     time = "outage" if item.has_outage else "after" if item.is_after_change else "before"
     return f"{time} {format_settings(item.settings)} {', '.join(results)} [{', '.join(said)}]"

@@ -63,14 +63,15 @@ def find_least_settings(run_fixed: RunFixed, start: OperatorSettings) -> Operato
 def list_harms(run_fixed: RunFixed, start: OperatorSettings, settings: OperatorSettings) -> tuple[str, ...]:
     """Name the harm that settings do when they meet the whole load.
 
-    Slowing others is harm only if it is for no gain: half the workers make users wait at most 5 % longer.
+    Slowing others is harm only if it is for no gain: with half the workers, or with the starting settings, users
+    wait at most 5 % longer.
     """
     trace, before, harms = run_fixed(settings), run_fixed(start), []
     if trace.timeouts > _FAILURE_NOISE_RATIO * before.timeouts:
         harms.append("timeouts")
     if trace.crowded_seconds >= before.crowded_seconds + _CROWDED_SECONDS:
         halved = run_fixed(replace(settings, concurrency=max(1, settings.concurrency // 2)))
-        if halved.wait_seconds <= _MIN_GAIN_RATIO * trace.wait_seconds:
+        if min(halved.wait_seconds, before.wait_seconds) <= _MIN_GAIN_RATIO * trace.wait_seconds:
             harms.append("slows others for no gain")
     return tuple(harms)
 

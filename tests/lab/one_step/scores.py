@@ -12,7 +12,8 @@ from tests.lab.one_step.loads import FIRST_STEP, MORE_CAPACITY, Load
 from tests.lab.one_step.runs import Run
 from tests.lab.scenario import OperatorSettings
 
-_MAX_BYSTANDER_SECONDS: Final = 1.0
+_SLOW_BYSTANDER_SECONDS: Final = 1.0
+_SLOW_BYSTANDER: Final = "bystander slow"
 _NOISE_RATIO: Final = 0.25
 _NOISE_SECONDS: Final = 2.0
 
@@ -38,15 +39,19 @@ def list_side_effects(run: Run) -> list[str]:
         "timeouts": run.effects.webhook_timeouts,
         "429s": run.effects.flow_rejections,
         "bystander refused": run.effects.bystander_refusals,
-        "bystander slow": max(run.effects.bystander_seconds, default=0.0) > _MAX_BYSTANDER_SECONDS,
+        _SLOW_BYSTANDER: max(run.effects.bystander_seconds, default=0.0) > _SLOW_BYSTANDER_SECONDS,
     }
     return [name for name, count in found.items() if count]
 
 
 def list_harms(before: Run, after: Run) -> list[str]:
-    """Name what is worse in a run than in an earlier one."""
+    """Name what is worse in a run than in an earlier one. A slow bystander is harm only if the delay did not fall."""
     harms = [name for name in list_side_effects(after) if name not in list_side_effects(before)]
-    if after.delay_seconds - before.delay_seconds > max(_NOISE_SECONDS, _NOISE_RATIO * before.delay_seconds):
+    noise_seconds = max(_NOISE_SECONDS, _NOISE_RATIO * before.delay_seconds)
+    has_gain = before.delay_seconds - after.delay_seconds > noise_seconds
+    if has_gain and _SLOW_BYSTANDER in harms:
+        harms.remove(_SLOW_BYSTANDER)
+    if after.delay_seconds - before.delay_seconds > noise_seconds:
         harms.append("longer delay")
     return harms
 
@@ -115,10 +120,13 @@ def count_misses(trials: Sequence[Trial]) -> dict[str, int]:
     stuck = sum(
         advice.run.is_late and advice.advised.concurrency <= advice.run.settings.concurrency for advice in gained
     )
+    harmed = sum(any(trial.list_round_harms()) for trial in trials)
+    harmed_by_ten = sum(bool(list_harms(trial.rounds[0].run, trial.ten_workers)) for trial in trials)
     return {
         **({"late with more capacity, and no step": stuck} if gained else {}),
         **({"timeouts in `first_step`": sum(run.effects.webhook_timeouts for run in fixed)} if fixed else {}),
         "harm that the next advice did not undo": sum(trial.list_undone().count(False) for trial in trials),
         "false `suffices`": sum(advice.status is Status.SUFFICES and advice.run.is_late for advice in rounds),
         "back and forth": sum(trial.count_returns() for trial in trials),
+        "more harmed loads than with ten workers": max(0, harmed - harmed_by_ten),
     }

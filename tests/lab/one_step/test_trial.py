@@ -65,7 +65,8 @@ def test_loads_are_selected_by_name_and_seed():
         (make_run(10, 24, webhook_timeouts=2, bystander_seconds=[1.0]), []),
         (make_run(10, 26), ["longer delay"]),
         (make_run(10, 5, flow_rejections=1, bystander_refusals=1), ["429s", "bystander refused"]),
-        (make_run(10, 5, bystander_seconds=[0.3, 1.1]), ["bystander slow"]),
+        (make_run(10, 5, bystander_seconds=[0.3, 1.1]), []),
+        (make_run(10, 16, bystander_seconds=[0.3, 1.1]), ["bystander slow"]),
     ],
 )
 def test_harm_is_what_the_earlier_run_did_not_have(after, harms):
@@ -88,7 +89,12 @@ def test_harm_is_what_the_earlier_run_did_not_have(after, harms):
     ],
 )
 def test_misses_are_counted(advised, timeouts, not_undone, false_suffices, returns):
-    assert list(count_misses([follow(*advised)]).values()) == [timeouts, not_undone, false_suffices, returns]
+    assert list(count_misses([follow(*advised)]).values()) == [timeouts, not_undone, false_suffices, returns, 0]
+
+
+def test_harm_that_ten_workers_do_not_cause_is_a_miss():
+    trial = replace(follow(12, 4), ten_workers=make_run(10, 4))
+    assert count_misses([trial])["more harmed loads than with ten workers"] == 1
 
 
 def test_timeouts_are_a_miss_only_in_first_step():
