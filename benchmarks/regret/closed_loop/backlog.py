@@ -1,4 +1,4 @@
-"""Judges what the service said about a backlog, by the true backlog. The lab's shifts use these rules too.
+"""Judges what the service said about a backlog, by the true backlog.
 
 Suppose that a backlog drains at minute 10, and that its last late request is served at minute 16. An estimated end is
 then right if it is 4 to 9 minutes away, which is the true 6 minutes divided or multiplied by 1.5.
