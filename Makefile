@@ -291,6 +291,14 @@ rounds: | .venv-test/.stamp ## run two shifts with a recurring sweep, and score 
 	  test -d $$folder || $(LAB).shift run $$folder --seed $$seed --release $(RELEASE) --recurring $$story || exit; \
 	  $(LAB).shift rounds --live $$folder || exit; done; done
 
+BACKLOGS ?= stream few-seats
+
+.PHONY: lab-backlogs
+lab-backlogs: | .venv-test/.stamp ## obey the recommendation during lasting loads, and show until when requests were late (BACKLOGS, RELEASE; 40 minutes)
+	for backlog in $(BACKLOGS); do folder=lab-recordings/backlog-$$backlog; \
+	  test -d $$folder || $(LAB).shift run $$folder --seed 905 --release $(RELEASE) --backlog $$backlog $(SHIFT_ARGS) || exit; \
+	  $(LAB).shift backlog $$folder || exit; done
+
 .PHONY: lab-loops
 lab-loops: | .venv-test/.stamp ## provoke KubeRay's loops beside ordinary life, and score how soon they are named (SEEDS, RELEASE; 9 minutes)
 	for seed in $(SEEDS); do folder=lab-recordings/loops-$(RELEASE)-$$seed; \

@@ -6,6 +6,7 @@ The results of these seeds have been looked at, so they are not unseen:
 - sequences: 16441, 30686, 37970, 47852, 78523 and 85937
 - loops: 4635 and 5798
 - recurring loads: 3633 and 31944
+- backlogs: 905
 - the simulated week (``make week``): 12830
 """
 
@@ -21,6 +22,8 @@ import msgspec
 from tests.lab.binaries import BuildError, KubeRayRelease
 from tests.lab.processes import LabError
 from tests.lab.scenario import ScenarioError
+from tests.lab.shift.backlog_scores import format_backlog, format_estimates, read_timeouts
+from tests.lab.shift.backlogs import BACKLOGS, draw_backlog
 from tests.lab.shift.baseline import BASELINES, run_baselines
 from tests.lab.shift.channels import SOURCES, Said, read_said
 from tests.lab.shift.driver import read_shift, run_shift
@@ -42,6 +45,7 @@ from tests.lab.shift.table import format_details, format_table
 from tests.lab.shift.timeline import format_timeline
 from tests.lab.shift.truth import find_truth
 
+_DEFAULT_MINUTES = 60.0
 _FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
 _LIVE = click.option("--live", is_flag=True, help="What was said during the shift, instead of in its last replay.")
 
@@ -54,12 +58,13 @@ def main() -> None:
 @main.command()
 @click.argument("folder", type=click.Path(path_type=Path, resolve_path=True))
 @click.option("--seed", type=int, required=True, help="Decides everything that happens.")
-@click.option("--minutes", type=click.FloatRange(1.0), default=60.0, show_default=True)
+@click.option("--minutes", type=click.FloatRange(1.0), help="By default 60, or those of the backlog.")
 @click.option("--release", type=click.Choice(RELEASES), default=RELEASES[-1], show_default=True)
 @click.option("--healthy", is_flag=True, help="Inject no fault.")
 @click.option("--large", is_flag=True, help="Begin with 1,500 finished RayJobs and 1,500 Pods.")
 @click.option("--usual", is_flag=True, help="Three namespaces and three running jobs, instead of a drawn platform.")
 @click.option("--story", "large_story", type=click.Choice(list(STORIES)), help="A large load; it decides the minutes.")
+@click.option("--backlog", type=click.Choice(list(BACKLOGS)), help="A lasting load, and an engineer who obeys.")
 @click.option("--fault", "faults", type=click.Choice(list(FAULTS)), multiple=True, help="These, instead of drawn ones.")
 @click.option(
     "--recurring",
@@ -75,12 +80,13 @@ def run(
     folder: Path,
     *,
     seed: int,
-    minutes: float,
+    minutes: float | None,
     release: KubeRayRelease,
     healthy: bool,
     large: bool,
     usual: bool,
     large_story: str | None,
+    backlog: str | None,
     faults: tuple[str, ...],
     story: Story | None,
     unchanged_rounds: int | None,
@@ -93,18 +99,21 @@ def run(
         raise click.UsageError(f"{folder} exists; remove it, or name another folder")
     if not inputs_only and (missing := [program for program in PROGRAMS if shutil.which(program) is None]):
         raise click.ClickException(f"{', '.join(missing)} is not installed; run: make system-deps")
-    if inputs_only and (story == "standing" or large_story):
+    if inputs_only and (story == "standing" or large_story or backlog):
         raise click.UsageError("this story applies what the service recommends; leave out --inputs-only")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    if has_loops:
+    seconds = 60.0 * (minutes or _DEFAULT_MINUTES)
+    if backlog is not None:
+        plan = draw_backlog(backlog, seed, release, minutes)
+    elif has_loops:
         plan = draw_loops(seed, release)
     elif has_sequence:
-        plan = draw_sequence(seed, 60.0 * minutes, release)
+        plan = draw_sequence(seed, seconds, release)
     elif large_story is not None:
         plan = draw_story(large_story, seed, release)
     elif story is None:
         stock = LARGE_STOCK if large else Stock() if usual else None
-        plan = draw_plan(seed, 60.0 * minutes, release, has_incidents=not healthy, faults=faults, stock=stock)
+        plan = draw_plan(seed, seconds, release, has_incidents=not healthy, faults=faults, stock=stock)
     else:
         plan = draw_rounds(seed, story, release, unchanged_rounds)
     try:
@@ -206,6 +215,25 @@ def loops(folders: tuple[Path, ...], *, live: bool) -> None:
         is_met &= not false_loops and all(score.is_met for score in scores)
     if not is_met:
         raise SystemExit(1)
+
+
+@main.command("backlog")
+@click.argument("folder", type=_FOLDER)
+def show_backlog(folder: Path) -> None:
+    """Show from the driver's record until when requests were late, the rollouts, and the webhook's timeouts."""
+    shift, inputs = read_shift(folder), folder / "inputs"
+    click.echo("\n".join(format_backlog(shift, find_truth(shift, inputs).requests, read_timeouts(inputs))))
+
+
+@main.command()
+@click.argument("folder", type=_FOLDER)
+@_LIVE
+def ends(folder: Path, *, live: bool) -> None:
+    """Score the estimated ends of a shift's draining backlogs."""
+    shift, said = read_shift(folder), _read_statements(folder, is_live=live)
+    truth, speakers = find_truth(shift, folder / "inputs"), {statement.source for statement in said}
+    for source in (source for source in SOURCES if source in speakers):
+        click.echo("\n".join(format_estimates(shift, source, score_source(shift, truth, source, said))))
 
 
 @main.command()

@@ -95,7 +95,7 @@ def _submit_sweep(plan: Plan, seconds: float) -> None:
 def follow_recommendation(plan: Plan, seconds: float) -> None:
     def roll_out(platform: Platform) -> None:
         values = get_values(plan.settings)
-        for name, knob in _read_advice(platform.service_url).items():
+        for name, knob in read_recommendation(platform.service_url)["advice"].items():
             if name in values and knob["value"] is not None:
                 values[name] = knob["value"]
         flags = {"concurrency": round(values["concurrency"]), "qps": values["qps"], "burst": round(values["burst"])}
@@ -105,11 +105,11 @@ def follow_recommendation(plan: Plan, seconds: float) -> None:
     plan.happenings += [Happening(ROLLOUT, seconds, seconds), Happening(RECOMMENDED, seconds, seconds)]
 
 
-def _read_advice(service_url: str) -> dict[str, Any]:
+def read_recommendation(service_url: str) -> dict[str, Any]:
     """Return what the service recommends from the sidecar, which is how the chart installs it."""
     try:
         answer = httpx.get(f"{service_url}/api/v1/operators/sidecar/recommendation", trust_env=False, timeout=30)
-        return dict(answer.raise_for_status().json()["advice"])
+        return dict(answer.raise_for_status().json())
     except httpx.HTTPError as error:
         raise LabError(f"the service gave no recommendation: {error}") from error
 

@@ -1,0 +1,82 @@
+"""What became of a shift's backlog by the driver's record, and how well the service estimated its end."""
+
+import statistics
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from pathlib import Path
+from typing import Final
+
+from tests.lab.reporting import row, table
+from tests.lab.shift.driver import Shift
+from tests.lab.shift.inputs import read_server_scrapes
+from tests.lab.shift.score import Score
+from tests.lab.shift.waits import Request
+from tests.lab.side_effects import sum_series
+
+_MIN_TURN_SECONDS: Final = 1.0
+"""A late request has one more turn when its Pods are ready. If that turn is quicker than this, nobody waits in it."""
+Timeouts = Sequence[tuple[float, int]]
+"""Unix times, each with the number of the webhook's timeouts since the time before."""
+
+
+def read_timeouts(inputs: Path) -> Timeouts:
+    """Return the timeouts that the API server counted. A call to the lab's webhook fails in no other way."""
+    name = "apiserver_admission_webhook_rejection_count"
+    scrapes = read_server_scrapes(inputs)
+    totals = ((one.time, sum_series(one.text or "", name, error_type="calling_webhook_error")) for one in scrapes)
+    return [(time, total - before) for (_, before), (time, total) in pairwise(totals) if total > before]
+
+
+def format_backlog(shift: Shift, requests: Sequence[Request], timeouts: Timeouts) -> Iterator[str]:
+    """Yield a row for each minute, the rollouts, and the last late request and timeout."""
+
+    def format_minute(times: Sequence[float]) -> str:
+        return f"minute {(max(times) - shift.start) / 60.0:.1f}" if times else "never"
+
+    yield from _format_minutes(shift, requests, timeouts)
+    yield ""
+    for time, settings in shift.settings[1:]:
+        values = f"{settings.concurrency} workers, QPS {settings.qps:g}, {settings.cpu_limit_cores} cores"
+        yield f"Rollout at {format_minute([time])}: {values}"
+    late = [request for request in requests if request.is_late]
+    waits = [turn for request in late for turn in request.turns if turn.until - turn.since >= _MIN_TURN_SECONDS]
+    yield f"Rollouts: {len(shift.settings) - 1}"
+    yield f"Late requests: {len(late)} of {len(requests)}"
+    yield f"The last late request arrived: {format_minute([request.turns[0].since for request in late])}"
+    yield f"A late request last waited: {format_minute([turn.until for turn in waits])}"
+    yield f"The last timeout: {format_minute([time for time, _ in timeouts])}"
+    yield from (f"Problem of the driver: {problem}" for problem in shift.problems)
+
+
+def _format_minutes(shift: Shift, requests: Sequence[Request], timeouts: Timeouts) -> Iterator[str]:
+    def get_minute(time: float) -> int:
+        return int((time - shift.start) // 60.0)
+
+    timeout_counts = Counter[int]()
+    for time, count in timeouts:
+        timeout_counts[get_minute(time)] += count
+    yield from table("minute", "workers at its end", "new requests", "of these, late", "median delay", "timeouts")
+    for minute in range(get_minute(shift.end - 1.0) + 1):
+        workers = [settings.concurrency for time, settings in shift.settings if get_minute(time) <= minute][-1]
+        new = [request for request in requests if get_minute(request.turns[0].since) == minute]
+        delay = f"{statistics.median(request.delay_seconds for request in new):.0f} s" if new else ""
+        yield row(minute, workers, len(new), sum(request.is_late for request in new), delay, timeout_counts[minute])
+
+
+def format_estimates(shift: Shift, source: str, score: Score) -> Iterator[str]:
+    """Yield the estimates of each draining backlog, and the two shares that have to reach four of five."""
+    drains = [incident.estimates for incident in score.phases if incident.estimates]
+    for drain in drains:
+        pairs = (f"{'-' if one.seconds is None else round(one.seconds)}/{one.true_seconds:.0f}" for one in drain)
+        minute = (drain[0].time - shift.start) / 60.0
+        yield f"{source}, from minute {minute:.1f}, seconds left, said/true: {' '.join(pairs)}"
+    readings = [estimate for drain in drains for estimate in drain]
+    ends = [estimate for estimate in readings if estimate.seconds is not None]
+    close_count = sum(estimate.is_close for estimate in ends)
+    yield f"{source}: readings of a draining backlog that have an end: {_format_share(len(ends), len(readings))}"
+    yield f"{source}: ends within a factor of 1.5 or a minute: {_format_share(close_count, len(ends))}"
+
+
+def _format_share(count: int, total: int) -> str:
+    return f"{count} of {total} ({100 * count / total:.0f} %)" if total else "none"
