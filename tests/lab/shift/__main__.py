@@ -22,7 +22,7 @@ import msgspec
 from tests.lab.binaries import BuildError, KubeRayRelease
 from tests.lab.processes import LabError
 from tests.lab.scenario import ScenarioError
-from tests.lab.shift.backlog_scores import format_backlog, format_estimates, read_timeouts
+from tests.lab.shift.backlog_scores import format_backlog, format_ends, list_ends, read_timeouts
 from tests.lab.shift.backlogs import BACKLOGS, draw_backlog
 from tests.lab.shift.baseline import BASELINES, run_baselines
 from tests.lab.shift.channels import SOURCES, Said, read_said
@@ -233,7 +233,8 @@ def ends(folder: Path, *, live: bool) -> None:
     shift, said = read_shift(folder), _read_statements(folder, is_live=live)
     truth, speakers = find_truth(shift, folder / "inputs"), {statement.source for statement in said}
     for source in (source for source in SOURCES if source in speakers):
-        click.echo("\n".join(format_estimates(shift, source, score_source(shift, truth, source, said))))
+        own = [statement for statement in said if statement.source == source]
+        click.echo("\n".join(format_ends(shift, source, list_ends(shift, truth.requests, own))))
 
 
 @main.command()

@@ -7,11 +7,16 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
+from benchmarks.regret.closed_loop.backlog import EstimatedEnd, list_estimated_ends
+from benchmarks.regret.closed_loop.run import SAMPLE_SECONDS, Reading, Sample
 from tests.lab.reporting import row, table
+from tests.lab.shift.channels import Said
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.inputs import read_server_scrapes
-from tests.lab.shift.score import Score
-from tests.lab.shift.waits import Request
+from tests.lab.shift.phase_score import list_readings
+from tests.lab.shift.waits import Request, Turn
 from tests.lab.side_effects import sum_series
 
 _MIN_TURN_SECONDS: Final = 1.0
@@ -64,18 +69,40 @@ def _format_minutes(shift: Shift, requests: Sequence[Request], timeouts: Timeout
         yield row(minute, workers, len(new), sum(request.is_late for request in new), delay, timeout_counts[minute])
 
 
-def format_estimates(shift: Shift, source: str, score: Score) -> Iterator[str]:
-    """Yield the estimates of each draining backlog, and the two shares that have to reach four of five."""
-    drains = [incident.estimates for incident in score.phases if incident.estimates]
-    for drain in drains:
-        pairs = (f"{'-' if one.seconds is None else round(one.seconds)}/{one.true_seconds:.0f}" for one in drain)
-        minute = (drain[0].time - shift.start) / 60.0
-        yield f"{source}, from minute {minute:.1f}, seconds left, said/true: {' '.join(pairs)}"
-    readings = [estimate for drain in drains for estimate in drain]
-    ends = [estimate for estimate in readings if estimate.seconds is not None]
-    close_count = sum(estimate.is_close for estimate in ends)
-    yield f"{source}: readings of a draining backlog that have an end: {_format_share(len(ends), len(readings))}"
-    yield f"{source}: ends within a factor of 1.5 or a minute: {_format_share(close_count, len(ends))}"
+def list_ends(shift: Shift, requests: Sequence[Request], said: Sequence[Said]) -> list[EstimatedEnd]:
+    """Return one source's readings of a draining backlog, by the rules of the closed loop in `make regret`."""
+    readings = []
+    for reading in list_readings(said):
+        outlook = (reading.incident or {}).get("outlook") or {}
+        readings.append(Reading(seconds=reading.time, clears_seconds=outlook.get("clears_at")))
+    times = (shift.start + seconds for seconds in range(0, int(shift.end - shift.start), SAMPLE_SECONDS))
+    samples = [_take_sample(requests, time) for time in times]
+    faults = [happening.since for happening in shift.happenings if happening.causes]
+    rollouts = [time for time, _ in shift.settings[1:]]
+    return list(list_estimated_ends(samples, readings, [*faults, *rollouts]))
+
+
+def _take_sample(requests: Sequence[Request], time: float) -> Sample:
+    late_count = owed_turns = 0
+    for request in requests:
+        if any(turn.since <= time < turn.until for turn in request.turns):
+            past_turns = [Turn(turn.since, min(turn.until, time)) for turn in request.turns if turn.since <= time]
+            late_count += replace(request, turns=past_turns).is_late
+            owed_turns += sum(turn.until > time for turn in request.turns)
+    return Sample(time, late_count, owed_turns)
+
+
+def format_ends(shift: Shift, source: str, readings: Sequence[EstimatedEnd]) -> Iterator[str]:
+    """Yield each reading, and the two shares that have to reach four of five."""
+    for reading in readings:
+        minute = (reading.seconds - shift.start) / 60.0
+        said = "no end" if reading.estimated_seconds is None else f"{reading.estimated_seconds:.0f} s"
+        verdict = "" if reading.is_right else ", missed"
+        yield f"{source}, minute {minute:.2f}: said {said}, true {reading.true_seconds:.0f} s{verdict}"
+    end_count = sum(reading.estimated_seconds is not None for reading in readings)
+    right_count = sum(reading.is_right for reading in readings)
+    yield f"{source}: readings of a draining backlog that have an end: {_format_share(end_count, len(readings))}"
+    yield f"{source}: ends within a factor of 1.5 or a minute: {_format_share(right_count, end_count)}"
 
 
 def _format_share(count: int, total: int) -> str:

@@ -4,11 +4,11 @@ from unittest.mock import Mock, patch
 import pytest
 
 from tests.lab.scenario import OperatorSettings
-from tests.lab.shift.backlog_scores import format_backlog, format_estimates, read_timeouts
+from tests.lab.shift.backlog_scores import format_backlog, format_ends, list_ends, read_timeouts
 from tests.lab.shift.backlogs import BACKLOGS, apply_recommendation, draw_backlog
+from tests.lab.shift.channels import Said
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.inputs import SERVER_SCRAPES, JsonLines, Scrape
-from tests.lab.shift.phase_score import Estimate, PhaseScore
 from tests.lab.shift.waits import Request, Turn
 
 START = OperatorSettings(concurrency=10, cpu_limit_cores=1.0)
@@ -66,9 +66,14 @@ def test_quick_last_turn_of_a_late_request_is_no_wait():
     assert "A late request last waited: minute 1.5" in lines
 
 
-def test_only_readings_with_an_end_count_for_the_share_of_close_ends():
-    estimates = [Estimate(60.0, 300.0, None), Estimate(75.0, 285.0, 900.0), Estimate(90.0, 270.0, 250.0)]
-    score = SimpleNamespace(phases=[PhaseScore([], {}, [], estimates, [])])
-    *_, with_end, close = format_estimates(Shift(0, 0.0, 400.0, [], []), "sidecar", score)
+def test_backlog_drains_while_its_requests_get_their_first_turns():
+    """The number of waiting requests stays at 30 until second 300, and all are served at second 400."""
+    turns = ([Turn(0.0, 10.0 * number), Turn(10.0 * number, 400.0)] for number in range(1, 31))
+    requests = [Request("start", "RayCluster a/new", 5, own) for own in turns]
+    shift, said = Shift(0, 0.0, 600.0, [(0.0, START)], []), []
+    for time, clears_at in ((100.0, None), (150.0, 900.0), (200.0, 420.0)):
+        incident = {"until": None, "outlook": {"clears_at": clears_at}}
+        said.append(Said(time, "sidecar", "incidents", {"incidents": [incident]}))
+    *_, with_end, right = format_ends(shift, "sidecar", list_ends(shift, requests, said))
     assert with_end.endswith("2 of 3 (67 %)")
-    assert close.endswith("1 of 2 (50 %)")
+    assert right.endswith("1 of 2 (50 %)")
