@@ -160,14 +160,14 @@ def _settings() -> str:
         first = (inspect.getdoc(section) or "").splitlines()[0]
         parts.append(f"## {field.name}\n\n{first}")
         rows = [
-            f"| `{name}` | {default:g} | {reason} |"
+            f"| `{name}` | {'unset' if default is None else f'{default:g}'} | {reason} |"
             for name, default, reason in _documented_fields(section, getattr(Options(), field.name))
         ]
         parts.append("\n".join(("| name | default | what it is and why |", "| --- | --- | --- |", *rows)))
     return "\n\n".join(parts) + "\n"
 
 
-def _documented_fields(section: type, values: object) -> Iterator[tuple[str, float, str]]:
+def _documented_fields(section: type, values: object) -> Iterator[tuple[str, float | None, str]]:
     """Yield name, default and docstring of each field, from the source: attributes have no docstrings at run time."""
     tree = ast.parse(inspect.getsource(section)).body[0]
     assert isinstance(tree, ast.ClassDef)

@@ -19,7 +19,7 @@ from advisor.advice.loads.rulings import Effect
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
 from advisor.advice.search import SETTINGS, Sizing, get_highest, list_values, round_up, search_settings
-from advisor.advice.step import find_capacity_ceiling, find_try_ceiling, get_step_qps, get_step_workers, take_first_step
+from advisor.advice.step import find_capacity_ceiling, find_try_ceiling, get_step_qps, get_step_workers, take_try
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.inputs.policy import Policy
 
@@ -27,16 +27,20 @@ from advisor.model.inputs.policy import Policy
 def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
     """Return the highest value of each setting of which the findings or a load forbid more."""
     loads = [known.model for known in inputs.loads]
-    if not any(_supersedes(known, inputs.findings.episode) for known in inputs.loads):
+    if inputs.backlog is not None:  # its findings are newer than those of the episode
+        loads.append(inputs.backlog.load)
+    elif not any(_supersedes(known, inputs.findings.episode) for known in inputs.loads):
         loads.append(inputs.findings.episode)
-    of_try = find_try_ceiling(inputs)
+    # During a backlog, the rollout's trial shows within minutes whether slow writes queue.
+    of_try = find_try_ceiling(inputs) if inputs.backlog is None else None
+    may_try = of_try is not None or inputs.backlog is not None
     workers = of_try or find_capacity_ceiling(inputs)
     ceilings = {} if workers is None else {"concurrency": workers}
     for load in loads:
         has_more_memory = inputs.present.get("memory_bytes", 0.0) > (load.settings.memory_limit_bytes.value or math.inf)
         for name in SETTINGS:
             ruling = load.rulings.get(name)
-            is_lifted = (ruling.is_for_memory and has_more_memory) or (ruling.is_untried and of_try is not None)
+            is_lifted = (ruling.is_for_memory and has_more_memory) or (ruling.is_untried and may_try)
             if ruling.effect is Effect.HARMFUL and not is_lifted:
                 ceiling = Ceiling(Sizing.from_settings(load.settings).get(name), ruling.reason)
                 ceilings[name] = min(ceilings.get(name, ceiling), ceiling)
@@ -60,7 +64,7 @@ def search_within(
     models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], standing: Sizing, inputs: AdviceInputs
 ) -> Sizing:
     """Return the settings for some loads: the present or the standing ones, unless others would gain noticeably."""
-    current, values = inputs.current, _list_allowed(models, ceilings, inputs)
+    current, values = inputs.current, list_allowed(models, ceilings, inputs)
     # A limit that is proven to bind rises in any case, unless a run shows that this would gain nothing.
     binding = [
         name
@@ -84,12 +88,12 @@ def search_within(
 
 
 def step_within(model: LoadModel, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Sizing:
-    """Return one step for a load that no model can size."""
-    values = _list_allowed([model], ceilings, inputs)
-    return _drop_needless_limit(take_first_step(model, values, inputs), values, inputs)
+    """Return the try for a load that no model can size."""
+    values = list_allowed([model], ceilings, inputs)
+    return _drop_needless_limit(take_try(model, values, inputs), values, inputs)
 
 
-def _list_allowed(
+def list_allowed(
     models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> dict[str, Sequence[float]]:
     """Return the values that each setting may have, in rising order."""
@@ -141,7 +145,7 @@ def _list_values(name: str, models: Sequence[LoadModel], target: Target, policy:
     highest = get_highest(name, value, policy, is_late=is_binding or _is_late(models, current), needed=needed)
     if name == "concurrency":
         keys = (queue.keys or math.inf for queue in queues if queue.is_short or queue.steady_speedup)
-        most_keys = math.inf if any(model.needs_first_step for model in models) else max(keys, default=math.inf)
+        most_keys = math.inf if any(model.load.has_just_begun for model in models) else max(keys, default=math.inf)
         return list_values(name, value, min(highest, most_keys, get_step_workers(models, policy)))
     if name == "qps":
         highest = min(highest, max(round_up(name, 2.0 * value), get_step_qps(models, current.concurrency, policy)))

@@ -1,16 +1,18 @@
-"""Chooses values for the loads. What was measured outranks what a model says.
+"""Chooses values for the present backlog and for the kept loads. Each setting gets the higher of the two.
 
-The loads that are late with the present settings decide; if none was ever late, the one that queued most does. The
-first method that applies gives the values:
+`backlog.py` sizes the backlog. Of the kept loads, those that are late with the present settings decide; if none was
+ever late, the one that queued most does. What was measured outranks what a model says, so the first method that applies
+gives their values:
 
 1. If a step has passed the API server's capacity, they step back to that.
 2. Settings that have served these loads are chosen again.
-3. A backlog that has just begun gets a whole step (`step.py`).
-4. Once a step is applied, only its result calls for another.
-5. The search finds the cheapest values with which the loads go about as well as they can within one step. It stays
+3. Once a step is applied, only its result calls for another.
+4. The search finds the cheapest values with which the loads go about as well as they can within one step. It stays
    below what the findings forbid and what did worse before, and keeps the present or the needed values unless others
    gain noticeably.
-6. A load that is late behind slow writes gets a small step, unless one was tried.
+5. A load that is late behind slow writes gets a step, unless one was tried.
+
+A value that was advised and is not applied yet stays, until a trial shows that the present settings suffice.
 """
 
 import dataclasses
@@ -21,6 +23,7 @@ from hashlib import sha256
 import msgspec
 from msgspec.structs import replace
 
+from advisor.advice.backlog import awaits_effect, size_for_backlog
 from advisor.advice.bounds import list_forbidden, raise_to, search_within, select_allowed, step_within
 from advisor.advice.changes import Ceiling, find_ceilings
 from advisor.advice.inputs import AdviceInputs
@@ -42,7 +45,8 @@ def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
         if "concurrency" not in inputs.present:  # a new Pod shows no settings while it waits for the lease
             return replace(earlier, basis="", curve=None)
     # Without a new backlog, formulas would only overrule what the simulator has said of the same settings.
-    has_no_news = inputs.is_quick and not any(known.model.has_just_begun for known in inputs.loads)
+    has_backlog = inputs.backlog is not None or any(known.model.has_just_begun for known in inputs.loads)
+    has_no_news = inputs.is_quick and not has_backlog and inputs.overload is None
     is_kept = earlier is not None and not list_moves(earlier.advice) and Sizing.after(earlier.advice) == inputs.current
     if earlier is not None and has_no_news and is_kept:
         return replace(earlier, curve=None)
@@ -73,7 +77,9 @@ def _choose(inputs: AdviceInputs) -> Choice:
     sized = deciding if method in (Method.MEASURED, Method.TRY) else sized
     choice = make_choice(models, sized, chosen, ceilings, inputs, method)
     if method is Method.SEARCH and chosen != inputs.current and not _is_worth_restart(choice, sized, inputs):
-        choice = make_choice(models, sized, inputs.current, ceilings, inputs, method)
+        least = raise_to(inputs.current, _list_standing(deciding, ceilings, inputs))
+        least = raise_to(least, size_for_backlog(inputs, ceilings))
+        choice = make_choice(models, sized, least, ceilings, inputs, method)
     if list_moves(choice.advice) or not sized or not (upgraded := find_workers_release(sized[0].load, inputs.target)):
         return choice
     later = _choose(dataclasses.replace(inputs, target=upgraded))
@@ -119,24 +125,46 @@ def _find_values(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> tuple[Method, Sizing]:
     """Return the values, and how they were found."""
+    method, for_loads = _find_for_loads(deciding, ceilings, inputs)
+    chosen = raise_to(for_loads, size_for_backlog(inputs, ceilings))
+    if chosen != for_loads:
+        return Method.FIRST_STEP, chosen
+    if chosen == inputs.current and inputs.backlog is not None and awaits_effect(inputs.backlog):
+        return Method.WAIT, chosen
+    return method, chosen
+
+
+def _find_for_loads(
+    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
+) -> tuple[Method, Sizing]:
+    """Return the values for the kept loads, and how they were found."""
     current, sized = inputs.current, _drop_parts(deciding)
     if (served := _find_served(deciding, ceilings, inputs)) is not None:
         # No trial shows an unknown limit, which is taken to have been applied with the other values.
         unknown = {name: value for name, value in inputs.unapplied.items() if name not in inputs.present}
         return Method.MEASURED, raise_to(served, unknown)
-    needed = raise_to(current, select_allowed(inputs.unapplied, ceilings))
-    if backlog := next((model for model in sized if model.needs_first_step and model.measured == current), None):
-        # Values that have been advised stay until the whole load is known.
-        return Method.FIRST_STEP, needed if needed != current else step_within(backlog, ceilings, inputs)
-    whole = [model for model in sized if not model.needs_first_step]
+    whole = [model for model in sized if not model.is_unfinished]
     # Without a load to size, one that has been late again is still the step's result.
     awaited = whole or [model for model in deciding if model.is_late_now]
     if _awaits_result(awaited, inputs) and not any(model.deserves_try for model in deciding):
         return Method.WAIT, current
-    chosen = needed if inputs.is_quick else _search(whole, ceilings, needed, inputs)
+
+    standing = _list_standing(deciding, ceilings, inputs)
+    needed = raise_to(current, standing)
+    chosen = needed if inputs.is_quick else raise_to(_search(whole, ceilings, needed, inputs), standing)
     if chosen == current and (late := next((model for model in deciding if model.deserves_try), None)):
-        return Method.TRY, needed if needed != current else step_within(late, ceilings, inputs)
-    return Method.SEARCH if whole == sized else Method.FIRST_STEP, chosen
+        return Method.TRY, step_within(late, ceilings, inputs)
+    is_for_backlog = whole != sized or (inputs.backlog is not None and not whole)
+    return Method.FIRST_STEP if is_for_backlog else Method.SEARCH, chosen
+
+
+def _list_standing(
+    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
+) -> dict[str, float]:
+    """Return the advised values that are not applied yet, unless the present settings have served all loads since."""
+    are_served = all(model.is_served_now and not model.is_doubtful_now for model in deciding)
+    is_withdrawn = are_served and inputs.backlog is None and not inputs.findings.is_behind
+    return {} if is_withdrawn else select_allowed(inputs.unapplied, ceilings)
 
 
 def _find_served(deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Sizing | None:
@@ -163,10 +191,9 @@ def _awaits_result(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
 def _search(
     models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], needed: Sizing, inputs: AdviceInputs
 ) -> Sizing:
-    """Search, unless all late loads are now in time. Only a measurement withdraws the needed values."""
+    """Search, unless all late loads are now in time."""
     if inputs.planned is None and all(model.was_late and not model.misses_objective for model in models):
-        is_withdrawn = all(model.is_served_now and not model.is_doubtful_now for model in models)
-        return inputs.current if is_withdrawn else needed
+        return needed
     # Each load costs its own runs, and what serves the major ones mostly serves the minor ones too.
     simulated = [model.load for model in models if model.simulated]
     major = [model for model in models if not is_minor(model.load, simulated)]
@@ -222,6 +249,8 @@ def _make_basis(inputs: AdviceInputs) -> str:
         loads,
         [(known.modelled.until, known.model.has_just_begun, known.load.capacity_rose_at) for known in inputs.loads],
         inputs.capacity,
+        None if inputs.backlog is None else inputs.backlog.load.window,
+        inputs.findings.is_behind,
         can_offer,
         present,
         inputs.target.settings.version,

@@ -1,7 +1,7 @@
 """The decision on an operator's settings. Every command and channel calls `advise`, and nothing edits its result.
 
 1. The last recommendation is all that is remembered: its state, and the values that the loads were found to *need*.
-2. `choosing.py` chooses values for the loads, by their trials and models.
+2. `choosing.py` chooses values for the present backlog by its work, and for the kept loads by their trials and models.
 3. That choice, the trials and the last change of settings are the evidence, by which `states.py` finds the next state.
 4. The state decides which values are needed from now on, and whether the advice is that choice or to go back.
 """
@@ -11,16 +11,19 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from advisor.advice.backlog import awaits_effect
 from advisor.advice.bounds import list_forbidden, select_allowed
 from advisor.advice.changes import HarmfulChange, advise_going_back, get_old_values
 from advisor.advice.choosing import choose_values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
+from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.kept import is_late_with
 from advisor.advice.results.choice import Choice, Method, make_advice
 from advisor.advice.results.recommendation import make_recommendation, number_recommendation, recommend_going_back
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.states import Evidence, find_next_state
+from advisor.advice.trial import follow_trials
 from advisor.advice.values import get_values, is_at_least, list_moves, list_needed, lowers_workers, select_open
 from advisor.model.advice import Advice, Direction, Prediction, Recommendation
 from advisor.model.advice import RecommendationState as State
@@ -53,6 +56,8 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     previous = previous or Previous()
     last = previous.recommendation
     inputs = _add_needed(inputs, last)
+    trial, capacity = follow_trials(inputs, last)
+    inputs = dataclasses.replace(inputs, backlog=_select_backlog(inputs), trial=trial, backlog_capacity=capacity)
     choice = choose_values(inputs, previous.choice)
     advice = make_advice(choice, inputs)
     state = find_next_state(get_state(last), _find_evidence(choice, advice, last, inputs))
@@ -82,11 +87,19 @@ def _add_needed(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInpu
     unapplied = select_open(list_needed(last), inputs.present)
     reached = ((name, value) for name, value in last.needed.items() if name not in unapplied)
     applied = {name: value for name, value in reached if is_at_least(inputs.present, {name: value})}
-    # Going back stands only while the harm does, and a first step while its backlog goes on. The search for the whole
-    # load does not prefer that step, so that its result does not depend on the time of the first look.
-    state, has_backlog = get_state(last), any(known.model.has_just_begun for known in inputs.loads)
-    has_lapsed = state is State.GOING_BACK or (state is State.FIRST_STEP and not has_backlog)
+    # The advice to go back stands only while the harm does.
+    has_lapsed = get_state(last) is State.GOING_BACK
     return dataclasses.replace(inputs, applied=applied, unapplied={} if has_lapsed else unapplied)
+
+
+def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
+    """Return the backlog if it calls for advice.
+
+    Work behind which nothing is late does so only if it is rising. The advice then stands while the workers stay nearly
+    full, so that it does not come and go with each analysis.
+    """
+    backlog = inputs.backlog
+    return backlog if backlog is not None and (backlog.is_late or backlog.is_rising or inputs.unapplied) else None
 
 
 def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Evidence]:
@@ -94,6 +107,7 @@ def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, 
     is_in_time, has_values = inputs.is_in_time, bool(list_moves(advice))
     needed = inputs.applied | ({} if is_in_time else get_values(list_moves(choice.advice)))
     is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
+    is_being_tried = inputs.backlog is not None and awaits_effect(inputs.backlog)
     found = {
         Evidence.OVERLOAD: choice.method is Method.CAPACITY and lowers_workers(advice),
         Evidence.HARM: inputs.harmful is not None and _must_undo(inputs.harmful, advice, needed, last, inputs),
@@ -103,7 +117,7 @@ def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, 
         Evidence.SHORTAGE: has_values and not is_in_time,
         Evidence.GAIN: has_values,
         Evidence.FULL: inputs.capacity is not None and not is_in_time,
-        Evidence.BEHIND: inputs.findings.is_behind,
+        Evidence.BEHIND: inputs.findings.is_behind and not is_being_tried,
         Evidence.UNTRIED: choice.method is Method.WAIT and not is_in_time,
         Evidence.LATE: any(is_late_with(load, present) for load in loads),
     }

@@ -6,15 +6,13 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from advisor.advice.changes import HarmfulChange, MeasuredChange
+from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
 from advisor.advice.patches import Target
 from advisor.advice.search import SETTINGS, Model, Sizing
 from advisor.knowledge.profiles import KUBERAY
-from advisor.model.advice import (
-    Capacity,
-    Day,
-)
+from advisor.model.advice import Capacity, Day, RolloutTrial, Writes, find_latest
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
@@ -42,6 +40,10 @@ class AdviceInputs:
     # The values that the last recommendation needed, by whether the operator has them.
     applied: dict[str, float] = field(default_factory=dict)
     unapplied: dict[str, float] = field(default_factory=dict)
+    backlog: Backlog | None = None  # the work that fills the workers now
+    trial: RolloutTrial | None = None  # of the last rollout, if that met a backlog
+    overload: Writes | None = None  # the creations of Pods in the last minute, if some timed out and others did not
+    backlog_capacity: Capacity | None = None  # what `trial.py` has learnt from these three, now or earlier
     is_quick: bool = False  # simulate and search nothing, so that nothing slow holds up the report of an incident
 
     @classmethod
@@ -84,18 +86,22 @@ class AdviceInputs:
 
     @property
     def capacity(self) -> Capacity | None:
-        """The latest capacity of the API server that a load has met."""
-        return max(filter(None, (known.load.capacity for known in self.loads)), key=lambda met: met.time, default=None)
+        """The latest capacity of the API server that a backlog or a burst has met."""
+        return find_latest((self.backlog_capacity, *(known.load.capacity for known in self.loads)))
 
     @property
     def is_in_time(self) -> bool:
         """Whether the present settings serve all loads. A doubtful trial mends no load, and withdraws no value."""
         loads, present = [known.load for known in self.loads], self.present
         is_open = any(is_doubtful_with(load, present) for load in loads if load.worst.is_late or self.unapplied)
-        return not is_open and all(is_served_with(load, present) for load in loads)
+        return self.backlog is None and not is_open and all(is_served_with(load, present) for load in loads)
 
     @property
     def valid_changes(self) -> list[MeasuredChange]:
-        """The changes since the API server's capacity last rose; what did worse before that may do better now."""
+        """The changes that bound the advice if they did worse.
+
+        What did worse before the API server's capacity last rose may do better now. A change that was judged by its
+        trial leaves a capacity instead, which is more exact.
+        """
         since = max((known.load.capacity_rose_at or 0.0 for known in self.loads), default=0.0)
-        return [change for change in self.changes if change.time >= since]
+        return [change for change in self.changes if change.time >= since and change.comparison.trial is None]

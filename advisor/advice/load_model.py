@@ -119,15 +119,15 @@ class LoadModel:
         return self.load.request_count is not None and self.is_served_now and not self.was_late
 
     @property
-    def needs_first_step(self) -> bool:
-        """Whether it is a backlog of which too little was seen for any model."""
+    def is_unfinished(self) -> bool:
+        """Whether it is a backlog of which too little was seen for any model. `backlog.py` sizes it instead."""
         return self.load.has_just_begun and self.load.can_size and self.simulated is None
 
     @property
     def deserves_try(self) -> bool:
-        """Whether it is a burst that is late behind slow writes, and no trial has had more workers."""
+        """Whether it is late behind slow writes, and no trial has had more workers."""
         current = self._inputs.current
-        if self.kept is None or not (self.load.rulings.concurrency.is_untried and self.is_burst and self.is_late_now):
+        if self.kept is None or not (self.load.rulings.concurrency.is_untried and self.is_late_now):
             return False
         was_tried = any(seen.settings.get("concurrency", 0.0) > current.concurrency for seen in self.kept.load.trials)
         is_whole = not self.load.has_just_begun
@@ -230,7 +230,7 @@ class LoadModel:
         """Return how the load goes with the chosen settings."""
         sizing = self._drop_useless(chosen)
         is_try = self.load.rulings.concurrency.is_untried and chosen.concurrency > self.measured.concurrency
-        if self.needs_first_step or is_try:  # no model knows what slow writes do in parallel
+        if self.is_unfinished or is_try:  # no model knows what slow writes do in parallel
             return Effects((), (), None)
         if self.is_late_now and sizing == self._drop_useless(current):
             return Effects((), (), self._repeat_measurement(current))

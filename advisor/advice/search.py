@@ -116,6 +116,11 @@ def list_values(name: str, lowest: float, highest: float) -> tuple[float, ...]:
     return (lowest, *(value for value in _COARSE_VALUES[name] if lowest < value < highest), highest)
 
 
+def choose_at_least(values: Sequence[float], least: float) -> float:
+    """Return the lowest of some rising values that is enough; the highest if none is."""
+    return next((value for value in values if value >= least), values[-1])
+
+
 def search_settings(
     models: Sequence[Model],
     values: Mapping[str, Sequence[float]],

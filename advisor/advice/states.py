@@ -18,11 +18,11 @@ class Evidence(enum.StrEnum):
     HARM = "harm"  # the last change did other harm, and the values before it are the best choice
     BLIND = "blind"  # a new Pod shows no settings while it waits for the lease
     FORBIDDEN = "forbidden"  # a finding forbids a needed value that is not applied yet
-    BACKLOG = "backlog"  # higher values are for a backlog whose size is not known yet
+    BACKLOG = "backlog"  # higher values are for the present backlog
     SHORTAGE = "shortage"  # higher values help a load that is late, or expected to be
     GAIN = "gain"  # higher values save time, although all loads are in time
     FULL = "full"  # a load that is not in time has met the API server's capacity
-    BEHIND = "behind"  # late requests are waiting now
+    BEHIND = "behind"  # late requests are waiting now, and no rollout is still showing its effect on them
     UNTRIED = "untried"  # the needed values are applied, and the late loads have not come since
     LATE = "late"  # a load has missed the objective with the present settings
 

@@ -22,16 +22,12 @@ from advisor.advice.loads.server_capacity import (
     describe_capacity,
     has_new_failures,
 )
-from advisor.advice.search import Sizing, round_down, round_up
+from advisor.advice.search import Sizing, choose_at_least, round_down, round_up
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 
-_TRY_FACTOR: Final = 2.0
-"""Writes that may be queueing already take at most this much longer after a step."""
 _NOISE_FACTOR: Final = 1.15
 """Keeps a figure just below a coarse value from halving the step."""
-_MIN_BUSY_SHARE: Final = 0.25
-"""With less, most of the measured CPU time and API requests are not those of the backlog."""
 _POD_SHARE: Final = 0.5
 """Of the writes that start a small cluster, those for Pods, which share one bucket of the client limiter."""
 
@@ -68,10 +64,11 @@ def _get_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
     if not all(model.is_known_in_time for model in models):
         most = max(most, policy.first_step_workers)
     most = max(most, _count_polling_workers(models))
-    if not (pod_seconds := _estimate_pod_seconds(widest)):
+    write_seconds, pod_seconds = policy.step_write_seconds, _estimate_pod_seconds(widest)
+    if write_seconds is None or not pod_seconds:
         return most
     # At a server that is full already, the time of a write grows with their number.
-    bearable = max(widest.parallel_writes, MIN_SERVED_WRITES) * policy.max_write_seconds / pod_seconds
+    bearable = max(widest.parallel_writes, MIN_SERVED_WRITES) * write_seconds / pod_seconds
     if most <= bearable:
         return most
     # Only a step can show whether slow writes queue. A late load is worth that.
@@ -113,12 +110,12 @@ def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
 
 
 def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
-    """Return the workers of a try behind slow writes; fewer if these already seem to queue. None without a try."""
+    """Return the workers of a try behind slow writes that already seem to queue; None without such a try."""
     models = (LoadModel(known.model, inputs, known) for known in inputs.loads)
-    if (ruling := next((model.load.rulings.concurrency for model in models if model.deserves_try), None)) is None:
+    rulings = (model.load.rulings.concurrency for model in models if model.deserves_try)
+    if (ruling := next((ruling for ruling in rulings if ruling.effect is Effect.HARMFUL), None)) is None:
         return None
-    factor = CLEAR_FACTOR if ruling.effect is Effect.HARMFUL else _TRY_FACTOR
-    return Ceiling(float(math.ceil(factor * inputs.current.concurrency)), ruling.reason)
+    return Ceiling(float(math.ceil(CLEAR_FACTOR * inputs.current.concurrency)), ruling.reason)
 
 
 def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> Sizing | None:
@@ -141,6 +138,9 @@ def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> 
     may_lack_cpu = any(model.load.rulings.cpu_cores.effect is Effect.UNKNOWN for model in models if model.is_late_now)
     if may_lack_cpu and not has_new_failures(capacity.before, capacity.after):
         return None  # a CPU limit makes writes look as slow, and fewer workers would then be slower still
+    is_draining = inputs.backlog is not None and inputs.backlog.clearing_seconds is not None
+    if is_draining and not has_new_failures(capacity.before, capacity.after):
+        return None  # a restart would prolong the backlog, and nothing fails in the meantime
     is_double = workers >= 2.0 * ceiling.value
     does_harm = capacity.is_harmful and (is_double or workers >= capacity.tried_workers)
     if not (does_harm or (is_double and any(_was_quicker(model, inputs) for model in models))):
@@ -161,28 +161,23 @@ def _was_quicker(model: LoadModel, inputs: AdviceInputs) -> bool:
     return any(SAME_FACTOR * (seen.delay_seconds or math.inf) <= (last.delay_seconds or 0.0) for seen in fewer)
 
 
-def take_first_step(model: LoadModel, values: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
-    """Return the settings for a load that no model can size: a whole step, with the QPS and CPU that it needs.
+def take_try(model: LoadModel, values: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
+    """Return a whole step for a load behind slow writes, which no model can size, with the QPS and CPU that it needs.
 
     ``values`` are those that each setting may have, in rising order.
     """
-    policy, rulings, queue = inputs.policy, model.load.rulings, model.main_queue
+    policy, queue = inputs.policy, model.main_queue
     chosen = Sizing(**{name: allowed[0] for name, allowed in values.items()})
     if queue is None:
         return chosen
-    if rulings.concurrency.may_help or model.deserves_try:
-        step = _get_whole_step([model], policy)
-        chosen = chosen.with_value("concurrency", max(chosen.concurrency, min(step, values["concurrency"][-1])))
-    # The figures of a young backlog include the quiet time before it.
-    busy_workers = queue.working_workers * max(_MIN_BUSY_SHARE, queue.utilisation or 1.0)
-    speedup = min(chosen.concurrency / busy_workers, queue.max_rate_factor or math.inf)
-    qps = speedup * (queue.usage["qps"] or 0.0)
-    if model.write_seconds and not model.only_polls:  # so far the client's burst may have hidden what Pods need
-        qps = _POD_SHARE * chosen.concurrency / model.write_seconds
-    needed = {"qps": qps, "cpu_cores": speedup * (queue.usage["cpu_cores"] or 0.0) / policy.cpu_headroom}
-    for name, least in needed.items():
-        if rulings.get(name).may_help:
-            chosen = chosen.with_value(
-                name, next((value for value in values[name] if value >= least), values[name][-1])
-            )
+    workers = min(_get_whole_step([model], policy), values["concurrency"][-1])
+    chosen = chosen.with_value("concurrency", max(chosen.concurrency, workers))
+    speedup = chosen.concurrency / queue.working_workers
+    needs = {
+        "qps": speedup * (queue.usage["qps"] or 0.0) * policy.qps_headroom,
+        "cpu_cores": speedup * (queue.usage["cpu_cores"] or 0.0) / policy.cpu_headroom,
+    }
+    for name, least in needs.items():
+        if model.load.rulings.get(name).may_help:
+            chosen = chosen.with_value(name, choose_at_least(values[name], least))
     return chosen

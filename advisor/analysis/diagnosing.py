@@ -13,7 +13,7 @@ from advisor.analysis.options import Options
 from advisor.delay.measure import CALM_SECONDS, Measure
 from advisor.delay.outlook import make_outlook
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.engine import Diagnosis, diagnose
 from advisor.diagnosis.known_incidents import KnownIncident, add_unrecorded
 from advisor.diagnosis.present import Present, diagnose_observation
 from advisor.model.incident import DelayOrigin, Incident
@@ -45,6 +45,7 @@ class Diagnosed:
     decisive: Diagnosis  # the one whose findings bound the advice
     present: Present
     incidents: tuple[Incident, ...]  # with those that ended just before the observation
+    diagnose: Callable[[Window], Diagnosis]  # for a time that need not be an episode
 
 
 def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[KnownIncident] = ()) -> Diagnosed:
@@ -73,7 +74,12 @@ def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[Kno
     )
     decisive = find_decisive(diagnoses, verdict, present)
     explained = (_add_outlook(incident, measure) for incident in present.incidents)
-    return Diagnosed(measure, diagnoses, verdict, decisive, present, (*earlier, *explained))
+
+    @cache
+    def diagnose_window(window: Window) -> Diagnosis:
+        return diagnose(make_case(Episode(EpisodeKind.LOAD, window, "a time of heavy load")))
+
+    return Diagnosed(measure, diagnoses, verdict, decisive, present, (*earlier, *explained), diagnose_window)
 
 
 def _measure(observed: Observation, options: Options) -> Measure | None:

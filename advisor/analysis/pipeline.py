@@ -74,6 +74,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
         return replace(_conclude(report, decision, loaded), recommendation=None), None
 
     standing, inputs = _add_loads(inputs, loaded, diagnosed, options, past)
+    inputs = _add_backlog(inputs, loaded.observed, diagnosed, options)
     report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
@@ -150,6 +151,22 @@ def _add_loads(
     if not days and diagnosed.measure is not None:
         days = list_days(diagnosed.measure, loaded.info.window.start)
     return standing, dataclasses.replace(inputs, loads=loads, days=days, is_quick=is_quick)
+
+
+def _add_backlog(
+    inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed, options: Options
+) -> AdviceInputs:
+    """Add the present backlog, and what the last rollout and the last minute show of the API server's capacity."""
+    # Imported here: facts have no present, and their reports are faster without.
+    from advisor.analysis.backlog_finding import find_backlog
+    from advisor.analysis.pod_rates import measure_overload, measure_trial
+
+    return dataclasses.replace(
+        inputs,
+        backlog=find_backlog(observed, diagnosed, options),
+        trial=measure_trial(observed, diagnosed),
+        overload=measure_overload(observed, diagnosed),
+    )
 
 
 def _mark_delays(

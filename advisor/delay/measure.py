@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.delay.flow import Flow, count_flow
+from advisor.delay.work import Work, count_starved, measure_work
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS, USUAL_HANDOVER_SECONDS
 from advisor.model.incident import (
     Category,
@@ -32,6 +32,7 @@ from advisor.model.incident import (
     RequestKind,
 )
 from advisor.model.signal import Window
+from advisor.model.worker_time import WorkerTime
 
 CALM_SECONDS: Final = 80.0
 """An incident is over when no request has been late for this long. With four requests a minute, a pause of this length
@@ -91,7 +92,8 @@ class Measure:
     downtimes: Sequence[Window] = ()  # in which the operator answered no scrape
     idle_starts: Sequence[Window] = ()  # in which a new process had not reconciled anything yet
     begins: Mapping[Category, Sequence[float]] = field(default_factory=dict)  # of the requests, in order
-    count_flow: Callable[[Window], Flow] = lambda _: Flow()
+    measure_work: Callable[[Window, WorkerTime | None], Work] = lambda *_: Work()
+    count_starved: Callable[[float, float], int] = lambda *_: 0  # since a process start, at a later time
     started_at: float | None = None  # the operator's present process
 
     @property
@@ -116,6 +118,25 @@ class Measure:
     def find_incidents(self) -> tuple[Incident, ...]:
         """Return the incidents in order of time, without their causes."""
         return tuple(map(self.make_incident, self.group_incidents(self.select_counting())))
+
+    def list_late_runs(self) -> list[Incident]:
+        """Return the incidents, and in the same form the runs of late requests that were too mild to be one.
+
+        A few late requests are no such run, as long as all requests together meet the objective.
+        """
+        incidents = self.find_incidents()
+        groups: list[list[LateWait]] = []
+        reached = 0.0
+        for wait in self.select_counting():
+            if any(incident.since <= wait.until and wait.since <= incident.last_late for incident in incidents):
+                continue
+            if not groups or wait.late_at - reached >= self.calm_seconds:
+                groups.append([])
+            groups[-1].append(wait)
+            reached = max(reached, wait.until)
+        min_count = _MIN_LASTING_COUNT if self.delay.is_met else 0
+        mild = (group for group in groups if sum(wait.weight for wait in group) >= min_count)
+        return sorted((*incidents, *map(self.make_incident, mild)), key=lambda run: run.since)
 
     def group_incidents(self, waits: Iterable[LateWait]) -> list[list[LateWait]]:
         """Return the waits of each incident. Only a calm time that was observed divides an incident."""
@@ -222,7 +243,8 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
 
     Earlier requests only show when an incident began.
     """
-    turns = [(request, request.get_longest_turn(now)) for request in requests if objective.can_judge(request, now)]
+    judged = [request for request in requests if objective.can_judge(request, now)]
+    turns = [(request, request.get_longest_turn(now)) for request in judged]
     recent = [request for request, (_, end) in turns if end >= start]
     if not recent:
         return None
@@ -247,7 +269,8 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
         lambda low, high: sum(_count_between(times, low, high) for times in begins.values()),
         has_enough_data=len(recent) >= _MIN_LASTING_COUNT and now - start >= MIN_OBSERVED_SECONDS,
         begins=begins,
-        count_flow=partial(count_flow, [request for request, _ in turns]),
+        measure_work=partial(measure_work, judged),
+        count_starved=partial(count_starved, judged),
     )
 
 

@@ -124,6 +124,11 @@ class Profile(_Part, frozen=True, kw_only=True):
         """Return the requests of a controller's reconciles; None if unknown."""
         return find_program(controller) if self.is_kuberay else None
 
+    def get_poll_seconds(self, controller: str) -> float | None:
+        """Return the pause after which a controller polls an object again; None if it polls nothing."""
+        program = self.program(controller)
+        return program.requeue_seconds if program is not None and program.makes_external_calls else None
+
     def knob(self, name: str) -> Knob:
         """Return the setting ``concurrency``, ``qps`` or ``burst``."""
         return dict(self.knobs())[name]

@@ -1,6 +1,7 @@
 """Advice on settings with its patches and predicted effects, and the standing recommendation."""
 
 import enum
+from collections.abc import Iterable
 from typing import Final
 
 import msgspec
@@ -220,7 +221,28 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def per_second(self) -> float:
         """How many succeeded each second, by Little's law."""
-        return self.parallel / self.seconds * self.count / (self.count + self.failed_count)
+        return self.answered_parallel / self.seconds
+
+    @property
+    def failed_share(self) -> float:
+        """The share of them that failed."""
+        return self.failed_count / (self.count + self.failed_count)
+
+    @property
+    def answered_parallel(self) -> float:
+        """How many of those that were under way at the same time succeeded."""
+        return self.parallel * self.count / (self.count + self.failed_count)
+
+
+class RolloutTrial(msgspec.Struct, frozen=True, kw_only=True):
+    """A rollout in the middle of a backlog, with the creations of Pods in up to two busy minutes on each side."""
+
+    time: float  # Unix time at which the new process started
+    workers_before: float
+    workers: float
+    before: Writes
+    after: Writes
+    cpu_cores: float | None = None  # the operator's use after it
 
 
 class Capacity(msgspec.Struct, frozen=True, kw_only=True):
@@ -228,15 +250,26 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
 
     time: float  # Unix time of the occurrence that showed it
     tried_workers: float  # of that occurrence
-    before: Writes  # with fewer in parallel
+    before: Writes  # with fewer in parallel; if timeouts alone showed the limit, ``after`` without its failures
     after: Writes
     workers: float  # the fewest that reach it
-    is_harmful: bool  # whether writes failed, or got so slow that other clients notice
+    is_harmful: bool  # whether writes failed, or further workers only slowed other clients
+    reached_per_second: float | None = None  # the Pods that got through without failures; only from a backlog
+
+    @property
+    def is_compared(self) -> bool:
+        """Whether writes with fewer in parallel were measured."""
+        return self.before.parallel != self.after.parallel
 
     @property
     def served_writes(self) -> float:
         """How many writes are served at the same time."""
         return self.after.per_second * self.before.seconds
+
+
+def find_latest(capacities: Iterable[Capacity | None]) -> Capacity | None:
+    """Return the capacity that was met last; None if there is none."""
+    return max(filter(None, capacities), key=lambda capacity: capacity.time, default=None)
 
 
 class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
@@ -346,7 +379,7 @@ class RecommendationState(enum.StrEnum):
 
     STEADY = "steady"  # no load calls for other settings
     OFFERED = "offered"  # other values would save time, although all loads are in time
-    FIRST_STEP = "first-step"  # values for a backlog, which its whole load may refine
+    FIRST_STEP = "first-step"  # values for the present backlog, which may need a further step
     ADVISED = "advised"  # values are needed, and not all of them are applied
     HELD = "held"  # they are needed, but a finding forbids them for now
     AWAITING = "awaiting"  # they are applied, and the next such load will show their result
@@ -389,4 +422,12 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     curve: DelayCurve | None = None  # null if no load has a predicted delay
     assumes: tuple[str, ...] = ()  # the unknown settings that the predictions take to be no limit: qps, cpu_cores
     condition: str = ""  # on which the loads are expected to meet the objective, where that is unproven
-    is_provisional: bool = False  # whether it is the first step for a backlog, which its whole load may refine
+    is_provisional: bool = False  # whether it is a step for the present backlog, which may need a further one
+    awaits_backlog: bool = False  # whether the settings get time to show their effect on a backlog that they inherited
+    trial: RolloutTrial | None = None  # of the last rollout that met a backlog
+    capacity: Capacity | None = None  # that a backlog has met; bursts keep theirs in ``loads``
+
+    @property
+    def met_capacity(self) -> Capacity | None:
+        """The latest capacity of the API server that a backlog or a burst has met."""
+        return find_latest((self.capacity, *(load.capacity for load in self.loads)))

@@ -77,7 +77,8 @@ class BacklogTrend(enum.StrEnum):
 class Outlook(msgspec.Struct, frozen=True, kw_only=True):
     """How an ongoing incident is going at ``time``.
 
-    It counts requests, each once. Metrics show none, so from them it counts the keys of the operator's queues.
+    It counts requests, each once. Metrics show none, so from them it counts the keys of the longest queue. The rates
+    are those of work, in usual requests: one that needs twice as many Pods counts twice.
     """
 
     time: float
@@ -88,3 +89,6 @@ class Outlook(msgspec.Struct, frozen=True, kw_only=True):
     clears_at: float | None = None  # only of a backlog that drains
     served_before_per_minute: float | None = None  # only soon after a rollout
     counts_requests: bool = True
+    status_count: int = 0  # of the waiting requests, those that have their Pods, and need only a short turn
+    starved_count: int = 0  # those that a restart has put behind all new ones, and that get no turn
+    starved_since: float | None = None  # that restart

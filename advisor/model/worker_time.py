@@ -36,6 +36,8 @@ class WorkerTime(msgspec.Struct, frozen=True, kw_only=True):
     purposes: tuple[TimeShare, ...] = ()  # changes, polls, resyncs, hot-key, retries, unknown; none without a log
     places: tuple[TimeShare, ...] = ()  # api_server, client_limiter, cpu, external, rest
     polls: PollLoad | None = None  # with the most objects that ran at the same time
+    pod_seconds: float | None = None  # the worker-seconds for each Pod that it created; null without object changes
+    update_seconds: float | None = None  # those for one update of a status; only beside `pod_seconds`
 
     def get(self, part: str) -> TimeShare:
         """Return the share of a purpose or a place; zero if it has none."""

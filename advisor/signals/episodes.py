@@ -1,6 +1,7 @@
 """Episodes: periods of start-up, load or quiet in an observation.
 
-Start-up: from a process start until the initial list has drained. Load: keys wait or workers are busy. Quiet: the rest.
+Start-up: from a process start until the initial list has drained, or changes keep it from draining.
+Load: keys wait or workers are busy. Quiet: the rest.
 Short pauses do not end a load, and a load shorter than ``shortest_seconds`` is part of the quiet around it.
 An operator that is always busy has no quiet, so a time of long waits is a load of its own within a longer one.
 """
@@ -113,11 +114,21 @@ def _startup(
             continue
         times, values = initial.slice(Window(reach.start, scrapes[-1]))
         entered = max(range(len(initial.slice(reach)[1])), key=values.__getitem__)
-        drained.append(next((times[i] for i in range(entered, len(values)) if values[i] <= 0), scrapes[-1]))
+        ends = (
+            time
+            for time, keys in zip(times[entered:], values[entered:], strict=True)
+            if keys <= 0 or (time >= reach.end and _is_overtaken(controller, time, keys, rules))
+        )
+        drained.append(next(ends, scrapes[-1]))
     if not drained:
         return None
     reason = "the process had just started: every object entered the queue at priority -100, until all were reconciled"
     return Episode(EpisodeKind.STARTUP, Window(begin, max(drained)), reason)
+
+
+def _is_overtaken(controller: ControllerSeries, time: float, initial_keys: float, rules: CutRules) -> bool:
+    """Whether changes fill the workers. The initial list then never drains, and that is a load, not a start-up."""
+    return (controller.backlog.get(time) or 0.0) - initial_keys >= rules.startup_keys
 
 
 _QUIET_REASON = "no object waited and hardly a worker was busy"

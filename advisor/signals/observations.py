@@ -143,9 +143,16 @@ class Observations:
 
     def select_series(self) -> OperatorSeries:
         """Return the series that show the operator delay, with the scrapes from before any rollout."""
-        up, counts = self._up, self._demand.object_counts
+        pauses = {controller.name: self._profile.get_poll_seconds(controller.name) for controller in self.controllers}
         return OperatorSeries(
-            self.controllers, self._client, up, counts, self.all_scrapes, self._profile.is_kuberay, self._lease_outages
+            self.controllers,
+            self._client,
+            self._up,
+            self._demand.object_counts,
+            self.all_scrapes,
+            self._profile.is_kuberay,
+            self._lease_outages,
+            {name: seconds for name, seconds in pauses.items() if seconds is not None},
         )
 
     def read_creations(self) -> Creations:

@@ -15,7 +15,7 @@ from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, li
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
 from advisor.signals.requests.periods import find_idle_starts, skip_handover
-from advisor.signals.requests.queue_flow import count_queue_flow
+from advisor.signals.requests.queue_work import count_starved_keys, estimate_work
 from advisor.signals.settings import get_measured_values
 
 
@@ -52,8 +52,12 @@ def _estimate_delay(observed: Observations, series: OperatorSeries, now: float, 
     estimated = estimate_delay(series, objective, bursts)
     if estimated is None:
         return None
-    count_flow = partial(count_queue_flow, series.controllers, series.client, observed.answered_scrapes)
-    return replace(estimated, vanished_at=observed.find_last_trace(estimated.now), count_flow=count_flow)
+    return replace(
+        estimated,
+        vanished_at=observed.find_last_trace(estimated.now),
+        measure_work=partial(estimate_work, series),
+        count_starved=partial(count_starved_keys, series.controllers),
+    )
 
 
 def list_load_delays(observed: Observations, objective: Objective, episode: Window) -> tuple[LoadDelay, ...]:

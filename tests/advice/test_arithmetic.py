@@ -5,7 +5,7 @@ import math
 import pytest
 
 from advisor.advice.load_model import LoadModel
-from advisor.advice.results.arithmetic import advise_timing, explain_step_back, explain_value
+from advisor.advice.results.arithmetic import explain_step_back, explain_value
 from advisor.advice.search import Sizing
 from advisor.model.advice import LoadKind
 from tests.advice.built_loads import build_capacity, build_inputs, build_kept, build_load, build_queue, list_figures
@@ -40,9 +40,8 @@ def test_burst_has_its_work_and_the_time_for_it_with_both_values(chosen, queue, 
     assert list_figures(explain(chosen, queue)) == [60, *figures]
 
 
-@pytest.mark.parametrize(("left_seconds", "work"), [(300.0, 800), (None, 200)])
-def test_burst_that_has_just_begun_includes_the_work_in_its_queue(left_seconds, work):
-    assert list_figures(explain(WORKERS, build_queue(left_seconds=left_seconds), has_just_begun=True))[1] == work
+def test_burst_that_has_just_begun_has_no_calculation_since_its_size_is_not_known():
+    assert explain(WORKERS, build_queue(), has_just_begun=True) == ""
 
 
 def test_short_queue_is_explained_before_an_earlier_one():
@@ -98,34 +97,3 @@ def test_there_is_no_calculation_without_its_figures(chosen, queues):
 
 def test_step_back_divides_the_parallel_writes_by_their_slowdown():
     assert list_figures(explain_step_back(build_capacity(3.0)))[-3:] == [12, 4, 3]
-
-
-def time_restart(workers, **figures):
-    inputs = build_inputs(episode=build_load(build_queue(**figures)))
-    return advise_timing(Sizing(workers, 100.0, math.inf), inputs)
-
-
-@pytest.mark.parametrize(
-    ("workers", "left_seconds", "seconds"),
-    [
-        pytest.param(8.0, 100.0, [55, 100], id="a restart is quicker"),
-        pytest.param(4.0, 100.0, [80, 100], id="also with twice the workers"),
-        pytest.param(8.0, 40.0, [40], id="it takes as long"),
-        pytest.param(8.0, 20.0, [35], id="waiting is quicker"),
-    ],
-)
-def test_restart_takes_half_a_minute_before_the_backlog_drains_faster(workers, left_seconds, seconds):
-    assert list_figures(time_restart(workers, left_seconds=left_seconds).partition("UTC")[2]) == seconds
-
-
-@pytest.mark.parametrize(
-    ("polled_count", "speedup", "is_timed"), [(70.0, 2.0, False), (70.0, 0.0, True), (None, 2.0, True)]
-)
-def test_backlog_of_too_many_polls_does_not_end_by_itself(polled_count, speedup, is_timed):
-    text = time_restart(8.0, left_seconds=20.0, polled_count=polled_count, steady_speedup=speedup)
-    assert (bool(text), bool(list_figures(text))) == (True, is_timed)
-
-
-@pytest.mark.parametrize(("workers", "left_seconds"), [(8.0, None), (2.0, 100.0), (1.0, 100.0)])
-def test_timing_needs_a_backlog_and_a_gain(workers, left_seconds):
-    assert time_restart(workers, left_seconds=left_seconds) == ""

@@ -116,7 +116,7 @@ def test_load_is_known_in_time_if_its_requests_were_never_late(occurrences, requ
     ],
 )
 def test_only_a_young_backlog_without_a_simulation_needs_a_first_step(fields, needs_step):
-    assert make_model(LATE, **fields).needs_first_step is needs_step
+    assert make_model(LATE, **fields).is_unfinished is needs_step
 
 
 UNTRIED = make_rulings(concurrency=Ruling(Effect.POSSIBLE, "", is_untried=True))

@@ -48,7 +48,7 @@ def offered_workers(controller: ControllerSignals, profile: Profile = KUBERAY) -
     workers = controller.max_concurrent_reconciles.or_else(busy)
     offered = max(busy, workers) if controller.backlog_mean.at_least(1.0) else busy
     offered = max(offered, controller.adds_per_second.or_else(0.0) * controller.work_seconds_mean.or_else(0.0))
-    timer = _get_poll_seconds(controller, profile)
+    timer = profile.get_poll_seconds(controller.controller)
     rate, work = controller.reconciles_per_second.value, controller.work_seconds_mean.value
     if timer is None or not rate or not work:
         return offered
@@ -90,7 +90,6 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     waits_for_calls: bool = False  # whether calls to other services take its time
     poll_seconds: float | None = None  # the pause between two polls of an object
     polled_count: float | None = None  # the objects that are polled, by Little's law
-    left_seconds: float | None = None  # the time that the keys need which wait at the end of the data
     is_held: bool = False  # whether its keys wait behind single reconciles with many writes
 
     def list_speedups(self, sizing: Sizing) -> dict[str, float]:
@@ -201,12 +200,10 @@ def _measure_queue(case: Case, controller: ControllerSignals, workers: float, po
     stretch = _estimate_stretch(case, workers)
     work_seconds = controller.work_seconds_mean.or_else(0.0)
     max_rate_factor = polled_count = None
-    if (timer := _get_poll_seconds(controller, case.signals.profile)) is not None:
+    if (timer := case.signals.profile.get_poll_seconds(controller.controller)) is not None:
         cycle_seconds = timer + work_seconds + controller.queue_wait_seconds_mean.or_else(0.0)
         max_rate_factor = cycle_seconds / (timer + work_seconds / stretch)
         polled_count = cycle_seconds * controller.reconciles_per_second.or_else(0.0)
-    is_last = case.scrapes is not None and case.episode.window.end >= case.whole.window.end
-    left_keys = controller.depth_end.or_else(0.0)
     objects = case.signals.demand.objects.get(controller.controller)
     is_held = causes.are_workers_held(case, controller)  # the mean time of a reconcile then says nothing of the wait
     return Queue(
@@ -223,7 +220,6 @@ def _measure_queue(case: Case, controller: ControllerSignals, workers: float, po
         waits_for_calls=controller in case.external_controllers and bool(causes.external_bound(case)),
         poll_seconds=timer,
         polled_count=polled_count,
-        left_seconds=left_keys * work_seconds / workers if is_last and left_keys > workers and not is_held else None,
         is_held=is_held,
     )
 
@@ -245,12 +241,6 @@ def _add_shortage(queue: Queue, case: Case, controller: ControllerSignals, stead
         steady_speedup=steady,
         is_overloaded=is_overloaded and bool(steady),
     )
-
-
-def _get_poll_seconds(controller: ControllerSignals, profile: Profile) -> float | None:
-    """Return the timer after which a controller polls an object again; None if it polls nothing."""
-    program = profile.program(controller.controller)
-    return program.requeue_seconds if program is not None and program.makes_external_calls else None
 
 
 def _estimate_stretch(case: Case, workers: float) -> float:

@@ -19,7 +19,7 @@ from advisor.model.signal import Unit
 
 CLEAR_FACTOR: Final = 1.5
 """Equal runs differ by less than this (docs/validation/fidelity.md#noise-of-equal-runs)."""
-_FULL_SLOWDOWN: Final = 2.0
+FULL_SLOWDOWN: Final = 2.0
 """From this slowdown on, a write spends more time in a queue than being served. Real servers fill gradually, so it also
 takes this slowdown to use all of one."""
 SAME_FACTOR: Final = 1.25
@@ -90,10 +90,10 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
     if is_outage(after) and not _is_overloaded(after, served):
         return None
     noticed_seconds = _get_noticed_seconds(after)
-    has_no_room = slowdown >= CLEAR_FACTOR and CLEAR_FACTOR * after.seconds >= noticed_seconds  # for another step
-    is_harmful = has_failed or after.seconds >= noticed_seconds
-    if has_gained and not (slowdown >= _FULL_SLOWDOWN or has_no_room or is_harmful):
+    # The mean time of all creations also rises with the share of Pods among them, so a small rise proves nothing.
+    if has_gained and slowdown < FULL_SLOWDOWN and not has_failed:
         return None
+    is_harmful = has_failed or after.seconds >= noticed_seconds
     if not has_gained:
         # Rounding up leaves a short queue, whose end will show that the capacity has risen.
         may_queue = not has_failed and math.ceil(served) / after.per_second < noticed_seconds
@@ -102,7 +102,7 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
         workers = max(before.parallel, min(served, after.parallel / 2.0))
     else:
         unnoticed = after.per_second * noticed_seconds / CLEAR_FACTOR
-        workers = max(served, min(_FULL_SLOWDOWN * served, unnoticed))
+        workers = max(served, min(FULL_SLOWDOWN * served, unnoticed))
     if after.is_blurred:
         workers = max(workers, MIN_SERVED_WRITES)
     return Capacity(
@@ -174,7 +174,7 @@ def mark_disturbed(seen: Occurrence, earlier: Sequence[Occurrence], around: Sequ
     usual_seconds = max((other.writes.seconds for other in trials if other.writes), default=math.inf)
     usual_seconds = max((other.seconds for other in known), default=usual_seconds)
     outside = [other.seconds for other in around if other.parallel <= writes.parallel]
-    is_slow_outside = min(writes.seconds, *(outside or (0.0,))) >= _FULL_SLOWDOWN * usual_seconds
+    is_slow_outside = min(writes.seconds, *(outside or (0.0,))) >= FULL_SLOWDOWN * usual_seconds
     disagrees = bool(known) and writes.seconds >= CLEAR_FACTOR * usual_seconds
     disagrees &= not any(has_new_failures(other, writes) for other in known)
     pause_seconds = _SLOW_SPELL_SECONDS if is_slow_outside else 0.0
@@ -195,5 +195,7 @@ def describe_capacity(capacity: Capacity) -> str:
     """Say what the higher settings did to the writes, as part of a sentence."""
     before, after = capacity.before, capacity.after
     old, new = (format_value(writes.seconds, Unit.SECONDS) for writes in (before, after))
-    text = f"with {capacity.tried_workers:g} reconcile workers a write took {new} instead of {old}"
+    text = f"with {capacity.tried_workers:g} reconcile workers a write took {new}"
+    if capacity.is_compared:
+        text += f" instead of {old}"
     return f"{text}, and {after.failed_count:,} timed out or were refused" if has_new_failures(before, after) else text

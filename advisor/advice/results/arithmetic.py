@@ -1,9 +1,7 @@
-"""Two calculations that a user can check: why a value was chosen, and whether to restart during a backlog."""
+"""The calculation behind a value for a kept load or a capacity, which a user can check."""
 
 import math
-from typing import Final
 
-from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.naming import name_load
@@ -11,17 +9,14 @@ from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.explanation import count_workers
 from advisor.advice.search import Sizing
 from advisor.model.advice import Capacity
-from advisor.model.formatting import capitalise, format_clock, format_instant, format_kind, format_setting, format_value
+from advisor.model.formatting import capitalise, format_kind, format_setting, format_value
 from advisor.model.signal import Unit
-
-_RESTART_SECONDS: Final = 30.0
-"""A new Pod starts, waits up to 17 s for the old one's lease, and fills its cache."""
 
 
 def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
     """Return the calculation for the raised setting that limited a load most; "" if its figures give none."""
     queue = model.main_queue or next(iter(model.queues), None)
-    if queue is None:
+    if queue is None or model.is_unfinished:
         return ""
     raised = [name for name, used in queue.usage.items() if used and current.get(name) < chosen.get(name) < math.inf]
     if not raised:
@@ -32,8 +27,6 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
     if model.kept is None or not model.kept.load.is_burst or queue.waits_for_calls:
         return _explain_rate(queue, name, chosen)
     load, seconds = f"{name_load(model.kept.load)} needs", model.load.window.seconds
-    if model.load.has_just_begun:  # most of its work is still in the queue, and more may come
-        load, seconds = f"judging by the present queue, {load}", seconds + (queue.left_seconds or 0.0)
     busy_share = (queue.utilisation or 1.0) if name == "concurrency" else 1.0
     work = (queue.usage[name] or 0.0) * busy_share * seconds
     unit = {"concurrency": "worker-seconds", "qps": "tokens of the client limiter", "cpu_cores": "CPU-seconds"}[name]
@@ -66,31 +59,14 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
 def explain_step_back(capacity: Capacity) -> str:
     """Return the calculation for the workers that reach a capacity."""
     text, parallel = describe_capacity(capacity), capacity.after.parallel
+    if not capacity.is_compared:
+        answered = f"{capacity.after.answered_parallel:.2g} of {parallel:.2g} parallel writes got an answer in time"
+        return f"{capitalise(text)}. So {answered}, and about half as many are safe."
     slowdown = parallel / capacity.served_writes
     return (
         f"{capitalise(text)}. Writes were {slowdown:.2g} times slower, so "
         f"{parallel:.3g} / {slowdown:.2g} = {capacity.served_writes:.2g} are served at a time. The others only queue."
     )
-
-
-def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
-    """Say whether new settings end the present backlog sooner, although they take a restart; "" without a backlog."""
-    model = LoadModel(inputs.findings.episode, inputs)
-    queue = model.main_queue
-    if queue is None or queue.left_seconds is None or (speedup := model.calculated.get_speedup(queue, chosen)) <= 1.0:
-        return ""
-    if queue.polled_count and queue.steady_speedup:
-        return "Restart now: polling goes on, so this backlog does not end by itself."
-    restarted_seconds = _RESTART_SECONDS + queue.left_seconds / speedup
-    left, restarted = (_format_seconds(round(seconds)) for seconds in (queue.left_seconds, restarted_seconds))
-    # An incident's page shows the sentence until the next analysis, while the queue drains.
-    end = inputs.findings.window.end
-    lead = f"For the queue at {format_clock(format_instant(end), end)},"
-    if restarted_seconds < queue.left_seconds:
-        return (
-            f"{lead} a restart is quicker than waiting: about {restarted} instead of {left}, if writes get no slower."
-        )
-    return f"{lead} waiting is quicker than a restart, which would take about {restarted}, unless more work arrives."
 
 
 def _name(name: str, sizing: Sizing) -> str:

@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from advisor.advice.backlog import size_for_backlog
 from advisor.advice.changes import (
     Ceiling,
     find_ceilings,
@@ -19,7 +20,8 @@ from advisor.advice.load_model import DELAY, QUEUE_WAIT, Effects, LoadModel
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.patches import Target, add_patches
-from advisor.advice.results.arithmetic import advise_timing, explain_step_back, explain_value
+from advisor.advice.results.arithmetic import explain_step_back, explain_value
+from advisor.advice.results.backlog_wording import advise_timing, explain_needed_workers, explain_staying
 from advisor.advice.results.curve import make_curve
 from advisor.advice.results.explanation import (
     API_SERVER_IS_LIMIT,
@@ -89,6 +91,8 @@ def make_choice(
     late = (model for model in (*sized, *models) if model.is_late_now and (model in sized or inputs.capacity))
     tried = (model for model in sized if method is Method.TRY and model.deserves_try)
     leading = next(iter((*tried, *late, *short, *sized, *models)), episode)
+    if inputs.backlog is not None and method is Method.FIRST_STEP:
+        leading = LoadModel(inputs.backlog.load, inputs)
     advice = _make_knobs(leading.load, chosen, ceilings, inputs)
     if method is Method.MEASURED:
         moved = ((name, knob) for name, knob in advice.knobs() if name in SETTINGS and knob.moves and knob.current)
@@ -109,6 +113,8 @@ def make_choice(
         )
     advice = replace(_explain(advice, predictions, leading, inputs.target), actions=notes)
     advice = upgrade_for_qps(_explain_values(advice, leading, inputs), inputs.target)
+    if inputs.backlog is not None and is_raised and "concurrency" in size_for_backlog(inputs, ceilings):
+        advice = replace(advice, arithmetic=explain_needed_workers(inputs.backlog, chosen, inputs))
     # The usual work never uses many workers, which makes no forecast for a burst less sure.
     is_unproven = any(made.condition for model, made in forecasts.items() if model.is_burst or not model.is_served_now)
     headrooms = [made.headroom for made in forecasts.values() if made.headroom]
@@ -134,6 +140,8 @@ def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
             advice = _make_knobs(episode, inputs.current, _list_unfounded(inputs), inputs)
             advice, subject = replace(advice, next_limit=choice.advice.next_limit), episode.subject
         advice = replace(advice, concurrency=_lower_workers(advice.concurrency, inputs))
+        if inputs.backlog is not None and (reason := explain_staying(inputs.backlog)):
+            advice = replace(advice, concurrency=keep_setting(advice.concurrency.current, reason))
     advice = replace(advice, timing=advise_timing(Sizing.after(advice), inputs))
     # A new Pod shows no settings while it waits for the lease.
     unseen = {name: replace(knob, current=None) for name, knob in advice.knobs() if name not in inputs.present}

@@ -5,6 +5,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from advisor.advice.backlog import awaits_effect
 from advisor.advice.changes import (
     HarmfulChange,
 )
@@ -42,10 +43,10 @@ def make_recommendation(
     loads = tuple(_list_loads(choice, inputs))
     results = {load.meets_objective for load in loads}
     is_met = False if False in results else True if results == {True} else None
-    if is_met and state is State.LATE:  # requests are late now, although no kept load explains that
+    if is_met and (state is State.LATE or inputs.backlog is not None):  # no kept load explains the present work
         is_met = None
     status = _get_status(state, advice, inputs, is_met=is_met)
-    since, why = _explain(advice, inputs)
+    since, why = _explain(state, advice, inputs)
     unproven = (
         choice.delays.get(known.name)
         for known, load in zip(inputs.loads, loads, strict=True)
@@ -66,6 +67,9 @@ def make_recommendation(
         days=inputs.days,
         condition=conditions[0] if conditions and all(conditions) else "",
         is_provisional=state is State.FIRST_STEP,
+        awaits_backlog=inputs.backlog is not None and awaits_effect(inputs.backlog),
+        trial=inputs.trial,
+        capacity=inputs.backlog_capacity,
         curve=choice.curve and add_measured(choice.curve, loads[choice.curve.load]),
         assumes=tuple(
             name
@@ -86,6 +90,8 @@ def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceIn
         why=f"A change of settings did harm: {format_changed(change.settings)}.",
         objective=inputs.objective,
         loads=tuple(known.load for known in inputs.loads),
+        trial=inputs.trial,
+        capacity=inputs.backlog_capacity,
         days=inputs.days,
     )
 
@@ -145,10 +151,14 @@ def _get_status(state: State, advice: Advice, inputs: AdviceInputs, *, is_met: b
     return Status.UNKNOWN if is_open or inputs.findings.is_behind or state is State.HELD else Status.SUFFICES
 
 
-def _explain(advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
+def _explain(state: State, advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
     """Return the Unix time and the reason from which a recommendation follows."""
     if inputs.capacity is not None and lowers_workers(advice):
         return inputs.capacity.time, f"A load has met the API server's capacity: {describe_capacity(inputs.capacity)}."
+    if (backlog := inputs.backlog) is not None and not backlog.is_late:
+        return inputs.findings.window.end, "Lasting work is rising, and has nearly filled the reconcile workers."
+    if backlog is not None and state is State.FIRST_STEP:
+        return inputs.findings.window.end, f"A backlog from {format_time(backlog.since)} misses the objective."
     late = [known for known in inputs.loads if known.load.worst.is_late]
     if cause := max(late, key=lambda known: known.modelled.until, default=None):
         if cause.model.has_just_begun:  # its kind, size and delay are not known yet

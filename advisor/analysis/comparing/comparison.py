@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.loads.server_capacity import describe_capacity, has_new_failures
+from advisor.advice.loads.server_capacity import SAME_FACTOR, describe_capacity, has_new_failures
 from advisor.analysis.comparing.delays import DelayVerdict, choose_origin, find_busiest, is_similar, judge_delays
 from advisor.analysis.comparing.figures import EVERYTHING, Obstacle, judge_figures, list_obstacles, list_refusals
 from advisor.analysis.comparing.notes import list_costs, list_notes
@@ -16,6 +16,7 @@ from advisor.analysis.comparing.predictions import check_predictions
 from advisor.analysis.comparing.quantities import compare_quantities
 from advisor.analysis.comparing.report_pair import ReportFigures, ReportPair, compare_load
 from advisor.analysis.options import ComparisonRules
+from advisor.model.advice import RolloutTrial
 from advisor.model.incident import LoadDelay, RequestKind
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, DelayChange, Outcome, Quantity, SettingChange, Side, Trend
@@ -86,13 +87,33 @@ def compare_by_delay(
     )
 
 
+def compare_by_trial(before: Report, after: Report, trial: RolloutTrial, rules: ComparisonRules) -> Comparison:
+    """Return the comparison of a change that was made during a backlog.
+
+    The delay cannot judge such a change, since the requests have waited before it too. The rate of Pods does.
+    """
+    old, new = trial.before, trial.after
+    rates = f"{60.0 * old.per_second:,.0f} Pods a minute before the change, and {60.0 * new.per_second:,.0f} after it"
+    reason = f"during the backlog the operator created {rates}"
+    outcome = Outcome.NO_CLEAR_CHANGE
+    if has_new_failures(old, new):
+        outcome, reason = Outcome.WORSE, f"{new.failed_count:,} creations timed out or were refused; {reason}"
+    elif has_new_failures(new, old):
+        outcome, reason = Outcome.BETTER, f"fewer creations time out or are refused; {reason}"
+    elif new.per_second >= SAME_FACTOR * old.per_second:
+        outcome = Outcome.BETTER
+    elif old.per_second >= SAME_FACTOR * new.per_second:
+        outcome = Outcome.WORSE
+    by_figures = _compare_figures(ReportPair(ReportFigures(before), ReportFigures(after)), rules)
+    return replace(with_outcome(by_figures, outcome, reason), trial=trial)
+
+
 def _find_overload(before: Report, after: Report) -> str:
     """Describe the failures that came with more workers; no shorter delay makes up for these."""
     old, new = (report.settings.concurrency.value or 0.0 for report in (before, after))
-    for load in () if after.recommendation is None else after.recommendation.loads:
-        capacity = load.capacity
-        if capacity and old < capacity.tried_workers == new and has_new_failures(capacity.before, capacity.after):
-            return describe_capacity(capacity)
+    capacity = None if after.recommendation is None else after.recommendation.met_capacity
+    if capacity and old < capacity.tried_workers == new and has_new_failures(capacity.before, capacity.after):
+        return describe_capacity(capacity)
     return ""
 
 

@@ -9,7 +9,13 @@ import msgspec
 from msgspec.structs import replace
 
 from advisor.analysis.comparing.blame import stops_operator
-from advisor.analysis.comparing.comparison import compare_by_delay, compare_reports, list_own_loads, with_outcome
+from advisor.analysis.comparing.comparison import (
+    compare_by_delay,
+    compare_by_trial,
+    compare_reports,
+    list_own_loads,
+    with_outcome,
+)
 from advisor.analysis.comparing.delays import DelayVerdict, find_busiest, judge_delays, select_latest
 from advisor.analysis.comparing.predictions import list_deviations
 from advisor.analysis.comparing.report_pair import ReportFigures
@@ -105,6 +111,9 @@ def measure_change(before: Report, after: Report, seen: float, rules: ChangeRule
         # No load has to be awaited: whatever comes waits until the operator runs again.
         reason = f"the operator ran before, and now {describe_cause(first)}"
         return with_outcome(compare_reports(before, after, rules.comparison), Outcome.WORSE, reason)
+    trial = None if after.recommendation is None else after.recommendation.trial
+    if trial is not None and abs(trial.time - seen) <= rules.settle_seconds:
+        return compare_by_trial(before, after, trial, rules.comparison)
     if not before.load_delays:
         return _measure_by_figures(before, after, seen, rules)
     verdict = judge_change(before, after, seen, rules)

@@ -15,6 +15,7 @@ from advisor.signals.samples.series_names import OBJECT_SERIES, SELECTION
 _PREFIXES: Final = (
     *("workqueue_", "controller_runtime_active_workers", "controller_runtime_max_concurrent_reconciles"),
     *("rest_client_requests_total", "process_start_time_seconds", "leader_election_master_status", "up"),
+    "controller_runtime_reconcile_time_seconds",
 )
 _SELECTION: Final = replace(
     SELECTION,

@@ -94,7 +94,6 @@ def _find_capacity(sighting: Sighting, picks: Iterable[Pick]) -> Capacity | None
     """Compare the writes of a burst with those of earlier ones. Without a burst, slow writes have another cause."""
     load = sighting.load
     earlier = [seen for pick in picks if _has_alike_writes(pick.load, load) for seen in pick.load.occurrences]
-    earlier += filter(None, (sighting.before_restart,))
     return measure_capacity(load.occurrences[0], earlier, sighting.around) if load.is_burst else None
 
 

@@ -18,11 +18,10 @@ from advisor.analysis.standing.bursts import Bursts
 from advisor.analysis.standing.outages import cut_request, find_outages
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.engine import Diagnosis, diagnose
+from advisor.diagnosis.engine import Diagnosis
 from advisor.model.advice import HardLoad, LoadKind, Occurrence, Writes
 from advisor.model.incident import Category, Incident, Request
 from advisor.model.signal import Window
-from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.observations import Observations
 from advisor.signals.requests.loads import get_slow_seconds, is_late_load
 from advisor.signals.samples.curves import select_scrapes
@@ -124,12 +123,7 @@ class LoadReader:
 
     def diagnose(self, window: Window) -> Diagnosis:
         """Return the diagnosis of a window, which need not be an episode of the report."""
-        if window not in self._diagnoses:
-            episode = Episode(EpisodeKind.LOAD, window, "one of the hardest loads")
-            everything, scrape_count = self._diagnosed.verdict.case.whole, len(self._observed.scrapes)
-            case = Case(self._observed.signals(window), everything, episode, scrape_count, self._options.thresholds)
-            self._diagnoses[window] = diagnose(case)
-        return self._diagnoses[window]
+        return self._diagnoses.get(window) or self._diagnosed.diagnose(window)
 
     def _describe_writes(self, window: Window, requests: Sequence[Request]) -> Writes | None:
         """Return the writes of a load, with what its diagnosis and its requests show of them."""

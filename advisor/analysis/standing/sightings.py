@@ -20,11 +20,12 @@ from advisor.analysis.diagnosing import Diagnosed
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing.reading import LoadReader
-from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
+from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS
 from advisor.diagnosis import causes
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.incidents import explain_incidents
-from advisor.model.advice import HardLoad, LoadKind, Occurrence, Writes
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
+from advisor.model.advice import HardLoad, LoadKind, Writes
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
 from advisor.model.signal import Window
@@ -38,8 +39,6 @@ LASTING_SECONDS: Final = 600.0
 that a sidecar holds, with the calm time that ends it."""
 _HANDOVER_SECONDS: Final = 17.0
 """A new process may wait 15 s for the old one's lease, and asks for it every 2 s."""
-_MIN_LATE_COUNT: Final = 5
-"""Fewer late requests are no load of their own, as long as all requests together meet the objective."""
 _CAUSE_KINDS: Final = {
     FindingCode.EXTERNAL_CALL_SLOW: LoadKind.HELD_WORKERS,
     FindingCode.HOT_KEY: LoadKind.HELD_WORKERS,
@@ -74,7 +73,6 @@ class Sighting:
     is_provisional: bool = False  # whether a later analysis will take it whole
     # Whether writes failed. That is an outage and no load, unless its own parallel writes made them fail.
     has_failed: bool = False
-    before_restart: Occurrence | None = None  # the part of its backlog that an earlier process served
     around: tuple[Writes, ...] = ()  # the writes before and after a burst, where there were enough
 
     @property
@@ -104,7 +102,7 @@ class LoadFinder:
         self._episodes = [diagnosis.case.episode for diagnosis in diagnosed.diagnoses]
         self._reader = LoadReader(loaded, diagnosed, options)
         self._bursts, self.outages = self._reader.bursts, self._reader.outages
-        self._runs = [] if diagnosed.measure is None else _list_late_runs(diagnosed.measure)
+        self._runs = [] if diagnosed.measure is None else diagnosed.measure.list_late_runs()
 
     def list_sightings(self, seen: Seen) -> tuple[list[Sighting], Seen]:
         """Return the loads that are new, in order of time, and up to when all are seen now."""
@@ -244,7 +242,7 @@ class LoadFinder:
         is_stuck |= load.worst.writes is not None and is_outage(load.worst.writes)
         model = make_load(diagnosis, self._options.policy, requests=self._reader.list_requests(window), is_late=True)
         workers = model.rulings.concurrency
-        depends_on_settings = bool(model.can_size or model.queued_seconds or workers.lower_value)
+        depends_on_settings = bool(model.can_size or model.queued_seconds or workers.lower_value or workers.is_untried)
         if not load.is_burst:
             kind = _CAUSE_KINDS.get(cause, LoadKind.STEADY) if cause is not None else LoadKind.STEADY
             load = replace(load, kind=LoadKind.HELD_WORKERS if explained.incident.holders else kind, cause=cause)
@@ -252,26 +250,23 @@ class LoadFinder:
         # A burst that queued is late whatever the finding, and the figures of a short one may prove no shortage.
         has_backlog = diagnosis.case.backlogged and not causes.server_sheds_load(diagnosis.case)
         has_failed = is_stuck or not (depends_on_settings or workers.may_help or has_backlog)
-        earlier = self._describe_before_restart(run, window)
-        return dataclasses.replace(
-            self._sight(replace(load, cause=cause)), has_failed=has_failed, before_restart=earlier
-        )
-
-    def _describe_before_restart(self, run: Incident, window: Window) -> Occurrence | None:
-        """Return the first part of a late run, if its window begins after a restart."""
-        restart = next((start for start in self._observed.starts if run.since < start <= window.start), run.since)
-        times = select_scrapes(self._observed.scrapes, Window(run.since, restart))
-        load = self._reader.describe(Window(times[0], times[-1]), run) if times[1:] else None
-        return None if load is None else load.occurrences[0]
+        return dataclasses.replace(self._sight(replace(load, cause=cause)), has_failed=has_failed)
 
     def _find_running_part(self, run: Incident) -> Window | None:
-        """Return the longest part of a late run with one process; None if that was mostly not working."""
+        """Return the longest part of a late run with one process; None if that was mostly not working.
+
+        A rollout in the middle of a backlog ends the load. The new settings have inherited that backlog, so its delay
+        says nothing about them. The rollout's trial judges them instead.
+        """
         scrapes = self._observed.scrapes
         first = scrapes[max(0, bisect_right(scrapes, run.since) - 1)]
         last = scrapes[min(len(scrapes) - 1, bisect_left(scrapes, run.last_late))]
         # The first and the last requests of a burst may be in time.
         for burst in [burst for burst in self._bursts.windows if burst.overlap(first, last)]:
             first, last = min(first, burst.start), max(last, burst.end)
+        inherited_after = max(first, run.since) + USUAL_HANDOVER_SECONDS
+        rollouts = (time for time in self._observed.all_rollouts if inherited_after < time <= last)
+        last = min(rollouts, default=last)
         restarts = (start for start in self._observed.starts if first < start <= last)
         parts = (Window(*bounds) for bounds in pairwise((first, *restarts, last)))
         part = max(parts, key=lambda part: part.overlap(run.since, run.last_late))
@@ -304,20 +299,3 @@ class LoadFinder:
         window = Window(times[0], times[-1])
         is_idle = self._reader.diagnose(window).case.busy_workers < self._options.cut_rules.busy_workers
         return None if is_idle else self._reader.describe(window)
-
-
-def _list_late_runs(measure: Measure) -> list[Incident]:
-    """Return the incidents, and in the same form the runs of late requests that were too mild to be one."""
-    incidents = measure.find_incidents()
-    groups: list[list[LateWait]] = []
-    reached = 0.0
-    for wait in measure.select_counting():
-        if any(incident.since <= wait.until and wait.since <= incident.last_late for incident in incidents):
-            continue
-        if not groups or wait.late_at - reached >= measure.calm_seconds:
-            groups.append([])
-        groups[-1].append(wait)
-        reached = max(reached, wait.until)
-    min_count = _MIN_LATE_COUNT if measure.delay.is_met else 0
-    mild = (group for group in groups if sum(wait.weight for wait in group) >= min_count)
-    return sorted((*incidents, *map(measure.make_incident, mild)), key=lambda run: run.since)

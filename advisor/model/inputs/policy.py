@@ -11,6 +11,7 @@ Factor = Annotated[float, msgspec.Meta(ge=0.001, le=1000.0)]
 MIN_FULL_WRITES_PER_SECOND: Final = 20.0
 """An API server that fewer writes slow down is not full, but has a problem of its own: the lab's, on two shared cores,
 handles more than 150."""
+_CAUTIOUS_WRITE_SECONDS: Final = 1.0
 
 
 class Policy(msgspec.Struct, frozen=True, kw_only=True):
@@ -31,11 +32,12 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     noticed_gain_seconds: float = 1.0
     """Time that new settings have to save at least: a change costs a restart of the operator."""
     first_step_workers: Positive = 10.0
-    """Workers that may be advised before any parallel writes were measured: the example in Ray's manual
-    (ray-project/ray#55236)."""
-    max_write_seconds: Positive = 1.0
+    """Workers that may be advised before any parallel writes were measured, and the fewest for a backlog that needs
+    more than it has: the example in Ray's manual (ray-project/ray#55236)."""
+    max_write_seconds: Positive | None = None
     """Time that the creation of a Pod may take after a step, if the API server or a webhook turns out to be full
-    already: Kubernetes' own objective for writes. So slow writes make a step smaller."""
+    already. So slow writes make a step smaller. It is unset by default, and 1 for a cautious step: Kubernetes' own
+    objective for writes."""
     max_workers: float = 32.0
     """Most workers to advise for a burst, unless it is late with more than half as many. With 30 ms for a write they
     can send 1,000 requests a second."""
@@ -78,3 +80,8 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     most_simulated_pods: float = 10_000.0
     """Largest number of Pods, existing ones included, for which an analysis simulates the advice: ``whatif`` also runs
     more. With 0 every effect is calculated instead."""
+
+    @property
+    def step_write_seconds(self) -> float | None:
+        """The value of `max_write_seconds` that is in effect."""
+        return self.max_write_seconds or (_CAUTIOUS_WRITE_SECONDS if self.cautious else None)

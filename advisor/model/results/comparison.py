@@ -5,7 +5,7 @@ from typing import Literal
 
 import msgspec
 
-from advisor.model.advice import Patch, Prediction
+from advisor.model.advice import Patch, Prediction, RolloutTrial
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import LoadDelay
 from advisor.model.report import Report
@@ -148,6 +148,7 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True):
     quantities: tuple[Quantity, ...]
     predictions: tuple[PredictionCheck, ...]
     delays: tuple[DelayChange, ...] = ()
+    trial: RolloutTrial | None = None  # gives the outcome of a change that was made during a backlog
 
 
 class ChangeState(enum.StrEnum):

@@ -38,6 +38,10 @@ def _describe_values(recommendation: Recommendation) -> str:
     if recommendation.state is RecommendationState.HELD and recommendation.status is not Status.CHANGE:
         needed = format_values(recommendation.needed)
         return f"Change nothing yet: the loads need {needed}, but a finding forbids that for now."
+    if recommendation.awaits_backlog and recommendation.status is not Status.CHANGE:
+        return f"Change nothing yet: {advice.concurrency.reason}."
+    was_late = any(is_late_with(load, present) for load in recommendation.loads)
+    is_untried = not was_late and recommendation.met_capacity is None
     match recommendation.status:
         case Status.CHANGE:
             changes = format_setting_changes(advice)
@@ -50,7 +54,7 @@ def _describe_values(recommendation: Recommendation) -> str:
             is_measured = all(is_served_with(load, present) for load in recommendation.loads)
             verdict = f"suffice for {loads}" if is_measured else f"are expected to suffice for {loads}{condition}"
             return f"Change nothing: the present settings {verdict}."
-        case Status.NEAREST if not any(is_late_with(load, present) or load.capacity for load in recommendation.loads):
+        case Status.NEAREST if is_untried:
             return (
                 f"Change nothing yet: the present settings may still miss the objective on {loads}. "
                 "The next such load will show whether a further step is safe."
@@ -89,7 +93,7 @@ def _explain_unknown(recommendation: Recommendation) -> str:
 def _describe_effect(recommendation: Recommendation, loads: str) -> str:
     """Say what the new values do for the objective, as far as there is evidence."""
     if recommendation.is_provisional:
-        return "That is a first step; it may be refined once the whole load is known."
+        return "That is a step for the present work. Its result decides the next, within three minutes of the rollout."
     if recommendation.meets_objective is None:
         return f"That is unproven, but should meet the objective on {loads}." if recommendation.condition else ""
     if recommendation.meets_objective:

@@ -146,8 +146,8 @@ def _make_finding_step(report: Report) -> NextStep:
 
 def is_step_back(report: Report) -> bool:
     """Whether the advice is for fewer workers, because a load has met the API server's capacity."""
-    loads = () if report.recommendation is None else report.recommendation.loads
-    return lowers_workers(report.advice) and any(load.capacity for load in loads)
+    standing = report.recommendation
+    return lowers_workers(report.advice) and standing is not None and standing.met_capacity is not None
 
 
 def _awaits_rollout(report: Report) -> bool:
@@ -162,6 +162,8 @@ def _is_about_overload(report: Report) -> bool:
         return False
     if incident is not None and incident.leading_phase.kind is PhaseKind.DOWN:  # first it has to run again
         return False
+    if report.recommendation.capacity is not None and incident is not None:
+        return True
     occurrences = (seen for load in report.recommendation.loads if load.capacity for seen in load.occurrences)
     return report.findings[0].severity is Severity.INFO or _leads_with(report, occurrences)
 
@@ -276,6 +278,8 @@ def _is_advice_for_first_finding(report: Report) -> bool:
         return True
     if first.is_stated or rule.is_about_stuck_objects:
         return False
+    if report.recommendation is not None and report.recommendation.is_provisional:
+        return True
     if report.recommendation is not None and report.recommendation.needed:
         is_no_problem = first.severity is Severity.INFO or not is_cause(first)
         incident = get_leading_incident(report)
@@ -298,9 +302,7 @@ def _explain_unchanged(report: Report) -> str:
     rule, standing = rule_for(report.findings[0].code), report.recommendation
     if (resource := rule.fixed_by) is None:
         # Only a step shows whether more workers help behind a slow API server.
-        is_untried = (
-            rule.is_about_capacity and standing is not None and not any(load.capacity for load in standing.loads)
-        )
+        is_untried = rule.is_about_capacity and standing is not None and standing.met_capacity is None
         is_needed = standing is not None and bool(standing.needed) and report.advice.changes_settings
         return "" if rule.has_own_setting or is_untried or is_needed else "No operator setting helps."
     name = _SETTINGS[resource]

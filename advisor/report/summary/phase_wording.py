@@ -50,12 +50,29 @@ def describe_outlook(outlook: Outlook | None) -> str:
         return f"{waiting}, and none is served until the operator runs." if outlook.counts_requests else ""
     if outlook.trend is BacklogTrend.AWAITS_RETRIES:
         return f"{waiting}. Failed writes are retried after ever longer pauses, so no end can be estimated."
-    text = f"{waiting}; {_describe_rates(outlook)}, so {_describe_trend(outlook)}."
+    if outlook.status_count and count > 1:
+        waiting += f", {outlook.status_count:,} of them only for their status"
+    trend = f"{waiting}; {_describe_rates(outlook)}, so {_describe_trend(outlook)}."
+    return " ".join(filter(None, (trend, _describe_rollout(outlook), _describe_starved(outlook))))
+
+
+def _describe_rollout(outlook: Outlook) -> str:
     if outlook.served_before_per_minute is None:
-        return text
+        return ""
     what = "served" if outlook.counts_requests else "reconciled"
     before, after = _format_rate(outlook.served_before_per_minute), _format_rate(outlook.served_per_minute)
-    return f"{text} Before the rollout {before} a minute were {what}, and {after} since."
+    return f"Before the rollout {before} a minute were {what}, and {after} since."
+
+
+def _describe_starved(outlook: Outlook) -> str:
+    if outlook.starved_since is None:
+        return ""
+    since = format_clock(format_instant(outlook.starved_since), outlook.time)
+    return (
+        f"{outlook.starved_count:,} of them {'has' if outlook.starved_count == 1 else 'have'} had no turn since the "
+        f"restart at {since}, which gave all waiting objects the lowest priority. They get one when the workers serve "
+        "more than arrives, or when you change an annotation of their RayCluster."
+    )
 
 
 def _describe_rates(outlook: Outlook) -> str:

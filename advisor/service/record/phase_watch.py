@@ -1,4 +1,4 @@
-"""Decides when an ongoing incident needs an analysis: when a reading suggests that its phase has changed.
+"""Decides when an ongoing incident needs an analysis: when its phase may have changed, or its backlog lasts.
 
 A reading is cheap but shows no cause, and an analysis at each one would cost too much.
 """
@@ -6,16 +6,18 @@ A reading is cheap but shows no cause, and an analysis at each one would cost to
 import math
 from typing import Final
 
-from advisor.delay.flow import MINUTE_SECONDS
 from advisor.delay.measure import CALM_SECONDS, Measure
+from advisor.delay.work import MINUTE_SECONDS, TRIAL_SECONDS
 from advisor.diagnosis.phases import LASTING_SECONDS
-from advisor.model.phase import IncidentPhase, PhaseKind
+from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
 from advisor.model.signal import Window
 
 _PACE_FACTOR: Final = 2.0
 _PACE_DEVIATIONS: Final = 2.0
 _NAMING_SECONDS: Final = 45.0
 """By then, failures that go on have a reason."""
+_TRIAL_DUE_SECONDS: Final = TRIAL_SECONDS + 30.0
+"""A new process waits for the lease, and then needs two busy minutes for its trial."""
 
 
 class PhaseWatch:
@@ -25,25 +27,26 @@ class PhaseWatch:
         self._due: list[float] = []
         self._analysed_at = self._failed_at = -math.inf
         self._was_down = False
+        self._was_draining = False  # when the outlook last called for an analysis
         self._started_at: float | None = None
         self._failure_count = 0.0
         self._served_count: float | None = None  # in a minute, when that last changed
 
     def add_reading(self, measure: Measure, present: IncidentPhase, now: float) -> None:
         """Note what has changed since the reading before."""
-        flow = measure.count_flow(Window(measure.now - MINUTE_SECONDS, measure.now))
+        work = measure.measure_work(Window(measure.now - MINUTE_SECONDS, measure.now), present.worker_time)
         if measure.is_down and not self._was_down and present.kind is not PhaseKind.DOWN:
             self._due.append(now)
         if measure.started_at is not None and (self._started_at or math.inf) < measure.started_at:
-            self._due += [now, now + LASTING_SECONDS]
-        if flow.failure_count > self._failure_count:
+            self._due += [now, now + LASTING_SECONDS, now + _TRIAL_DUE_SECONDS]
+        if work.failure_count > self._failure_count:
             if now - self._failed_at > CALM_SECONDS and present.kind is not PhaseKind.FAILING_WRITES:
                 self._due += [now, now + _NAMING_SECONDS]
             self._failed_at = now
-        self._was_down, self._failure_count = measure.is_down, flow.failure_count
+        self._was_down, self._failure_count = measure.is_down, work.failure_count
         self._started_at = measure.started_at or self._started_at
-        if flow.waiting_count and not self._due:
-            self._follow_pace(flow.served_count, present, now)
+        if work.waiting_count and not self._due:
+            self._follow_pace(work.served_count, present, now)
 
     def _follow_pace(self, count: float, present: IncidentPhase, now: float) -> None:
         """Another cause of a queue, or the end of a stop, changes how much is served."""
@@ -56,6 +59,15 @@ class PhaseWatch:
             self._due.append(now + LASTING_SECONDS)
         elif present.kind is PhaseKind.QUEUE:  # a minute's count halves only half a minute after the change
             self._due.append(now + LASTING_SECONDS - MINUTE_SECONDS / 2.0)
+
+    def follow_outlook(self, outlook: Outlook | None, now: float) -> None:
+        """Size a backlog again every two minutes while it does not drain, and once more when it has begun to."""
+        if outlook is None or outlook.trend not in (BacklogTrend.GROWS, BacklogTrend.STEADY, BacklogTrend.DRAINS):
+            return
+        is_draining = outlook.trend is BacklogTrend.DRAINS
+        if now - self._analysed_at >= TRIAL_SECONDS and not (is_draining and self._was_draining):
+            self._due.append(now)
+            self._was_draining = is_draining
 
     def is_due(self, present: IncidentPhase, now: float) -> bool:
         """Whether a change has to be judged, or a phase without a cause has twice the data that it last had."""

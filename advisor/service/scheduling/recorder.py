@@ -174,8 +174,10 @@ class Recorder:
         if ongoing is None or entry.measure is None:
             return False
         recorded = self._store.record.get_ongoing(name).get(name)
-        present = (ongoing if recorded is None else recorded.incident).leading_phase
+        incident = ongoing if recorded is None else recorded.incident
+        present = incident.leading_phase
         watch.phases.add_reading(entry.measure, present, now)
+        watch.phases.follow_outlook(incident.outlook, now)
         return watch.phases.is_due(present, now)
 
     def _take_follower(self, target: OperatorTarget, watch: _Watch) -> Follower:

@@ -6,6 +6,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from advisor.analysis.owners import get_platform_problem
+from advisor.delay.work import ACTING_SECONDS
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.phases import BACKLOG_CAUSES
 from advisor.model.advice import Status
@@ -30,8 +31,6 @@ from advisor.service.state.change_wording import format_patches
 from advisor.service.state.notice_wording import describe_end, join_lines
 from advisor.service.state.notices import Notice, NoticeKind
 
-_ACTING_SECONDS: Final = 180.0
-"""A backlog that is gone sooner is so before anybody has acted on a notice."""
 _OPEN_TITLE: Final = "Requests wait for the operator"
 _REFINING: Final = "The recommendation is being checked against the whole load. If it changes, a notice follows."
 
@@ -64,6 +63,8 @@ def needs_phase_notice(recorded: RecordedIncident) -> bool:
     *past, present = recorded.incident.list_phases()
     if not past or present.cause is None or present.kind is PhaseKind.BACK_OFF:
         return False
+    if _is_starving(recorded.incident) and present.since not in recorded.announced_phases:
+        return True
     announced = (past[0], *(phase for phase in (*past[1:], present) if phase.since in recorded.announced_phases))
     if any(phase.has_cause_of(present) and not _names_other_part(phase, present, past[-1]) for phase in announced):
         return False
@@ -71,7 +72,15 @@ def needs_phase_notice(recorded: RecordedIncident) -> bool:
     if present.cause in BACKLOG_CAUSES:  # any fault leaves a backlog, which needs nothing while it drains
         is_news = not any(phase.kind is PhaseKind.QUEUE and phase.cause for phase in announced)
         return is_news and outlook is not None and outlook.trend is BacklogTrend.GROWS
-    return outlook is None or outlook.clears_at is None or outlook.clears_at - outlook.time > _ACTING_SECONDS
+    return outlook is None or outlook.clears_at is None or outlook.clears_at - outlook.time > ACTING_SECONDS
+
+
+def _is_starving(incident: Incident) -> bool:
+    """Whether objects from before a restart get no turn, and will get none before anybody could act."""
+    outlook = incident.outlook
+    if outlook is None or not outlook.starved_count:
+        return False
+    return outlook.clears_at is None or outlook.clears_at - outlook.time > ACTING_SECONDS
 
 
 def _names_other_part(announced: IncidentPhase, present: IncidentPhase, before: IncidentPhase) -> bool:
@@ -82,6 +91,9 @@ def _names_other_part(announced: IncidentPhase, present: IncidentPhase, before: 
 def describe_phase(recorded: RecordedIncident, time: float, report: Report | None) -> Notice:
     """Return the notice of an ongoing incident's present phase, under the code of its cause."""
     notice = describe_turn(recorded, time, report)
+    if _is_starving(recorded.incident):
+        code = FindingCode.PRIORITY_STARVATION
+        return replace(notice, kind=NoticeKind.WORSE, code=code, title=rule_for(code).title)
     return replace(notice, kind=NoticeKind.WORSE, code=recorded.incident.cause or notice.code)
 
 

@@ -4,8 +4,8 @@ No series counts requests, and means over all reconciles are mostly quick polls.
 seconds, and asks what holds it up: the queues that it passes, writes that fail, or an operator that is down.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import pairwise
 from typing import Final, NamedTuple
@@ -57,6 +57,7 @@ class OperatorSeries:
     scrapes: Sequence[float]
     is_kuberay: bool
     lease_outages: Sequence[Stop] = ()
+    poll_seconds: Mapping[str, float] = field(default_factory=dict)  # by controller, the pause between two polls
 
     @cached_property
     def downtimes(self) -> list[Stop]:

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from advisor.delay.work import POD_CONTROLLER
 from advisor.model.inputs.work import Purpose
 from advisor.model.signals import ControllerSignals
 from advisor.model.worker_time import PollLoad, TimeShare, WorkerTime
@@ -21,6 +22,7 @@ def account_for(controller: ControllerSignals, signals: OperatorSignals) -> Work
         return None
     work = signals.work.get(controller.controller, ControllerWork())
     calling_seconds = _bound_calling_seconds(controller, work, signals)
+    pod_seconds, update_seconds = _price_writes(controller, signals)
     return WorkerTime(
         controller=controller.controller,
         workers=workers,
@@ -28,6 +30,8 @@ def account_for(controller: ControllerSignals, signals: OperatorSignals) -> Work
         purposes=_list_purposes(work, busy_seconds),
         places=bound_places(busy_seconds, calling_seconds, signals.client, signals.process, signals.window),
         polls=_measure_polls(controller, work, signals, work.running_peak),
+        pod_seconds=pod_seconds,
+        update_seconds=update_seconds,
     )
 
 
@@ -39,6 +43,25 @@ def list_poll_loads(signals: OperatorSignals) -> tuple[PollLoad, ...]:
         if (work := signals.work.get(controller.controller)) is not None
     )
     return tuple(filter(None, loads))
+
+
+def _price_writes(controller: ControllerSignals, signals: OperatorSignals) -> tuple[float | None, float | None]:
+    """Return the worker-seconds of a new Pod and of a status update; None for what the data does not show.
+
+    All of the controller's time that updates do not explain counts for its Pods. So the price of a Pod includes its
+    share of the Services, of the waits in the client limiter, and of reconciles that write nothing.
+    """
+    pod_count = signals.demand.pods_created.value
+    if controller.controller != POD_CONTROLLER or not pod_count:
+        return None, None
+    busy_seconds = controller.busy_worker_seconds.or_else(0.0)
+    updates = next((verb for verb in signals.client.verbs if verb.verb == "PUT"), None)
+    if updates is None or not (update_seconds := updates.request_seconds_mean.value):
+        return round(busy_seconds / pod_count, 6), None
+    # The updates of other controllers and of the lease are counted too, and must not leave the Pods without time.
+    updating_seconds = update_seconds * updates.requests_per_second.or_else(0.0) * signals.window.seconds
+    creating_seconds = max(busy_seconds - updating_seconds, min(busy_seconds, update_seconds * pod_count))
+    return round(creating_seconds / pod_count, 6), round(update_seconds, 6)
 
 
 def _list_purposes(work: ControllerWork, busy_seconds: float) -> tuple[TimeShare, ...]:

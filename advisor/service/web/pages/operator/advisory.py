@@ -42,6 +42,8 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     """Say in one line what to set."""
     if recommendation is None:
         return "None yet"
+    if recommendation.awaits_backlog and recommendation.status is not Status.CHANGE:
+        return "Keep the settings while they work off the backlog"
     if recommendation.status is Status.NEAREST and recommendation.state is RecommendationState.AWAITING:
         return "Keep the settings until the next such load has shown their effect"
     if recommendation.status is not Status.CHANGE:

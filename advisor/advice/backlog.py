@@ -1,0 +1,93 @@
+"""Sizes the settings for the backlog that is there now. Kept loads are for the next such load; this is for this one.
+
+The workers have to serve what keeps arriving with some room, and what waits within two minutes. Suppose that work for
+3.5 workers arrives, and 840 worker-seconds wait. With a target utilisation of 0.7 that makes 3.5 / 0.7 + 840 / 120 = 12
+workers. If two workers serve it now, the operator will get six times as much done, and needs six times the API requests
+and CPU time that it uses now. DS2 sizes stream operators in the same way (Kalavri et al., "Three steps is all you
+need", OSDI 2018).
+
+One step goes only a bounded way (`step.py`). If that is too little, the rollout's trial shows it after two minutes
+(`trial.py`), and the same calculation gives the next step.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import Final
+
+from advisor.advice.bounds import list_allowed
+from advisor.advice.changes import Ceiling
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.load_model import LoadModel
+from advisor.advice.loads.backlog import Backlog, Demand
+from advisor.advice.search import choose_at_least
+from advisor.delay.work import ACTING_SECONDS
+
+_CLEARING_SECONDS: Final = 120.0
+"""The time within which new settings should serve what waits. Objects wait longer than that for the rollout itself, so
+further workers would hardly shorten their waits."""
+_SOON_SECONDS: Final = ACTING_SECONDS + _CLEARING_SECONDS
+_WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
+"""The numbers of workers to advise: 4, 6, 8, 12, 16, 24 and so on. Small changes of the work then change no advice."""
+
+
+def count_needed_workers(demand: Demand, inputs: AdviceInputs) -> float:
+    """Return the workers that one controller needs, if the client limiter and the CPU limit do not hold them up."""
+    work = demand.work
+    lasting_workers = max(work.arriving_workers, work.polling_workers) / inputs.policy.target_utilisation
+    # The queue of polled objects is no extra work: it is gone as soon as there are enough workers for the polls.
+    clearing_workers = 0.0 if work.is_filled_by_polls else work.count_clearing_workers(_CLEARING_SECONDS)
+    return (lasting_workers + clearing_workers) * demand.working_share
+
+
+def find_largest_demand(backlog: Backlog, inputs: AdviceInputs) -> Demand:
+    """Return the work of the controller that needs most workers: one flag serves all controllers."""
+    return max(backlog.demands, key=lambda demand: count_needed_workers(demand, inputs))
+
+
+def awaits_effect(backlog: Backlog) -> bool:
+    """Whether the present settings get time to show what they do with a backlog that they did not cause.
+
+    They get two minutes in any case. Then they stay if the backlog will be gone before another rollout could help.
+    """
+    clears_soon = backlog.clearing_seconds is not None and backlog.clearing_seconds <= _SOON_SECONDS
+    return backlog.is_inherited and (clears_soon or not backlog.is_measured)
+
+
+def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
+    """Return the settings that have to rise for the present backlog, with their values."""
+    backlog = inputs.backlog
+    if backlog is None or awaits_effect(backlog):
+        return {}
+    current, rulings = inputs.current, backlog.load.rulings
+    allowed = list_allowed([LoadModel(backlog.load, inputs)], ceilings, inputs)
+    demand = find_largest_demand(backlog, inputs)
+    needed_workers = count_needed_workers(demand, inputs)
+
+    workers = current.concurrency
+    if rulings.concurrency.may_help or rulings.concurrency.is_untried:
+        workers = min(_choose_workers(backlog, needed_workers, inputs), allowed["concurrency"][-1])
+    values = {"concurrency": workers}
+
+    # While the backlog lasts, all workers send API requests. CPU costs money, so it follows only the needed workers.
+    qps_factor = workers / demand.working_workers
+    cpu_factor = 1.0 + demand.cpu_share * (min(workers, needed_workers) / demand.working_workers - 1.0)
+    needs = {
+        "qps": qps_factor * backlog.used_qps * inputs.policy.qps_headroom,
+        "cpu_cores": cpu_factor * backlog.used_cores / inputs.policy.cpu_headroom,
+    }
+    for name, least in needs.items():
+        if rulings.get(name).may_help:
+            values[name] = choose_at_least(allowed[name], least)
+    if current.cpu_cores == math.inf and values.get("cpu_cores") == allowed["cpu_cores"][0]:
+        del values["cpu_cores"]  # the limit is not known, but the operator has been seen to get this much
+    return {name: value for name, value in values.items() if value != current.get(name)}
+
+
+def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInputs) -> float:
+    """Return the workers for a backlog, before the bounds of one step."""
+    workers, least_workers = inputs.current.concurrency, inputs.policy.first_step_workers
+    if needed_workers > workers:
+        # Idle workers cost almost nothing, but a step that is too small costs a second restart.
+        return max(least_workers, choose_at_least(_WORKERS, needed_workers))
+    # The first seconds of a backlog do not show how much will arrive. But that it arose shows that workers lack.
+    return workers if backlog.is_inherited else max(least_workers, workers)

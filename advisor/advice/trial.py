@@ -1,0 +1,150 @@
+"""Learns the API server's capacity during a backlog, from the Pods that the operator gets through.
+
+A rollout in the middle of a backlog is its own trial, since the workers are busy with the same kind of work before and
+after it. Suppose that one worker created 0.8 Pods a second, and ten workers create 3.2. The rate rose by a factor of
+four, so four Pods are served at a time, and the other six only queue. Six workers are then enough: the two extra keep
+a short queue, whose end will show that the capacity has risen. If ten workers create 7 Pods a second instead, the rate
+has risen with the workers, and nothing bounds the next step.
+
+Timeouts need no trial. If ten workers send Pods and half of them time out, then five get an answer in time, and half of
+that number is safe.
+"""
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.loads.server_capacity import CLEAR_FACTOR, FULL_SLOWDOWN, SAME_FACTOR, has_new_failures
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
+from advisor.model.advice import KEPT_SECONDS, Capacity, Recommendation, RolloutTrial, Writes
+
+_SAFE_SHARE: Final = 0.75
+"""Of the Pods that got an answer just before the timeout, the share to send at a time. Other clients send Pods too."""
+_UNCOMPARED_SHARE: Final = 0.5
+"""The same, where no trial shows how many Pods are served at a time."""
+_MIN_WORKERS: Final = 2.0
+_NOTICED_SECONDS: Final = 1.0
+"""Other clients notice a queue at the API server once their Pods take this long. It is Kubernetes' own objective for
+writes (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
+
+
+def follow_trials(inputs: AdviceInputs, last: Recommendation | None) -> tuple[RolloutTrial | None, Capacity | None]:
+    """Return the last trial of a rollout, and the capacity that backlogs have shown and not refuted since."""
+    now = inputs.findings.window.end
+    trial = None if last is None else last.trial
+    capacity = None if last is None else last.capacity
+    if trial is not None and now - trial.time > KEPT_SECONDS:
+        trial = None
+    if capacity is not None and now - capacity.time > KEPT_SECONDS:
+        capacity = None
+
+    # Later analyses see the same rollout again, and must not bring back a capacity that has been refuted since.
+    if inputs.trial is not None and (trial is None or inputs.trial.time > trial.time):
+        trial = inputs.trial
+        capacity = _follow_rollout(trial, capacity, inputs)
+    if inputs.overload is not None:
+        return trial, _follow_overload(inputs.overload, trial, inputs) or capacity
+    return trial, _follow_rate(capacity, inputs)
+
+
+def _follow_rollout(trial: RolloutTrial, known: Capacity | None, inputs: AdviceInputs) -> Capacity | None:
+    """Return the capacity after a new trial."""
+    if trial.workers < trial.workers_before:
+        return None if _has_kept_failures(trial) else known
+    if has_new_failures(trial.before, trial.after):
+        return _measure_overload(trial.before, trial.after, trial.workers, trial.time) or known
+    return _measure_saturation(trial, inputs) or known
+
+
+def _has_kept_failures(trial: RolloutTrial) -> bool:
+    """Whether fewer workers have not made failures rarer, so that the workers were not their cause."""
+    were_failing = trial.workers < trial.workers_before and trial.before.failed_count > 0
+    return were_failing and SAME_FACTOR * trial.after.failed_share >= trial.before.failed_share
+
+
+def _measure_saturation(trial: RolloutTrial, inputs: AdviceInputs) -> Capacity | None:
+    """Return the capacity if the rate of Pods has not risen with the workers."""
+    before, after = trial.before, trial.after
+    if after.parallel < CLEAR_FACTOR * before.parallel or after.is_distorted or _may_lack_cpu(trial, inputs):
+        return None
+    served_count = after.per_second * before.seconds
+    has_gained = served_count >= SAME_FACTOR * before.parallel
+    if has_gained and CLEAR_FACTOR * served_count > after.parallel:
+        return None
+    # More parallel writes never lower the rate by much. If it has halved, the server has a problem of its own.
+    if FULL_SLOWDOWN * served_count < before.parallel:
+        return None
+    workers = round(CLEAR_FACTOR * served_count) if has_gained else trial.workers_before
+    has_needless_workers = not has_gained or FULL_SLOWDOWN * served_count <= after.parallel
+    return Capacity(
+        time=trial.time,
+        tried_workers=trial.workers,
+        before=before,
+        after=after,
+        workers=float(max(_MIN_WORKERS, workers)),
+        is_harmful=has_needless_workers and after.seconds >= _NOTICED_SECONDS,
+        reached_per_second=after.per_second,
+    )
+
+
+def _may_lack_cpu(trial: RolloutTrial, inputs: AdviceInputs) -> bool:
+    """Whether a CPU limit that no data shows may have held the rate down, as a full API server would."""
+    if inputs.target.settings.cpu_limit_cores.known or trial.cpu_cores is None:
+        return False
+    possible_limits = (CHART_CPU_LIMIT_CORES, inputs.applied.get("cpu_cores", CHART_CPU_LIMIT_CORES))
+    return any(limit / SAME_FACTOR <= trial.cpu_cores <= SAME_FACTOR * limit for limit in possible_limits)
+
+
+def _measure_overload(before: Writes, after: Writes, workers: float, time: float) -> Capacity | None:
+    """Return the capacity that new timeouts or 429 responses show; None if the step did not cause them."""
+    if after.has_outage or after.parallel < SAME_FACTOR * before.parallel:
+        return None
+    served_count = after.per_second * before.seconds
+    safe_count = min(CLEAR_FACTOR * served_count, _SAFE_SHARE * after.answered_parallel)
+    return Capacity(
+        time=time,
+        tried_workers=workers,
+        before=before,
+        after=after,
+        workers=float(max(round(before.parallel), round(safe_count), 1)),
+        is_harmful=True,
+    )
+
+
+def _follow_overload(writes: Writes, trial: RolloutTrial | None, inputs: AdviceInputs) -> Capacity | None:
+    """Return the capacity that the timeouts of the last minute show; None if the workers are not their cause."""
+    workers, now = inputs.current.concurrency, inputs.findings.window.end
+    if trial is not None and trial.workers == workers:
+        if _has_kept_failures(trial):
+            return None
+        is_new = has_new_failures(trial.before, writes)
+        if is_new and (capacity := _measure_overload(trial.before, writes, workers, now)) is not None:
+            return capacity
+    safe_workers = float(max(_MIN_WORKERS, round(_UNCOMPARED_SHARE * writes.answered_parallel)))
+    if safe_workers >= workers:
+        return None
+    return Capacity(
+        time=now,
+        tried_workers=workers,
+        before=replace(writes, failed_count=0),
+        after=writes,
+        workers=safe_workers,
+        is_harmful=True,
+    )
+
+
+def _follow_rate(capacity: Capacity | None, inputs: AdviceInputs) -> Capacity | None:
+    """Forget a capacity once clearly more Pods get through, as after a webhook was given more replicas.
+
+    Timeouts waste some of the capacity. So after them, the first rate without any is the one to compare with.
+    """
+    backlog = inputs.backlog
+    if capacity is None or backlog is None or not backlog.is_measured:
+        return capacity
+    if backlog.writes is None or backlog.writes.failed_count:
+        return capacity
+    per_second = backlog.writes.per_second
+    if capacity.reached_per_second is None:
+        return replace(capacity, reached_per_second=per_second)
+    return None if per_second >= SAME_FACTOR * capacity.reached_per_second else capacity

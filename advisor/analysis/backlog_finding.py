@@ -1,0 +1,166 @@
+"""Measures the backlog that is there at the end of an observation.
+
+Only the last two minutes of the operator's present process count. An older process had other settings, and what the
+workers did ten minutes ago says little about what arrives now.
+"""
+
+from bisect import bisect_left
+from collections.abc import Iterator
+from itertools import pairwise, starmap
+from typing import Final
+
+from msgspec.structs import replace
+
+from advisor.advice.loads.backlog import Backlog, Demand
+from advisor.advice.loads.load import Load, make_load
+from advisor.advice.loads.rulings import allow_workers_beside_hot_key
+from advisor.analysis.diagnosing import Diagnosed
+from advisor.analysis.options import Options
+from advisor.analysis.pod_rates import find_working_since, measure_pods
+from advisor.delay.work import POD_CONTROLLER, TRIAL_SECONDS, Work
+from advisor.diagnosis.case import Case
+from advisor.model.advice import Writes
+from advisor.model.incident import DelayOrigin, Incident
+from advisor.model.phase import PhaseKind
+from advisor.model.signal import Window, divide
+from advisor.signals.observations import Observations
+from advisor.signals.requests.queue_work import estimate_work
+from advisor.signals.work.account import account_for
+
+_RECENT_SECONDS: Final = 30.0
+"""A backlog is there now if a request was late within this time."""
+_RISE_PARTS: Final = 3
+_RISE_FACTOR: Final = 1.15
+"""Work is rising if it has grown by this factor from the first to the last of three parts of two minutes."""
+_LASTING_SHARE: Final = 0.7
+"""Work is lasting if each part has this share of the last one. A burst makes one part far busier than the others."""
+_WRITES_PER_POD: Final = 3.0
+"""The Pod, its Event, and its share of the Services and status updates of a small cluster."""
+
+
+def find_backlog(observed: Observations, diagnosed: Diagnosed, options: Options) -> Backlog | None:
+    """Return the backlog behind which requests are late now, or else the lasting work that nearly fills the workers."""
+    working_since = find_working_since(observed)
+    if diagnosed.measure is None or working_since is None:
+        return None
+    # The incidents come first, since only they have phases.
+    runs = (*diagnosed.incidents, *diagnosed.measure.list_late_runs())
+    run = next((run for run in runs if run.until is None), None)
+    if run is None:
+        return _find_nearly_full(observed, diagnosed, options, working_since)
+    is_late_now = observed.answered_scrapes[-1] - run.last_late <= _RECENT_SECONDS
+    # While the operator is down or its writes fail, requests do not wait for a worker.
+    if not is_late_now or run.leading_phase.kind is not PhaseKind.QUEUE:
+        return None
+    return _measure_late(run, observed, diagnosed, options, working_since)
+
+
+def _measure_late(
+    incident: Incident, observed: Observations, diagnosed: Diagnosed, options: Options, working_since: float
+) -> Backlog | None:
+    now = observed.answered_scrapes[-1]
+    outage_ends = (phase.until for phase in incident.phases if phase.kind is not PhaseKind.QUEUE)
+    since = max((incident.since, working_since, *outage_ends))
+    start = max(since, now - TRIAL_SECONDS)
+    backlog = _measure(Window(start, now), observed, diagnosed, options)
+    if backlog is None:
+        return None
+    outlook = incident.outlook
+    clearing_seconds = None if outlook is None or outlook.clears_at is None else outlook.clears_at - outlook.time
+    return replace(
+        backlog,
+        since=incident.since,
+        is_inherited=since > incident.since,
+        is_measured=now - since >= TRIAL_SECONDS,
+        clearing_seconds=clearing_seconds,
+    )
+
+
+def _find_nearly_full(
+    observed: Observations, diagnosed: Diagnosed, options: Options, working_since: float
+) -> Backlog | None:
+    """Return the work that has kept a controller's workers nearly full for six minutes, although nothing is late."""
+    now = observed.answered_scrapes[-1]
+    bounds = [now - TRIAL_SECONDS * count for count in range(_RISE_PARTS, -1, -1)]
+    if bounds[0] < max(working_since, observed.answered_scrapes[0]):
+        return None
+    parts = list(starmap(Window, pairwise(bounds)))
+    for controller in observed.controllers:
+        busy_seconds = [controller.busy_seconds(part) or 0.0 for part in parts]
+        full_seconds = options.policy.target_utilisation * TRIAL_SECONDS * (controller.concurrency(parts[-1]) or 0.0)
+        is_nearly_full = busy_seconds[-1] >= full_seconds > 0.0
+        is_lasting = min(busy_seconds) >= _LASTING_SHARE * busy_seconds[-1]
+        if is_nearly_full and is_lasting and (backlog := _measure(parts[-1], observed, diagnosed, options)):
+            is_rising = busy_seconds == sorted(busy_seconds) and busy_seconds[-1] >= _RISE_FACTOR * busy_seconds[0]
+            return replace(backlog, since=bounds[0], is_late=False, is_rising=is_rising)
+    return None
+
+
+def _measure(window: Window, observed: Observations, diagnosed: Diagnosed, options: Options) -> Backlog | None:
+    """Return the backlog of a window that ends now; None if no controller's workers were full in it."""
+    scrapes = observed.answered_scrapes
+    # A young backlog may have only one scrape of its own, and an interval has two ends.
+    first = min(bisect_left(scrapes, window.start), len(scrapes) - 2)
+    window = Window(scrapes[first], scrapes[-1])
+    diagnosis = diagnosed.diagnose(window)
+    case, writes = diagnosis.case, measure_pods(observed, diagnosis)
+    load = make_load(diagnosis, options.policy, is_late=True, has_new_objects=writes is not None)
+    # An object that loops holds one worker. Further workers cannot speed it up, but they let the others pass.
+    load = replace(load, has_just_begun=True, rulings=allow_workers_beside_hot_key(load.rulings, diagnosis))
+    demands = tuple(_list_demands(load, writes, case, observed, diagnosed))
+    if not demands:
+        return None
+    usage = load.queues[0].usage
+    return Backlog(
+        since=window.start,
+        load=load,
+        demands=demands,
+        writes=writes,
+        used_qps=(usage["qps"] or 0.0) if writes is None else writes.per_second,
+        used_cores=usage["cpu_cores"] or 0.0,
+        has_priorities=case.signals.queue == "priority",
+    )
+
+
+def _list_demands(
+    load: Load, writes: Writes | None, case: Case, observed: Observations, diagnosed: Diagnosed
+) -> Iterator[Demand]:
+    """Yield the work of each controller whose workers were full."""
+    for queue in load.queues:
+        utilisation = queue.utilisation or 0.0
+        is_full = utilisation >= case.thresholds.target_utilisation or queue.is_short
+        if is_full and utilisation:
+            yield Demand(
+                work=_measure_work(queue.controller, case, observed, diagnosed),
+                busy_workers=utilisation * queue.workers,
+                working_share=queue.working_workers / queue.workers,
+                cpu_share=_estimate_cpu_share(queue.controller, writes, case),
+            )
+
+
+def _estimate_cpu_share(name: str, writes: Writes | None, case: Case) -> float:
+    """Return the share of the operator's CPU time that grows if one controller gets more done.
+
+    While the RayClusters of a sweep wait, its RayJobs are polled every 3 s. That can be most of the CPU time, and it
+    stays the same with more workers. In the lab, a write costs about as much CPU time as a reconcile.
+    """
+    rates = {series.controller: series.reconciles_per_second.or_else(0.0) for series in case.signals.controllers}
+    all_writes_per_second = case.signals.client.write_requests_per_second.or_else(0.0)
+    own_writes_per_second = all_writes_per_second
+    if name == POD_CONTROLLER and writes is not None:
+        own_writes_per_second = min(all_writes_per_second, _WRITES_PER_POD * writes.per_second)
+    return divide(rates[name] + own_writes_per_second, sum(rates.values()) + all_writes_per_second) or 1.0
+
+
+def _measure_work(name: str, case: Case, observed: Observations, diagnosed: Diagnosed) -> Work:
+    """Return a controller's work: by its requests if they show what each of them needs, and otherwise by metrics."""
+    window, measure, controller = case.episode.window, diagnosed.measure, case.signals.controller(name)
+    assert measure is not None
+    assert controller is not None
+    time = account_for(controller, case.signals)
+    has_requests = measure.delay.origin is DelayOrigin.REQUESTS
+    if has_requests and name == POD_CONTROLLER and time is not None and time.pod_seconds is not None:
+        work = measure.measure_work(Window(window.start, measure.now), time)
+        if work.waiting_count:
+            return work
+    return estimate_work(observed.select_series(), window, time)

@@ -1,0 +1,160 @@
+"""Measures how many Pods the operator gets through: on both sides of a rollout, and while they time out.
+
+The mean time of all creations would not do. A webhook for Pods does not see Services and Events, so that mean rises
+whenever the share of Pods does, although no Pod has become slower.
+"""
+
+from bisect import bisect_left
+from collections.abc import Sequence
+from itertools import takewhile
+from typing import Final
+
+from msgspec.structs import replace
+
+from advisor.advice.loads.server_capacity import SAME_FACTOR, has_new_failures
+from advisor.analysis.diagnosing import Diagnosed
+from advisor.delay.work import POD_CONTROLLER, TRIAL_SECONDS
+from advisor.diagnosis import causes
+from advisor.diagnosis.engine import Diagnosis
+from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
+from advisor.model.advice import RolloutTrial, Writes
+from advisor.model.signal import Window
+from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.observations import Observations
+from advisor.signals.requests.periods import skip_handover
+from advisor.signals.requests.queue_work import measure_long_seconds
+from advisor.signals.samples.curves import select_scrapes
+
+_MIN_SECONDS: Final = 30.0
+"""The shortest time that gives a rate, for a backlog that is gone sooner or for writes that fail."""
+_OVERLOAD_SECONDS: Final = 60.0
+_MIN_PODS: Final = 10
+_MIN_TIMEOUTS: Final = 5
+_TIMEOUT_CODES: Final = ("500", "504")
+"""The API server answers 500 if a webhook times out, and 504 if the whole request does."""
+
+
+def find_working_since(observed: Observations) -> float | None:
+    """Return the first scrape at which the operator's present process worked; None if no scrape shows that."""
+    scrapes = observed.answered_scrapes
+    if len(scrapes) < 2:  # an interval has two ends
+        return None
+    start = max((*observed.starts, *observed.all_rollouts), default=scrapes[0])
+    if start <= scrapes[0]:
+        return scrapes[0]
+    since = skip_handover(observed.select_series(), Window(start, max(start, scrapes[-1]))).start
+    return since if since < scrapes[-1] else None
+
+
+def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
+    """Return how the creations of Pods went in the window of a diagnosis; None if there were too few.
+
+    Their time is the RayCluster controller's busy time for each Pod that it tried to create.
+    """
+    case = diagnosis.case
+    window, controller = case.episode.window, case.signals.controller(POD_CONTROLLER)
+    creations = observed.activity.measure_writes(select_scrapes(observed.answered_scrapes, window))
+    if controller is None or creations is None or not controller.busy_worker_seconds.value:
+        return None
+    count = case.signals.demand.pods_created.value
+    if count is None:
+        # Metrics count all creations together. KubeRay records an Event for each Pod that it has created.
+        # The RayClusters of new RayJobs are the work of another controller.
+        count = creations.count / 2.0 - observed.count_new_objects(window)["RayJob"]
+    if count < _MIN_PODS:
+        return None
+    busy_seconds = controller.busy_worker_seconds.value
+    return Writes(
+        parallel=round(busy_seconds / window.seconds, 2),
+        seconds=float(f"{busy_seconds / (count + creations.failed_count):.3g}"),
+        count=round(count),
+        failed_count=creations.failed_count,
+        is_distorted=bool(causes.cpu_bound(case) or causes.limiter_bound(case)),
+        has_outage=creations.has_outage,
+        pod_share=1.0,
+    )
+
+
+def measure_trial(observed: Observations, diagnosed: Diagnosed) -> RolloutTrial | None:
+    """Return the trial of the last rollout; None if it met no backlog, or its result is not known yet."""
+    controller = next((series for series in observed.controllers if series.name == POD_CONTROLLER), None)
+    if controller is None or not observed.all_rollouts:
+        return None
+    time, scrapes = observed.all_rollouts[-1], observed.answered_scrapes
+    next_start = min((start for start in observed.starts if start > time), default=max(time, scrapes[-1]))
+    working = skip_handover(observed.select_series(), Window(time, next_start))
+    earlier = _select_busy(controller, scrapes[: bisect_left(scrapes, time)][::-1])
+    later = _select_busy(controller, select_scrapes(scrapes, working))
+    if earlier is None or later is None:
+        return None
+
+    diagnosis = diagnosed.diagnose(later)
+    before, after = measure_pods(observed, diagnosed.diagnose(earlier)), measure_pods(observed, diagnosis)
+    if before is None or after is None or after.has_outage:
+        return None
+    # The busy time ends before the data does if it has lasted for the whole trial, or if the backlog is gone.
+    is_complete = later.seconds >= TRIAL_SECONDS or later.end < scrapes[-1]
+    if not (is_complete or has_new_failures(before, after)):
+        return None
+    if not diagnosis.case.signals.demand.pods_created.known and not _have_turns_slowed(controller, earlier, later):
+        after = replace(after, is_distorted=True)
+    return RolloutTrial(
+        time=time,
+        workers_before=controller.concurrency(earlier) or before.parallel,
+        workers=controller.concurrency(later) or after.parallel,
+        before=before,
+        after=after,
+        cpu_cores=diagnosis.case.signals.process.cpu_cores.value,
+    )
+
+
+def _select_busy(controller: ControllerSeries, times: Sequence[float]) -> Window | None:
+    """Return the time from the first of some scrapes for which keys waited without a pause, up to a trial's length.
+
+    The scrapes may be in either order. None means that this time is too short to give a rate.
+    """
+    busy_times = takewhile(lambda time: (controller.backlog.get(time) or 0.0) >= 1.0, times)
+    seconds = 0.0
+    for time in busy_times:
+        seconds = abs(time - times[0])
+        if seconds >= TRIAL_SECONDS:
+            break
+    if seconds < _MIN_SECONDS:
+        return None
+    return Window(times[0], times[0] + seconds) if times[0] < times[-1] else Window(times[0] - seconds, times[0])
+
+
+def _have_turns_slowed(controller: ControllerSeries, earlier: Window, later: Window) -> bool:
+    """Whether the reconciles that create Pods have become longer.
+
+    The creations that metrics count include the RayClusters of RayJobs. Those come at the same pace with any
+    number of workers, which would make the rate of Pods seem not to rise.
+    """
+    old_seconds, new_seconds = (measure_long_seconds(controller, window) for window in (earlier, later))
+    return old_seconds is None or new_seconds is None or new_seconds >= SAME_FACTOR * old_seconds
+
+
+def measure_overload(observed: Observations, diagnosed: Diagnosed) -> Writes | None:
+    """Return the creations of Pods in the last minute if some of them timed out while others got through.
+
+    A webhook that is down or hangs lets nothing through, and fewer workers would not help. So both halves of the minute
+    must have Pods as well as timeouts.
+    """
+    working_since = find_working_since(observed)
+    if working_since is None:
+        return None
+    scrapes = observed.answered_scrapes
+    times = select_scrapes(scrapes, Window(max(working_since, scrapes[-1] - _OVERLOAD_SECONDS), scrapes[-1]))
+    if len(times) < 3 or times[-1] - times[0] < _MIN_SECONDS:  # two halves have three ends
+        return None
+    halves, client = (times[0], times[len(times) // 2], times[-1]), observed.select_series().client
+    timeouts = client.list_creations(halves, lambda code: code in _TIMEOUT_CODES)
+    successes = client.list_creations(halves, lambda code: code.startswith("2"))
+    # Each failure creates an Event, which counts as a success.
+    have_both = all(0.0 < failed < created / SAME_FACTOR for failed, created in zip(timeouts, successes, strict=True))
+    if not have_both or sum(timeouts) < _MIN_TIMEOUTS:
+        return None
+    writes = measure_pods(observed, diagnosed.diagnose(Window(times[0], times[-1])))
+    if writes is None or writes.has_outage or writes.seconds < MIN_WEBHOOK_TIMEOUT_SECONDS:
+        return None
+    return writes
