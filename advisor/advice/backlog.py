@@ -68,13 +68,13 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
         workers = min(_choose_workers(backlog, needed_workers, inputs), allowed["concurrency"][-1])
     values = {"concurrency": workers}
 
-    # While the backlog lasts, all workers send API requests. CPU costs money, so it follows only the needed workers.
-    qps_factor = workers / demand.working_workers
-    cpu_factor = 1.0 + demand.cpu_share * (min(workers, needed_workers) / demand.working_workers - 1.0)
-    needs = {
-        "qps": qps_factor * backlog.used_qps * inputs.policy.qps_headroom,
-        "cpu_cores": cpu_factor * backlog.used_cores / inputs.policy.cpu_headroom,
-    }
+    # Idle workers need neither QPS nor CPU. But a young backlog does not show how much will arrive, so it gets room.
+    least_speedup = 1.0 if backlog.is_measured else inputs.policy.largest_step
+    busy_workers = min(workers, max(needed_workers, least_speedup * demand.working_workers))
+    speedup = busy_workers / demand.working_workers
+    qps = speedup * backlog.used_qps * inputs.policy.qps_headroom
+    cores = (1.0 + demand.cpu_share * (speedup - 1.0)) * backlog.used_cores / inputs.policy.cpu_headroom
+    needs = {"qps": 0.0 if _fits_into_burst(backlog, demand, inputs) else qps, "cpu_cores": cores}
     for name, least in needs.items():
         if rulings.get(name).may_help:
             values[name] = choose_at_least(allowed[name], least)
@@ -91,3 +91,11 @@ def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInput
         return max(least_workers, choose_at_least(_WORKERS, needed_workers))
     # The first seconds of a backlog do not show how much will arrive. But that it arose shows that workers lack.
     return workers if backlog.is_inherited else max(least_workers, workers)
+
+
+def _fits_into_burst(backlog: Backlog, demand: Demand, inputs: AdviceInputs) -> bool:
+    """Whether the client limiter lets the whole backlog pass, since a new process starts with a full bucket."""
+    requests_per_worker_second = backlog.used_qps / demand.busy_workers
+    arriving_qps = requests_per_worker_second * demand.work.arriving_workers
+    waiting_count = requests_per_worker_second * demand.work.waiting_seconds
+    return arriving_qps < inputs.current.qps and waiting_count <= inputs.present.get("burst", 0.0)

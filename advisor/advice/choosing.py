@@ -78,7 +78,7 @@ def _choose(inputs: AdviceInputs) -> Choice:
     choice = make_choice(models, sized, chosen, ceilings, inputs, method)
     if method is Method.SEARCH and chosen != inputs.current and not _is_worth_restart(choice, sized, inputs):
         least = raise_to(inputs.current, _list_standing(deciding, ceilings, inputs))
-        least = raise_to(least, size_for_backlog(inputs, ceilings))
+        least = raise_to(least, _size_unless_simulated(deciding, ceilings, inputs))
         choice = make_choice(models, sized, least, ceilings, inputs, method)
     if list_moves(choice.advice) or not sized or not (upgraded := find_workers_release(sized[0].load, inputs.target)):
         return choice
@@ -126,12 +126,25 @@ def _find_values(
 ) -> tuple[Method, Sizing]:
     """Return the values, and how they were found."""
     method, for_loads = _find_for_loads(deciding, ceilings, inputs)
-    chosen = raise_to(for_loads, size_for_backlog(inputs, ceilings))
+    chosen = raise_to(for_loads, _size_unless_simulated(deciding, ceilings, inputs))
     if chosen != for_loads:
         return Method.FIRST_STEP, chosen
     if chosen == inputs.current and inputs.backlog is not None and awaits_effect(inputs.backlog):
         return Method.WAIT, chosen
     return method, chosen
+
+
+def _size_unless_simulated(
+    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
+) -> dict[str, float]:
+    """Return the values for the present backlog, unless the simulator has reproduced it up to its last scrape.
+
+    That happens in the analysis of a recording. The search then knows the same work more exactly.
+    """
+    if inputs.backlog is None:
+        return {}
+    reaching_now = (model for model in deciding if model.load.window.end >= inputs.backlog.load.window.end)
+    return {} if any(model.simulated for model in reaching_now) else size_for_backlog(inputs, ceilings)
 
 
 def _find_for_loads(

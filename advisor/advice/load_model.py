@@ -125,9 +125,9 @@ class LoadModel:
 
     @property
     def deserves_try(self) -> bool:
-        """Whether it is late behind slow writes, and no trial has had more workers."""
+        """Whether it is a burst that is late behind slow writes, and no trial has had more workers."""
         current = self._inputs.current
-        if self.kept is None or not (self.load.rulings.concurrency.is_untried and self.is_late_now):
+        if self.kept is None or not (self.load.rulings.concurrency.is_untried and self.is_burst and self.is_late_now):
             return False
         was_tried = any(seen.settings.get("concurrency", 0.0) > current.concurrency for seen in self.kept.load.trials)
         is_whole = not self.load.has_just_begun

@@ -23,6 +23,7 @@ from advisor.advice.loads.server_capacity import (
     has_new_failures,
 )
 from advisor.advice.search import Sizing, choose_at_least, round_down, round_up
+from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 
@@ -63,12 +64,13 @@ def _get_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
     # Loads that are known to be in time are no reason for a leap.
     if not all(model.is_known_in_time for model in models):
         most = max(most, policy.first_step_workers)
-    most = max(most, _count_polling_workers(models))
-    write_seconds, pod_seconds = policy.step_write_seconds, _estimate_pod_seconds(widest)
-    if write_seconds is None or not pod_seconds:
-        return most
-    # At a server that is full already, the time of a write grows with their number.
-    bearable = max(widest.parallel_writes, MIN_SERVED_WRITES) * write_seconds / pod_seconds
+    polling_workers, write_seconds = _count_polling_workers(models), policy.step_write_seconds
+    if write_seconds is None:
+        # The polls of a burst come with its writes, so their workers must not drive a webhook into its timeout.
+        safe_workers = _count_bearable_writes(widest, MIN_WEBHOOK_TIMEOUT_SECONDS)
+        return max(most, round_down("concurrency", min(polling_workers, safe_workers)))
+    most = max(most, polling_workers)
+    bearable = _count_bearable_writes(widest, write_seconds)
     if most <= bearable:
         return most
     # Only a step can show whether slow writes queue. A late load is worth that.
@@ -76,6 +78,15 @@ def _get_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
     least = 0.0 if is_in_time else smallest
     even = min(2.0 * (bearable // 2.0), policy.first_step_workers)
     return max(least, even, round_down("concurrency", bearable))
+
+
+def _count_bearable_writes(model: LoadModel, seconds: float) -> float:
+    """Return the parallel writes with which a Pod takes some seconds, if the server turns out to be full already.
+
+    At such a server, the time of a write grows with their number.
+    """
+    pod_seconds = _estimate_pod_seconds(model)
+    return max(model.parallel_writes, MIN_SERVED_WRITES) * seconds / pod_seconds if pod_seconds else math.inf
 
 
 def _estimate_pod_seconds(model: LoadModel) -> float:

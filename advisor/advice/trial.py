@@ -121,6 +121,9 @@ def _follow_overload(writes: Writes, trial: RolloutTrial | None, inputs: AdviceI
         is_new = has_new_failures(trial.before, writes)
         if is_new and (capacity := _measure_overload(trial.before, writes, workers, now)) is not None:
             return capacity
+    # A burst that is compared with an earlier one shows the capacity more exactly than its timeouts alone.
+    if any(known.load.capacity and known.load.capacity.tried_workers == workers for known in inputs.loads):
+        return None
     safe_workers = float(max(_MIN_WORKERS, round(_UNCOMPARED_SHARE * writes.answered_parallel)))
     if safe_workers >= workers:
         return None

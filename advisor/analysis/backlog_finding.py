@@ -29,6 +29,7 @@ from advisor.signals.work.account import account_for
 
 _RECENT_SECONDS: Final = 30.0
 """A backlog is there now if a request was late within this time."""
+_YOUNG_SECONDS: Final = 60.0
 _RISE_PARTS: Final = 3
 _RISE_FACTOR: Final = 1.15
 """Work is rising if it has grown by this factor from the first to the last of three parts of two minutes."""
@@ -63,17 +64,23 @@ def _measure_late(
     since = max((incident.since, working_since, *outage_ends))
     start = max(since, now - TRIAL_SECONDS)
     backlog = _measure(Window(start, now), observed, diagnosed, options)
-    if backlog is None:
+    if backlog is None or not any(demand.work.waiting_count for demand in backlog.demands):
         return None
-    outlook = incident.outlook
-    clearing_seconds = None if outlook is None or outlook.clears_at is None else outlook.clears_at - outlook.time
-    return replace(
-        backlog,
-        since=incident.since,
-        is_inherited=since > incident.since,
-        is_measured=now - since >= TRIAL_SECONDS,
-        clearing_seconds=clearing_seconds,
+    backlog = replace(
+        backlog, since=incident.since, is_inherited=since > incident.since, is_measured=now - since >= TRIAL_SECONDS
     )
+    if not backlog.is_inherited and now - since < _YOUNG_SECONDS:
+        backlog = _drop_arrivals(backlog)
+    if (outlook := incident.outlook) is None:
+        return backlog
+    return replace(backlog, clearing_seconds=None if outlook.clears_at is None else outlook.clears_at - outlook.time)
+
+
+def _drop_arrivals(backlog: Backlog) -> Backlog:
+    """Return a young backlog with only the work that waits. Its first minute cannot tell a burst from a stream."""
+    demands = tuple(demand._replace(work=demand.work._replace(arriving_workers=0.0)) for demand in backlog.demands)
+    clearing_seconds = max(demand.work.waiting_seconds / demand.busy_workers for demand in demands)
+    return replace(backlog, demands=demands, clearing_seconds=clearing_seconds)
 
 
 def _find_nearly_full(

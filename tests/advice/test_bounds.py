@@ -223,7 +223,8 @@ def test_unknown_cpu_limit_is_sized_only_where_that_of_the_chart_may_hold(profil
 def test_unknown_cpu_limit_is_set_only_for_what_other_settings_add(used_cores, effect, cores):
     fields = {"rates": Rates(cpu_cores=used_cores), "rulings": make_rulings(concurrency=effect)}
     (model,), inputs = make_models([make_kept(occur(1), queues=(make_queue(cores=used_cores),), **fields)])
-    assert bounds.step_within(model, {}, inputs).cpu_cores == cores
+    ceilings = {"concurrency": Ceiling(1.0, "")} if effect is Effect.USELESS else {}
+    assert bounds.step_within(model, ceilings, inputs).cpu_cores == cores
 
 
 def test_stated_candidate_sets_an_unknown_cpu_limit():

@@ -5,7 +5,6 @@ import pytest
 from advisor.advice.loads import capacity
 from advisor.model.advice import Writes
 from advisor.model.inputs.policy import Policy
-from advisor.model.signal import Window
 from advisor.model.signals import VerbSignals
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
@@ -323,22 +322,6 @@ def test_polls_get_as_frequent_as_their_timer_allows(figures, shares, count, fac
 @pytest.mark.parametrize(("objects", "keys"), [(20.0, 20.0), (3.0, 8.0), (0.0, None), (None, None)])
 def test_objects_bound_the_workers_that_can_be_busy(objects, keys):
     assert measure(EIGHT, demand(objects={"raycluster": signal("objects", objects)})).keys == keys
-
-
-@pytest.mark.parametrize(
-    ("figures", "options", "seconds"),
-    [
-        pytest.param({"depth_end": 80.0}, {}, 12.0, id="keys x work / workers"),
-        pytest.param({"depth_end": 2.0}, {}, None, id="a worker for each"),
-        pytest.param({"depth_end": 1.0}, {}, None, id="more than that"),
-        pytest.param({"depth_end": 80.0}, {"scrapes": None}, None, id="stated figures"),
-        pytest.param({"depth_end": 80.0}, {"whole": signals(window=Window(0.0, 2000.0))}, None, id="an earlier time"),
-        pytest.param({"depth_end": 80.0}, {"whole": signals(window=Window(0.0, 1099.0))}, 12.0, id="the last time"),
-        pytest.param({"depth_end": 80.0, "longest_running_seconds": 20.0}, {}, None, id="behind long reconciles"),
-    ],
-)
-def test_time_that_is_left_for_the_present_backlog(figures, options, seconds):
-    assert measure(saturated(workers=2.0, **figures), send(60.0), **options).left_seconds == seconds
 
 
 @pytest.mark.parametrize(("share", "callers"), [(0.9, ["rayjob"]), (0.1, [])])

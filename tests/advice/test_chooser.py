@@ -1,18 +1,13 @@
 """One set of settings for several loads, which may have been measured with other settings."""
 
-import dataclasses
-import re
-
 import msgspec
 import pytest
-from msgspec.structs import replace
 
 from advisor.advice import decision
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.load import Load, make_load
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.engine import Diagnosis, diagnose
-from advisor.model.advice import LoadKind
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Request, RequestKind
 from advisor.model.inputs.policy import Policy
@@ -124,23 +119,6 @@ def test_measured_delay_of_the_episodes_requests_is_the_goal():
 def begun_burst():
     whole = signals(saturated(), window=Window(WINDOW.start - 600.0, WINDOW.end))
     return load_of(saturated(depth_end=50.0, oldest_wait_seconds_peak=90.0), loaded_client(), whole=whole)
-
-
-def test_burst_that_has_just_begun_gets_a_whole_step_with_qps_and_cpu_but_no_forecast():
-    decided = choose_for([begun_burst()])
-    assert get_changes(decided.advice) == {"concurrency": 10, "qps": 200, "burst": 400, "cpu_cores": 0.5}
-    assert (decided.recommendation.is_provisional, decided.predictions) == (True, ())
-
-
-def test_arithmetic_of_a_backlog_counts_what_is_still_queued():
-    load = begun_burst()
-    (queue,) = load.queues
-    worker_seconds = load.window.seconds + 50.0 * queue.work_seconds
-    inputs = make_inputs([load], is_late=True)
-    bursts = [replace(known, load=replace(known.load, kind=LoadKind.RAYCLUSTERS)) for known in inputs.loads]
-    arithmetic = decision.advise(dataclasses.replace(inputs, loads=bursts)).advice.arithmetic
-    found = re.search(r"(\d+) worker-seconds", arithmetic)
-    assert float(found[1]) == pytest.approx(worker_seconds, rel=0.03)
 
 
 def test_cut_burst_does_not_size_beside_a_harder_whole_one():

@@ -62,7 +62,7 @@ def test_served_settings_lower_nothing():
 def test_late_burst_behind_slow_writes_gets_a_try_without_a_forecast():
     loads = keep(occur(3, 0.1), is_slow=True)
     decided = advise(make_inputs(loads, 3))
-    assert (decided.choice.method, decided.advice.concurrency.value, decided.predictions) == (Method.TRY, 6, ())
+    assert (decided.choice.method, decided.advice.concurrency.value, decided.predictions) == (Method.TRY, 10, ())
     assert choose(loads, 3, unapplied={"concurrency": 5.0}, is_quick=True)[1] == 5
     assert choose(loads, 6, applied={"concurrency": 6.0}) == (Method.WAIT, None)
 
@@ -93,7 +93,7 @@ def test_other_loads_get_no_try(loads):
     assert choose(loads, 4)[1] is None
 
 
-@pytest.mark.parametrize(("rose_on_day", "workers"), [(None, None), (0.5, None), (1.0, None), (2.0, 6)])
+@pytest.mark.parametrize(("rose_on_day", "workers"), [(None, None), (0.5, None), (1.0, None), (2.0, 10)])
 def test_step_that_did_worse_is_tried_again_only_with_more_capacity(rose_on_day, workers):
     loads = change_load(
         keep(occur(3, 0.1, 3), is_slow=True), capacity_rose_at=rose_on_day and rose_on_day * DAY_SECONDS
@@ -204,10 +204,10 @@ def test_part_of_a_burst_counts_only_if_no_whole_load_says_more(harder, seen, is
     assert ("cpu_cores" in list_changed([harder, part], 2, cores=0.25)) is counts
 
 
-@pytest.mark.parametrize(("workers", "then"), [(1, 10), (4, None)])
-def test_backlog_gets_one_first_step_before_any_served_values(workers, then):
+@pytest.mark.parametrize("workers", [1, 4])
+def test_unfinished_load_gets_no_values_of_its_own_not_even_served_ones(workers):
     backlog = make_kept(occur(1), occur(6, delay_seconds=4.0, parallel=1.0), has_just_begun=True)
-    assert choose([backlog], workers) == (Method.FIRST_STEP, then)
+    assert choose([backlog], workers) == (Method.FIRST_STEP, None)
 
 
 def test_served_values_are_not_advised_if_the_present_ones_are_expected_to_suffice():

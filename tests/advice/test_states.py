@@ -150,16 +150,6 @@ def test_forbidden_values_are_held_until_the_finding_is_gone():
     assert summarise(decide(LATE, 1, held, is_quick=True)) == summarise(advised)
 
 
-def test_first_step_stands_during_its_backlog_and_is_then_refined():
-    small = keep(occur(1, delay_seconds=12.0))
-    first = decide(begin(small), 1, is_quick=True)
-    assert (first.state, first.is_provisional, first.needed["concurrency"]) == (State.FIRST_STEP, True, 10)
-    earlier = replace(first, needed={"concurrency": 6.0}, advice=make_previous().recommendation.advice)
-    assert decide(begin(small), 1, earlier).needed == {"concurrency": 6}
-    assert summarise(decide(small, 1, earlier)) == summarise(decide(small, 1))
-    assert decide(small, 1, replace(earlier, state=State.ADVISED)).needed == {"concurrency": 6}
-
-
 def test_new_pod_without_settings_leaves_state_and_values():
     advised = decide(LATE, 1)
     blind = decide(LATE, None, advised)
@@ -232,11 +222,11 @@ def test_state_after_an_applied_step(known, workers, state):
     [
         (State.ADVISED, False, 6),
         (State.FIRST_STEP, True, 6),
-        (State.FIRST_STEP, False, None),
+        (State.FIRST_STEP, False, 6),
         (State.GOING_BACK, False, None),
     ],
 )
-def test_needed_values_lapse_with_their_backlog_or_harm(state, has_just_begun, workers):
+def test_needed_values_outlast_their_backlog_but_lapse_with_their_harm(state, has_just_begun, workers):
     loads, last = [make_kept(occur(1), has_just_begun=has_just_begun)], make_previous(state, concurrency=6.0)
     assert decide(loads, 1, last.recommendation, is_quick=True).needed.get("concurrency") == workers
 

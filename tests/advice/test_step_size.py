@@ -18,8 +18,11 @@ NO_WRITES = replace(occur(1), writes=None)
 STEADY = {"kind": LoadKind.STEADY}
 
 
-def get_step_workers(*loads):
-    return step.get_step_workers(make_models(loads)[0], Policy())
+ONE_SECOND = Policy(max_write_seconds=1.0)
+
+
+def get_step_workers(*loads, policy=ONE_SECOND):
+    return step.get_step_workers(make_models(loads)[0], policy)
 
 
 def poll(workers, load=STEADY):
@@ -68,6 +71,18 @@ def test_step_has_the_workers_for_polls(write_seconds, polls, workers):
     assert get_step_workers(make_kept(occur(1, write_seconds)), polls) == workers
 
 
+@pytest.mark.parametrize(
+    ("write_seconds", "polls", "workers"),
+    [
+        pytest.param(3.0, poll(0.5), 10, id="slow writes get a whole step"),
+        pytest.param(0.03, poll(20.0, load={}), 32, id="the polls of a burst with quick writes"),
+        pytest.param(0.3, poll(20.0, load={}), 10, id="its slow writes might time out"),
+    ],
+)
+def test_time_of_a_write_bounds_only_the_polls_of_a_burst_by_default(write_seconds, polls, workers):
+    assert get_step_workers(make_kept(occur(1, write_seconds)), polls, policy=Policy()) == workers
+
+
 def use(seen=NO_WRITES, *, load=None, effects=None, **queue):
     """Return a backlog whose work used QPS 10 and 0.04 cores."""
     queues = (make_queue(seen.settings["concurrency"], **{"qps": 10.0, "cores": 0.04} | queue),)
@@ -77,25 +92,18 @@ def use(seen=NO_WRITES, *, load=None, effects=None, **queue):
 @pytest.mark.parametrize(
     ("known", "chosen"),
     [
-        pytest.param(use(), (10, 100, 0.5), id="ten times the work, and a fifth of the CPU to spare"),
-        pytest.param(use(replace(occur(2), writes=None)), (10, 50, 0.3), id="five times"),
-        pytest.param(use(utilisation=0.5), (10, 200, 1.0), id="half of the time was quiet"),
-        pytest.param(use(utilisation=0.1), (10, 400, 2.0), id="at most three quarters count as that"),
-        pytest.param(use(occur(1, 0.02)), (10, 250, 0.5), id="half of the writes are for Pods"),
-        pytest.param(
-            use(occur(1, 0.02), load=STEADY, max_rate_factor=2.0), (10, 20, 0.1), id="polls keep to their timer"
-        ),
+        pytest.param(use(), (10, 130, 0.5), id="ten times the work, with headroom"),
+        pytest.param(use(replace(occur(2), writes=None)), (10, 65, 0.3), id="five times"),
         pytest.param(use(qps=0.0, cores=0.0), (10, 5, 0.1), id="no known use"),
         pytest.param(use(qps=90.0, cores=0.9), (10, 500, 3.0), id="more than is allowed"),
         pytest.param(use(effects={"qps": Effect.USELESS}), (10, 5, 0.5), id="QPS cannot help"),
-        pytest.param(use(effects={"concurrency": Effect.USELESS}), (1, 10, 0.1), id="workers cannot"),
         pytest.param(use(is_short=False), (1, 5, 0.1), id="nothing waits"),
     ],
 )
-def test_first_step_has_the_qps_and_cpu_that_its_workers_need(known, chosen):
+def test_try_has_the_qps_and_cpu_that_its_workers_need(known, chosen):
     values = {"concurrency": [1, 4, 32], "qps": range(5, 501, 5), "cpu_cores": [tenths / 10 for tenths in range(1, 31)]}
     (model,), inputs = make_models([known])
-    assert step.take_first_step(model, values, inputs) == Sizing(*chosen)
+    assert step.take_try(model, values, inputs) == Sizing(*chosen)
 
 
 @pytest.mark.parametrize(
@@ -108,10 +116,12 @@ def test_first_step_has_the_qps_and_cpu_that_its_workers_need(known, chosen):
         pytest.param([occur(3)], Policy(cautious=True), 13, id="a cautious step is not rounded"),
         pytest.param([occur(1, 0.02), occur(8, 0.025, 1)], Policy(), 12, id="writes have slowed down"),
         pytest.param([occur(1, 0.02), occur(8, 0.024, 1)], Policy(), 32, id="within the noise"),
-        pytest.param([occur(8, 0.25)], Policy(), 16, id="Pods may take a second"),
+        pytest.param([occur(8, 0.25)], ONE_SECOND, 16, id="Pods may take a second"),
+        pytest.param([occur(8, 0.25)], Policy(cautious=True), 16, id="as for a cautious step"),
+        pytest.param([occur(8, 0.25)], Policy(), 32, id="or any time by default"),
         pytest.param([occur(8, 0.25)], Policy(max_write_seconds=2.0), 32, id="or as long as the policy allows"),
-        pytest.param([occur(8, 2.0, delay_seconds=4.0)], Policy(), 2, id="a load in time gets no slower writes"),
-        pytest.param([occur(8, 2.0)], Policy(), 12, id="a late load may always try half as many again"),
+        pytest.param([occur(8, 2.0, delay_seconds=4.0)], ONE_SECOND, 2, id="a load in time gets no slower writes"),
+        pytest.param([occur(8, 2.0)], ONE_SECOND, 12, id="a late load may always try half as many again"),
     ],
 )
 def test_size_of_a_step(occurrences, policy, workers):
@@ -139,8 +149,8 @@ HARMLESS = occur(1, 0.01, delay_seconds=90.0), occur(32, 0.08, 1)
         pytest.param(OVERLOAD, 3, None, None, id="a little below"),
         pytest.param(OVERLOAD, 2, None, 4, id="gone back too far"),
         pytest.param((*OVERLOAD, occur(2, 0.25, 2, delay_seconds=5.0)), 2, None, None, id="but in time there"),
-        pytest.param((occur(1, 0.25), occur(8, 0.4, 1)), 8, None, 5, id="harm with less than twice the capacity"),
-        pytest.param((occur(1, 0.25), occur(8, 0.4, 1)), 9, None, 5, id="still more than did that harm"),
+        pytest.param((occur(1, 0.25), occur(8, 0.5, 1)), 8, None, 4, id="harm with less than twice the capacity"),
+        pytest.param((occur(1, 0.25), occur(8, 0.5, 1)), 9, None, 4, id="still more than did that harm"),
         pytest.param((occur(1, 0.25), occur(24, 2.0, 1)), 2, None, 3, id="half as many again are served"),
         pytest.param(OVERLOAD, 32, 16.0, 4, id="a much higher value is replaced"),
         pytest.param(OVERLOAD, 32, 7.0, 7, id="a near value stands"),

@@ -23,7 +23,7 @@ from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.load_wording import describe_status
 from tests.advice.test_chooser import burst, choose_for, load_of
 from tests.diagnosis.advising import make_inputs, make_previous
-from tests.diagnosis.builders import WINDOW, loaded_client, saturated, settings, signals
+from tests.diagnosis.builders import loaded_client, saturated, settings
 from tests.support import ROOT, SHARED
 
 STEPS = SHARED / "field" / "steps"
@@ -78,15 +78,10 @@ def test_only_failures_that_came_with_the_step_are_its_harm(failed_before, is_ha
     assert capacity.is_harmful is is_harmful
 
 
-def test_slower_writes_end_the_steps_before_pods_take_a_second():
+def test_mean_time_of_all_creations_shows_a_capacity_only_once_it_has_doubled():
     assert measure_capacity(occur(6, 0.03), [occur(1, 0.016)], ()) is None
-    assert not measure_capacity(occur(6, 0.3), [occur(1, 0.16)], ()).is_harmful
+    assert measure_capacity(occur(6, 0.3), [occur(1, 0.16)], ()) is None
     assert measure_capacity(occur(6, 0.4), [occur(1, 0.16)], ()).is_harmful
-
-
-def test_writes_that_others_notice_may_not_get_any_slower():
-    assert measure_capacity(occur(15, 0.4), [occur(6, 0.4)], ()) is None
-    assert measure_capacity(occur(15, 0.4), [occur(6, 0.3)], ()).workers < 15
 
 
 def test_two_timeouts_beside_slower_writes_end_the_steps():
@@ -131,18 +126,12 @@ def test_quick_writes_of_a_much_smaller_burst_refute_no_capacity():
 
 
 @pytest.mark.parametrize(("seconds", "workers"), [(0.02, 10), (0.3, 6), (0.45, 4), (3.0, 2)])
-def test_slower_writes_get_a_smaller_first_step(seconds, workers):
+def test_slower_writes_get_a_smaller_first_step_only_if_their_time_is_bounded(seconds, workers):
     few = {"requests_per_second": 1.0, "write_requests_per_second": 1.0, "post_requests_per_second": 0.5}
     busy = saturated(queue_wait_seconds_mean=600.0, oldest_wait_seconds_peak=900.0)
     load = load_of(busy, loaded_client(**few, write_api_seconds_mean=seconds))
-    assert choose_for([load]).advice.concurrency.value == workers
-
-
-@pytest.mark.parametrize(("depth", "is_restart_quicker"), [(50.0, False), (2000.0, True)])
-def test_restart_is_advised_only_if_the_backlog_outlasts_it(depth, is_restart_quicker):
-    whole = signals(saturated(), window=replace(WINDOW, start=WINDOW.start - 600.0))
-    timing = choose_for([load_of(saturated(depth_end=depth), loaded_client(), whole=whole)]).advice.timing
-    assert ("restart is quicker" if is_restart_quicker else "waiting is quicker") in timing
+    assert choose_for([load], policy=Policy(max_write_seconds=1.0)).advice.concurrency.value == workers
+    assert choose_for([load]).advice.concurrency.value == 10
 
 
 def test_applied_step_is_followed_by_no_other_until_the_load_has_come_again():

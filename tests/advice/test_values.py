@@ -54,3 +54,7 @@ def test_changes_count_from_the_last_rise_of_the_capacity(rose_at, count):
     changes = [make_change(day=day) for day in (2.0, 1.0, 0.0)]
     inputs = make_inputs([make_kept(occur(4), load={"capacity_rose_at": rose_at})], 4, changes=changes)
     assert inputs.valid_changes == changes[:count]
+
+
+def test_change_that_its_trial_has_judged_leaves_a_capacity_instead_of_a_bound():
+    assert make_inputs([], 4, changes=[make_change(trial="measured")]).valid_changes == []

@@ -119,9 +119,9 @@ def reproduce(cluster_count):
     return reproduce_load([at], (), Policy(), random.Random).encode()
 
 
-def make_change(*changed, day=0.0, outcome=Outcome.WORSE):
+def make_change(*changed, day=0.0, outcome=Outcome.WORSE, trial=None):
     """Return a measured change of some settings, each given by its name, old and new value."""
-    comparison = SimpleNamespace(outcome=outcome, predictions=())
+    comparison = SimpleNamespace(outcome=outcome, predictions=(), trial=trial)
     return MeasuredChange(day * DAY_SECONDS, [ChangedSetting(*values) for values in changed], None, comparison)
 
 

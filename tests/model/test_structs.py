@@ -31,6 +31,7 @@ from advisor.model.advice import (
     Prediction,
     Recommendation,
     Risk,
+    RolloutTrial,
     Status,
     Upgrade,
     Writes,
@@ -444,6 +445,13 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
             ),
         ),
         days=(Day(day="2026-01-31", met_ratio=0.9),),
+        trial=RolloutTrial(
+            time=1.0,
+            workers_before=1.0,
+            workers=10.0,
+            before=Writes(parallel=1.0, seconds=1.2, count=100),
+            after=Writes(parallel=10.0, seconds=1.2, count=1000),
+        ),
         curve=DelayCurve(
             setting="concurrency",
             load=0,

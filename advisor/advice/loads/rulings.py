@@ -239,9 +239,15 @@ def _find_harm(diagnosis: Diagnosis) -> Ruling | None:
             effect,
             rule.keep_workers or finding.summary,
             is_for_memory=rule.fixed_by == "memory",
-            is_untried=is_slow and not is_proven_full and case.backlogged and _find_futility(diagnosis) is None,
+            is_untried=is_slow and not is_proven_full and _are_workers_full(case) and _find_futility(diagnosis) is None,
         )
     return None
+
+
+def _are_workers_full(case: Case) -> bool:
+    """Whether keys waited for a worker, or the workers of a controller were nearly always busy."""
+    limit = case.thresholds.target_utilisation
+    return case.backlogged or any(controller.utilisation.at_least(limit) for controller in case.served)
 
 
 def _find_futility(diagnosis: Diagnosis) -> str | None:

@@ -38,6 +38,8 @@ def _explain_demand(demand: Demand, needed: str, *, is_late: bool) -> str:
     waiting = _format_number(share * work.waiting_seconds)
     if work.most_waiting_seconds is not None and (most := _format_number(share * work.most_waiting_seconds)) != waiting:
         waiting = f"{waiting} to {most}"
+    if not work.arriving_workers:
+        return f"So far {waiting} worker-seconds wait. Catching up in two minutes needs {needed} reconcile workers."
     return f"{arriving}, and {waiting} worker-seconds wait. Catching up in two minutes needs {needed}."
 
 

@@ -8,7 +8,6 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.backlog import size_for_backlog
 from advisor.advice.changes import (
     Ceiling,
     find_ceilings,
@@ -91,7 +90,8 @@ def make_choice(
     late = (model for model in (*sized, *models) if model.is_late_now and (model in sized or inputs.capacity))
     tried = (model for model in sized if method is Method.TRY and model.deserves_try)
     leading = next(iter((*tried, *late, *short, *sized, *models)), episode)
-    if inputs.backlog is not None and method is Method.FIRST_STEP:
+    has_forecast = leading in sized and not leading.is_unfinished
+    if inputs.backlog is not None and method is Method.FIRST_STEP and not has_forecast:
         leading = LoadModel(inputs.backlog.load, inputs)
     advice = _make_knobs(leading.load, chosen, ceilings, inputs)
     if method is Method.MEASURED:
@@ -113,7 +113,8 @@ def make_choice(
         )
     advice = replace(_explain(advice, predictions, leading, inputs.target), actions=notes)
     advice = upgrade_for_qps(_explain_values(advice, leading, inputs), inputs.target)
-    if inputs.backlog is not None and is_raised and "concurrency" in size_for_backlog(inputs, ceilings):
+    is_for_backlog = method is Method.FIRST_STEP or leading.measured != current
+    if inputs.backlog is not None and is_for_backlog and advice.concurrency.direction is Direction.RAISE:
         advice = replace(advice, arithmetic=explain_needed_workers(inputs.backlog, chosen, inputs))
     # The usual work never uses many workers, which makes no forecast for a burst less sure.
     is_unproven = any(made.condition for model, made in forecasts.items() if model.is_burst or not model.is_served_now)

@@ -2,11 +2,11 @@
 
 import pytest
 
-from advisor.delay.flow import Flow
 from advisor.delay.measure import Measure
+from advisor.delay.work import Waiting, Work
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Delay, DelayOrigin, Objective
-from advisor.model.phase import IncidentPhase, PhaseKind
+from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
 from advisor.model.signal import Window
 from advisor.service.record.phase_watch import PhaseWatch
 
@@ -14,8 +14,13 @@ DELAY = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.0)
 QUEUE = IncidentPhase(since=0.0, until=0.0, cause=FindingCode.WORKERS_SATURATED)
 
 
-def make_measure(now, count_flow=lambda _: Flow(), **changed):
-    return Measure(DELAY, now, (), lambda *_: 0.0, has_enough_data=True, count_flow=count_flow, **changed)
+def make_work(waiting_count=0, served_count=0, failure_count=0):
+    return Work(waiting=(Waiting(waiting_count, 1.0),), served_count=served_count, failure_count=failure_count)
+
+
+def make_measure(now, measure=lambda _: Work(), **changed):
+    changed["measure_work"] = lambda window, _time: measure(window)
+    return Measure(DELAY, now, (), lambda *_: 0.0, has_enough_data=True, **changed)
 
 
 def list_analyses(*, kind=PhaseKind.QUEUE, cause=FindingCode.WORKERS_SATURATED, served=lambda _: 30, **after_300):
@@ -24,9 +29,9 @@ def list_analyses(*, kind=PhaseKind.QUEUE, cause=FindingCode.WORKERS_SATURATED, 
     watch.add_analysis(15)
     for now in range(30, 600, 15):
         changed = after_300 if now >= 300 else {}
-        flow = Flow(50, served(now), failure_count=changed.get("failures_per_second", 0) * now)
+        work = make_work(50, served(now), failure_count=changed.get("failures_per_second", 0) * now)
         downtimes, started_at = [Window(240, now)] * changed.get("is_down", False), changed.get("started_at", 1.0)
-        measure = make_measure(now, lambda _, flow=flow: flow, downtimes=downtimes, started_at=started_at)
+        measure = make_measure(now, lambda _, work=work: work, downtimes=downtimes, started_at=started_at)
         watch.add_reading(measure, present, now)
         if watch.is_due(present, now):
             watch.add_analysis(now)
@@ -49,8 +54,8 @@ def test_failures_are_analysed_when_they_begin_and_when_they_have_a_reason():
     assert list_analyses(failures_per_second=1, kind=PhaseKind.FAILING_WRITES) == []
 
 
-def test_new_process_is_analysed_immediately_and_when_its_queue_has_lasted():
-    assert list_analyses(started_at=290.0) == [300, 390]
+def test_new_process_is_analysed_immediately_when_its_queue_has_lasted_and_when_its_trial_is_over():
+    assert list_analyses(started_at=290.0) == [300, 390, 450]
 
 
 @pytest.mark.parametrize(("count", "times"), [(5, [360]), (90, [390])])
@@ -69,11 +74,11 @@ def test_data_of_an_open_cause_counts_from_the_begin_of_its_phase():
 
 
 def is_due_after(*readings):
-    """Whether the last of some readings, each a time and a flow, leaves a change to be judged."""
+    """Whether the last of some readings, each a time and a work, leaves a change to be judged."""
     watch = PhaseWatch()
-    for now, flow in readings:
+    for now, work in readings:
         watch.add_analysis(now - 1.0)
-        watch.add_reading(make_measure(now, lambda _, flow=flow: flow), QUEUE, now)
+        watch.add_reading(make_measure(now, lambda _, work=work: work), QUEUE, now)
     return watch.is_due(QUEUE, now + 100.0)
 
 
@@ -82,17 +87,17 @@ def is_due_after(*readings):
     [(30, 60, False), (30, 61, True), (61, 30, True), (4, 12, True), (4, 11, False), (0, 4, True), (0, 3, False)],
 )
 def test_pace_has_changed_if_it_more_than_doubles_and_by_two_standard_deviations(before, after, is_change):
-    assert is_due_after((100.0, Flow(50, before)), (115.0, Flow(50, after))) == is_change
+    assert is_due_after((100.0, make_work(50, before)), (115.0, make_work(50, after))) == is_change
 
 
 def test_pace_says_nothing_while_no_request_waits():
-    assert not is_due_after((100.0, Flow(0, 5)), (115.0, Flow(0, 90)))
+    assert not is_due_after((100.0, make_work(0, 5)), (115.0, make_work(0, 90)))
 
 
 def test_pace_is_that_of_the_last_minute():
     watch, ends = PhaseWatch(), range(1000, 1100)
     for now in (1100.0, 1140.0):
-        measure = make_measure(now, lambda window: Flow(50, sum(window.start <= end < window.end for end in ends)))
+        measure = make_measure(now, lambda window: make_work(50, sum(window.start <= end < window.end for end in ends)))
         watch.add_reading(measure, QUEUE, now)
     assert [watch.is_due(QUEUE, now) for now in (1199.0, 1200.0)] == [False, True]
 
@@ -102,12 +107,12 @@ def test_pace_is_that_of_the_last_minute():
     [((0, 1), 15, True), ((1, 2), 80, False), ((1, 2), 81, True), ((2, 2), 200, False), ((2, 1), 200, False)],
 )
 def test_failures_begin_anew_if_their_count_rises_after_a_calm_time(counts, pause_seconds, is_new):
-    first, second = (Flow(failure_count=count) for count in counts)
+    first, second = (make_work(failure_count=count) for count in counts)
     assert is_due_after((100.0, first), (100.0 + pause_seconds, second)) == is_new
 
 
 @pytest.mark.parametrize(
-    "changed", [{"downtimes": [Window(0.0, 100.0)]}, {"count_flow": lambda _: Flow(failure_count=1)}]
+    "changed", [{"downtimes": [Window(0.0, 100.0)]}, {"measure": lambda _: make_work(failure_count=1)}]
 )
 def test_change_at_the_first_reading_is_due_until_an_analysis_has_its_data(changed):
     watch = PhaseWatch()
@@ -116,3 +121,24 @@ def test_change_at_the_first_reading_is_due_until_an_analysis_has_its_data(chang
     assert watch.is_due(QUEUE, 101.0)
     watch.add_analysis(200.0)
     assert not watch.is_due(QUEUE, 201.0)
+
+
+@pytest.mark.parametrize(
+    ("trend", "times"),
+    [
+        (BacklogTrend.GROWS, [120, 240, 360]),
+        (BacklogTrend.STEADY, [120, 240, 360]),
+        (BacklogTrend.DRAINS, [120]),
+        (BacklogTrend.STOPPED, []),
+    ],
+)
+def test_backlog_is_sized_every_two_minutes_until_it_drains(trend, times):
+    watch, analysed = PhaseWatch(), []
+    watch.add_analysis(0)
+    for now in range(15, 400, 15):
+        outlook = Outlook(time=now, trend=trend, waiting_count=50, served_per_minute=1.0, arriving_per_minute=1.0)
+        watch.follow_outlook(outlook, now)
+        if watch.is_due(QUEUE, now):
+            watch.add_analysis(now)
+            analysed.append(now)
+    assert analysed == times

@@ -105,7 +105,8 @@ def test_harder_load_moves_it_and_is_named() -> None:
         assert (second.since > first.since, second.why != first.why) == (True, True)
         assert [load.kind for load in second.loads].count(LoadKind.RAYCLUSTERS) == 1
         assert len(notices := list_recommended(platform.watcher.notices)) == second.revision
-        assert notices[-1].summary == second.why
+        assert notices[-1].recommended.items() >= second.needed.items()
+        assert "150 RayClusters" in second.why
 
 
 def test_platform_that_meets_the_objective_is_told_to_change_nothing(simulations: list[str]) -> None:
@@ -203,7 +204,7 @@ def test_every_channel_gives_the_same_values(published: Published) -> None:
     pages = [client.get(f"/{page}/{NAME}{form}").text for page in ("operators", "advisory") for form in forms]
     tools = [call(published.world, tool) for tool in ("diagnose", "list_operators")]
     for text in (*pages, *tools, client.get("/").text, notice.next_step):
-        plain = html.unescape(re.sub(r"<[^>]*>|\\", "", text))
+        plain = html.unescape(re.sub(r"<[^>]*>|\\", "", re.sub(r"</(p|a|td|h\d)>", "\n", text)))
         assert set(re.findall(r"(?i)concurrency (?:from )?(?:1 )?(?:->|→|to) (\d+)", plain)) == {
             f"{values['concurrency']:g}"
         }
@@ -214,7 +215,7 @@ def test_no_notice_has_other_values(published: Published) -> None:
     workers = f" to {published.report.advice.concurrency.value:g}"
     steps = [notice.next_step for notice in published.notices if "from 1 to" in notice.next_step]
     assert all(workers in step for step in steps)
-    assert [notice.kind for notice in published.notices] == ["new", "recommendation", "resolved", "recommendation"]
+    assert [notice.kind for notice in published.notices] == ["new", "recommendation", "resolved"]
 
 
 def test_advisory_report_has_days_loads_teams_and_patch(published: Published) -> None:

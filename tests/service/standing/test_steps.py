@@ -23,7 +23,7 @@ def test_overload_is_the_harm_of_its_change_and_the_step_back_stands(has_sidecar
     webhook = AdmissionQueue(Webhook(seats=3, seconds=0.3, timeout_seconds=3.0))
     with open_platform(has_sidecar=has_sidecar, rates=None, request_seconds=QUICK, admit=webhook.admit) as platform:
         first = platform.run(11, arrivals=make_sweep(200, 150, "RayCluster"))
-        assert 3 <= first.needed["concurrency"] <= 8
+        assert first.needed["concurrency"] == 10
 
         back = platform.run(10, restarts=roll_out(700, concurrency=36), arrivals=make_sweep(1000, 150, "RayCluster"))
         workers, failures = round(back.advice.concurrency.value), webhook.failures

@@ -1,0 +1,102 @@
+"""What a rollout during a backlog, and timeouts, show of the API server's capacity."""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from advisor.model.advice import KEPT_SECONDS
+from advisor.model.advice import RecommendationState as State
+from tests.advice.backlogs import list_advised, make_backlog, make_pods, make_trial, recommend
+
+ONE = make_pods(1, 1.0)
+"""One worker, whose Pods take a second each."""
+
+
+def follow(workers, last=None, *, pods=None, backlog=None, **given):
+    """Return the recommendation while an inherited backlog grows."""
+    growing = make_backlog(workers, arriving=1.2 * workers, is_inherited=True, writes=pods, **backlog or {})
+    return recommend(workers, growing, last, **given)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "capacity_workers", "advised"),
+    [
+        pytest.param(ONE, make_pods(10, 10.0), None, 24, id="the rate rose with the workers"),
+        pytest.param(ONE, make_pods(10, 7.0), None, 24, id="nearly so"),
+        pytest.param(ONE, make_pods(10, 6.0), 9, None, id="most workers are of use"),
+        pytest.param(ONE, make_pods(10, 4.0), 6, 6, id="most only slow other clients"),
+        pytest.param(make_pods(1, 10.0), make_pods(10, 40.0), 6, None, id="which do not notice quick writes"),
+        pytest.param(make_pods(10, 10.0), make_pods(16, 10.0), 10, 10, id="no gain"),
+        pytest.param(ONE, make_pods(10, 4.0, is_distorted=True), None, 24, id="the operator's own limits"),
+        pytest.param(make_pods(4, 4.0), make_pods(10, 1.0), None, 24, id="a server with a problem of its own"),
+        pytest.param(make_pods(8, 8.0), make_pods(10, 8.0), None, 24, id="a step that is too small to tell"),
+        pytest.param(ONE, make_pods(10, 2.0, failed_count=240), 3, 3, id="timeouts"),
+        pytest.param(ONE, make_pods(10, 2.0, failed_count=600), 2, 2, id="a timeout that allows no queue"),
+        pytest.param(make_pods(1, 1.0, 60), make_pods(10, 10.0, 600), None, 24, id="failures as before"),
+    ],
+)
+def test_capacity_is_learnt_only_if_the_rate_did_not_rise_or_writes_fail(before, after, capacity_workers, advised):
+    made = follow(after.parallel, trial=make_trial(before, after))
+    assert (made.capacity and made.capacity.workers, list_advised(made).get("concurrency")) == (
+        capacity_workers,
+        advised,
+    )
+
+
+@given(st.integers(1, 12), st.integers(4, 32), st.floats(0.2, 2.0), st.floats(2.0, 5.0))
+def test_step_back_from_timeouts_fills_the_seats_and_stays_within_the_timeout(seats, workers, seconds, timeout_factor):
+    answered = seats * timeout_factor
+    failed_count = round(120.0 * (workers - answered) / (timeout_factor * seconds))
+    after = make_pods(workers, seats / seconds, max(0, failed_count))
+    made = follow(workers, trial=make_trial(make_pods(1, 1.0 / seconds), after))
+    if failed_count >= after.count / 10.0:
+        assert seats <= made.advice.concurrency.value <= answered
+
+
+@pytest.mark.parametrize(("cpu_cores", "is_learnt"), [(0.1, False), (0.03, True)])
+def test_rate_that_an_unseen_cpu_limit_may_explain_is_no_capacity(cpu_cores, is_learnt):
+    made = follow(10, trial=make_trial(ONE, make_pods(10, 4.0), cpu_cores=cpu_cores))
+    assert (made.capacity is not None) is is_learnt
+
+
+def test_step_back_without_failures_waits_until_the_backlog_has_drained():
+    draining = follow(10, trial=make_trial(ONE, make_pods(10, 4.0)), backlog={"clearing_seconds": 400.0})
+    assert list_advised(draining) == {}
+    assert list_advised(recommend(10, None, draining)) == {"concurrency": 6}
+
+
+def test_timeouts_without_a_rollout_halve_the_pods_that_get_an_answer():
+    made = recommend(10, overload=make_pods(10, 2.0, failed_count=160))
+    assert (made.state, made.needed) == (State.STEPPING_BACK, {"concurrency": 3})
+    assert "instead of" not in made.advice.arithmetic
+
+
+def test_capacity_that_falls_later_is_compared_with_the_time_before_the_last_rollout():
+    roomy = follow(10, trial=make_trial(ONE, make_pods(10, 10.0)))
+    assert recommend(10, None, roomy, overload=make_pods(10, 3.0, failed_count=40)).capacity.before == ONE
+
+
+def test_failures_that_a_step_back_does_not_lessen_are_no_capacity():
+    failing, still_failing = make_pods(10, 2.0, failed_count=160), make_pods(3, 0.6, failed_count=48)
+    back = recommend(10, overload=failing)
+    assert recommend(3, None, back, trial=make_trial(failing, still_failing), overload=still_failing).capacity is None
+
+
+def test_capacity_stands_after_the_step_back_until_more_pods_get_through():
+    overload = make_trial(ONE, make_pods(10, 1.5, failed_count=240))
+    back = follow(10, trial=overload)
+    workers = back.needed["concurrency"]
+    # More gets through than during the timeouts, since these wasted some of the capacity.
+    full = follow(workers, back, pods=make_pods(workers, 2.0), trial=overload)
+    same = follow(workers, full, pods=make_pods(workers, 2.2), trial=overload)
+    assert [made.state for made in (full, same)] == [State.AT_CAPACITY] * 2
+    risen = follow(workers, same, pods=make_pods(workers, 2.6), trial=overload)
+    assert (risen.capacity, risen.needed) == (None, {"concurrency": 10})
+    assert follow(workers, risen, trial=overload).capacity is None
+
+
+def test_trial_and_capacity_are_forgotten_like_a_load():
+    learnt = follow(10, trial=make_trial(ONE, make_pods(10, 6.0)))
+    kept, forgotten = (recommend(10, None, learnt, now=KEPT_SECONDS + seconds) for seconds in (0.0, 200.0))
+    assert (kept.trial, kept.capacity) == (learnt.trial, learnt.capacity)
+    assert (forgotten.trial, forgotten.capacity) == (None, None)

@@ -1,0 +1,114 @@
+"""A service that follows a simulated backlog until it is gone, while an engineer applies its advice."""
+
+from dataclasses import replace
+
+import pytest
+
+from advisor.analysis.inputs.simulated_operator import DEFAULT_START
+from advisor.model.advice import RecommendationState as State
+from advisor.model.finding import FindingCode
+from advisor.model.results.comparison import Outcome
+from advisor.service.state.notices import NoticeKind
+from advisor.simulator.workload import Arrival, Restart
+from benchmarks.regret.admission import AdmissionQueue, Webhook
+from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
+from tests.service.web.running_service import World
+from tests.support import UNSIMULATED
+
+QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)
+POD_COUNT = 3
+
+
+def make_stream(since, until, busy_workers, pod_seconds):
+    """Return RayClusters at an even pace. ``busy_workers`` gives the workers that they fill, by the time."""
+    arrivals, seconds = [], since
+    while seconds < until:
+        arrivals.append(Arrival(seconds, f"team-c/stream-{len(arrivals)}", POD_COUNT - 1))
+        seconds += POD_COUNT * pod_seconds / busy_workers(seconds)
+    return tuple(arrivals)
+
+
+def open_behind(webhook, *, workers=1, **options):
+    settings = replace(ONE_WORKER, concurrency=workers)
+    return open_platform(settings=settings, rates=None, request_seconds=QUICK, admit=webhook.admit, **options)
+
+
+def set_workers(platform, workers, minutes):
+    """Roll out some workers now, and return the recommendation some minutes later."""
+    restart = Restart(platform.seconds + 1.0, 5.0, replace(ONE_WORKER, concurrency=round(workers)))
+    return platform.run(minutes, restarts=(restart,))
+
+
+def list_outcomes(platform):
+    return [notice.outcome for notice in platform.watcher.notices if notice.outcome]
+
+
+@pytest.mark.parametrize("has_sidecar", [False, True])
+def test_step_that_is_too_small_is_followed_by_the_next_and_names_those_who_starve(has_sidecar):
+    webhook = AdmissionQueue(Webhook(seats=64, seconds=2.0, timeout_seconds=10.0))
+    with open_behind(webhook, has_sidecar=has_sidecar) as platform:
+        platform.watcher.options = UNSIMULATED
+        first = platform.run(4, arrivals=make_stream(60.0, 900.0, lambda _: 4.0, 2.0))
+        assert first.needed["concurrency"] == 10
+
+        second = set_workers(platform, 2, minutes=3)
+        assert (second.state, second.needed["concurrency"], second.capacity) == (State.FIRST_STEP, 10, None)
+        assert second.trial.after.per_second == pytest.approx(2.0 * second.trial.before.per_second, rel=0.2)
+        assert list_outcomes(platform) == [Outcome.BETTER]
+        (starving,) = (found for found in platform.watcher.notices if found.code is FindingCode.PRIORITY_STARVATION)
+        outlook = starving.incident.outlook
+        assert starving.kind is NoticeKind.WORSE
+        assert outlook.starved_since == pytest.approx(DEFAULT_START + 241.0, abs=30.0)
+        world = World(store=platform.watcher.store, now=platform.watcher.clock.now)
+        assert "no turn since the restart" in starving.summary
+        assert "no turn since the restart" in world.client().get(f"/operators/{NAME}").text
+
+        last = set_workers(platform, 10, minutes=7)
+        assert platform.report.ongoing_incident is None
+        assert (last.advice.changes_settings, last.met_capacity) == (False, None)
+
+
+def test_ten_workers_that_fall_behind_get_a_second_step_within_three_minutes():
+    webhook = AdmissionQueue(Webhook(seats=64, seconds=3.0, timeout_seconds=10.0))
+    with open_behind(webhook) as platform:
+        platform.watcher.options = UNSIMULATED
+        platform.run(3, arrivals=make_stream(60.0, 400.0, lambda _: 12.0, 3.0))
+        assert set_workers(platform, 10, minutes=1).awaits_backlog
+        assert 16 <= platform.run(2).needed["concurrency"] <= 32
+
+
+@pytest.mark.parametrize("has_sidecar", [False, True])
+@pytest.mark.parametrize("first_workers", [1, 10])
+def test_timeouts_end_after_one_step_back(has_sidecar, first_workers):
+    webhook = AdmissionQueue(Webhook(seats=2, seconds=1.2, timeout_seconds=3.0))
+    with open_behind(webhook, workers=first_workers, has_sidecar=has_sidecar) as platform:
+        platform.watcher.options = UNSIMULATED
+        back = platform.run(3, arrivals=make_sweep(60, 150, "RayCluster"))
+        if first_workers == 1:
+            back = set_workers(platform, back.needed["concurrency"], minutes=2)
+            assert list_outcomes(platform) == [Outcome.WORSE]
+        assert back.state is State.STEPPING_BACK
+        assert 2 <= back.needed["concurrency"] <= 4
+
+        set_workers(platform, back.needed["concurrency"], minutes=0.25)
+        failures = webhook.failures
+        assert not platform.run(6).advice.changes_settings
+        assert webhook.failures == failures > 0
+
+
+@pytest.mark.parametrize(
+    ("busy_workers", "is_advised"),
+    [
+        pytest.param(lambda seconds: 3.0 + seconds / 110.0, True, id="rising"),
+        pytest.param(lambda _: 8.0, False, id="level"),
+        pytest.param(lambda seconds: 1.0 + seconds / 200.0, False, id="rising with much room"),
+    ],
+)
+def test_rising_work_that_nearly_fills_the_workers_gets_values_before_it_is_late(busy_workers, is_advised):
+    webhook = AdmissionQueue(Webhook(seats=64, seconds=2.5, timeout_seconds=10.0))
+    with open_behind(webhook, workers=10, has_sidecar=True) as platform:
+        platform.watcher.options = UNSIMULATED
+        made = platform.run(10.25, arrivals=make_stream(10.0, 700.0, busy_workers, 2.5))
+        assert not platform.report.incidents
+        assert bool(made.needed) is is_advised
+        assert [notice.kind for notice in platform.watcher.notices] == [NoticeKind.RECOMMENDATION] * is_advised
