@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from advisor.advice.loads.backlog import Backlog, Demand
 from advisor.advice.loads.load import Load, make_load
-from advisor.advice.loads.rulings import allow_workers_beside_hot_key
+from advisor.advice.loads.rulings import allow_workers_for_backlog
 from advisor.analysis.diagnosing import Diagnosed
 from advisor.analysis.options import Options
 from advisor.analysis.pod_rates import find_working_since, measure_pods
@@ -112,8 +112,13 @@ def _measure(window: Window, observed: Observations, diagnosed: Diagnosed, optio
     diagnosis = diagnosed.diagnose(window)
     case, writes = diagnosis.case, measure_pods(observed, diagnosis)
     load = make_load(diagnosis, options.policy, is_late=True, has_new_objects=writes is not None)
-    # An object that loops holds one worker. Further workers cannot speed it up, but they let the others pass.
-    load = replace(load, has_just_begun=True, rulings=allow_workers_beside_hot_key(load.rulings, diagnosis))
+    # Workers that are nearly always busy are short, even if no key has had to wait for long yet.
+    full_ratio = options.thresholds.target_utilisation
+    queues = (
+        replace(queue, is_short=queue.is_short or (queue.utilisation or 0.0) >= full_ratio) for queue in load.queues
+    )
+    rulings = allow_workers_for_backlog(load.rulings, diagnosis)
+    load = replace(load, has_just_begun=True, queues=tuple(queues), rulings=rulings)
     demands = tuple(_list_demands(load, writes, case, observed, diagnosed))
     if not demands:
         return None
@@ -134,12 +139,10 @@ def _list_demands(
 ) -> Iterator[Demand]:
     """Yield the work of each controller whose workers were full."""
     for queue in load.queues:
-        utilisation = queue.utilisation or 0.0
-        is_full = utilisation >= case.thresholds.target_utilisation or queue.is_short
-        if is_full and utilisation:
+        if queue.is_short and queue.utilisation:
             yield Demand(
                 work=_measure_work(queue.controller, case, observed, diagnosed),
-                busy_workers=utilisation * queue.workers,
+                busy_workers=queue.utilisation * queue.workers,
                 working_share=queue.working_workers / queue.workers,
                 cpu_share=_estimate_cpu_share(queue.controller, writes, case),
             )

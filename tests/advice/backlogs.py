@@ -16,7 +16,7 @@ TURN_SECONDS = 6.0
 def make_backlog(
     workers, *, arriving=0.0, waiting_seconds=0.0, work=None, effects=None, cores=None, working_share=1.0, **fields
 ):
-    """Return a backlog that keeps all workers busy; each uses QPS 1 and 0.001 cores, unless the fields say otherwise."""
+    """Return a backlog that keeps all workers busy; each uses QPS 1 and 0.001 cores, unless the fields differ."""
     fields = {"used_qps": 1.0 * workers, "used_cores": 0.001 * workers} | fields
     model = make_kept(
         occur(workers, cores=cores),

@@ -159,6 +159,18 @@ def allow_workers_beside_hot_key(rulings: Rulings, diagnosis: Diagnosis) -> Ruli
     return msgspec.structs.replace(rulings, concurrency=Ruling(Effect.POSSIBLE, rulings.concurrency.reason))
 
 
+def allow_workers_for_backlog(rulings: Rulings, diagnosis: Diagnosis) -> Rulings:
+    """Allow more workers for full ones if the first finding only says what they are busy with.
+
+    An object that loops holds one worker, and further workers let the others pass. Slow writes are worth a step even
+    before any key queues behind them, unless the API server is proven to be full.
+    """
+    if _deserves_step(diagnosis) and not rulings.concurrency.may_help:
+        workers = msgspec.structs.replace(rulings.concurrency, is_untried=True)
+        return msgspec.structs.replace(rulings, concurrency=workers)
+    return allow_workers_beside_hot_key(rulings, diagnosis)
+
+
 def is_users_work(diagnosis: Diagnosis) -> bool:
     """Whether an episode is neither quiet, nor a start or a resync."""
     return diagnosis.case.episode.kind is EpisodeKind.LOAD and not is_resync(diagnosis)
@@ -233,21 +245,21 @@ def _find_harm(diagnosis: Diagnosis) -> Ruling | None:
         # A server that is slow for a reason of its own says nothing about the loads of other days.
         is_full = causes.server_sheds_load(case) or (causes.is_congested(case) and loads_server_fully(case))
         effect = Effect.USELESS if rule.is_about_capacity and not is_full else Effect.HARMFUL
-        is_slow = finding is diagnosis.primary and finding.code is FindingCode.API_SERVER_SLOW
-        is_proven_full = causes.server_sheds_load(case) or case.has_fairness_queue
         return Ruling(
             effect,
             rule.keep_workers or finding.summary,
             is_for_memory=rule.fixed_by == "memory",
-            is_untried=is_slow and not is_proven_full and _are_workers_full(case) and _find_futility(diagnosis) is None,
+            is_untried=finding is diagnosis.primary and case.backlogged and _deserves_step(diagnosis),
         )
     return None
 
 
-def _are_workers_full(case: Case) -> bool:
-    """Whether keys waited for a worker, or the workers of a controller were nearly always busy."""
-    limit = case.thresholds.target_utilisation
-    return case.backlogged or any(controller.utilisation.at_least(limit) for controller in case.served)
+def _deserves_step(diagnosis: Diagnosis) -> bool:
+    """Whether the workers wait for slow writes, and only a step can show whether more of them would overlap."""
+    case = diagnosis.case
+    is_proven_full = causes.server_sheds_load(case) or case.has_fairness_queue
+    is_slow = diagnosis.primary.code is FindingCode.API_SERVER_SLOW
+    return is_slow and not is_proven_full and _find_futility(diagnosis) is None
 
 
 def _find_futility(diagnosis: Diagnosis) -> str | None:

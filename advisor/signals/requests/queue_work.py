@@ -38,8 +38,12 @@ class _Reconciles(NamedTuple):
     counts: Sequence[tuple[float, float]]
 
     @property
+    def total(self) -> float:
+        return sum(count for _, count in self.counts)
+
+    @property
     def mean_seconds(self) -> float:
-        return sum(seconds * count for seconds, count in self.counts) / sum(count for _, count in self.counts)
+        return sum(seconds * count for seconds, count in self.counts) / self.total
 
     @property
     def long_seconds(self) -> float:
@@ -55,7 +59,7 @@ class _Reconciles(NamedTuple):
         are a fair sample of the objects.
         """
         shares = sum(count * seconds / (pause_seconds + seconds) for seconds, count in self.counts)
-        return shares / sum(count for _, count in self.counts)
+        return shares / self.total
 
 
 def estimate_work(series: OperatorSeries, window: Window, time: WorkerTime | None = None) -> Work:
@@ -112,7 +116,8 @@ def _estimate_queue(controller: ControllerSeries, times: Sequence[float], poll_s
     polling_workers = 0.0
     if poll_seconds is not None:  # by Little's law, each polled object pauses, is reconciled, or waits in the queue
         polled_count = served_count / window.seconds * (poll_seconds + reconciles.mean_seconds) + depth
-        polling_workers = polled_count * reconciles.measure_polling_share(poll_seconds)
+        # Two reconciles of which one hangs do not show that half of all objects do. Only those that were seen count.
+        polling_workers = min(polled_count, reconciles.total) * reconciles.measure_polling_share(poll_seconds)
     return counted._replace(
         waiting=waiting[-1],
         most_waiting_seconds=depth * reconciles.long_seconds,
