@@ -11,11 +11,11 @@ from `Work`. This module measures it from requests, and `advisor.signals.request
 
 import math
 from collections.abc import Iterable, Sequence
-from statistics import fmean, median_low, mode
+from statistics import fmean, median_low
 from typing import Final, NamedTuple
 
 from advisor.delay.steps.owed import Step
-from advisor.model.incident import Category, Request
+from advisor.model.incident import Category, Request, RequestKind
 from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 
@@ -39,6 +39,8 @@ _LEAD_SECONDS: Final = 15.0
 """The work on the first request that was served began before that; the time until then was an outage or a restart."""
 _DEVIATIONS: Final = 1.5
 """Chance exceeds this many standard deviations, in a given direction, in one case of fifteen."""
+_SUBMISSION_WRITES: Final = 3
+"""Once its Pods have started, a RayJob needs its RayCluster's status, the Job that submits it, and its own status."""
 _STATUS_STEPS: Final = (Step.REPORT_READY, Step.SUBMIT_JOB)
 
 
@@ -101,65 +103,63 @@ class Work(NamedTuple):
 
 
 class _Prices(NamedTuple):
-    """The worker-seconds of one Pod and of one turn, and the Pods of a request that does not show its own yet."""
+    """The worker-seconds of a new Pod and of any other write, and the Pods of a request that does not show its own."""
 
     pod_seconds: float
-    turn_seconds: float
+    write_seconds: float
     usual_pod_count: int
 
     def get_first_seconds(self, request: Request) -> float:
-        """Return the work of a request's first turn, in which it gets its Pods."""
-        return self.turn_seconds + self.pod_seconds * (request.pod_count or self.usual_pod_count)
+        """Return the work of a request's first turn, in which its Pods are created or deleted."""
+        if request.category is Category.CLEANUP:
+            return self.write_seconds * (1 + request.pod_count)
+        return self.write_seconds + self.pod_seconds * (request.pod_count or self.usual_pod_count)
+
+    def get_later_seconds(self, request: Request) -> float:
+        """Return the work of a turn after the Pods have started."""
+        return self.write_seconds * (_SUBMISSION_WRITES if request.kind is RequestKind.RAYJOB else 1)
 
 
 def measure_work(requests: Sequence[Request], window: Window, time: WorkerTime | None = None) -> Work:
     """Measure the work of the requests in a window that ends now.
 
     Args:
-        requests: the observed ones. Only the category of which most wait counts, since quick clean-ups beside a backlog
-            of starts are no part of it.
+        requests: the observed ones. Starts, repairs and clean-ups all count, since they share the workers.
         window: the time in which the rates are measured.
         time: the account of the controller for which the requests queue. It has the time of a Pod and of a status
             update. Without it only the ratios of the result have a meaning.
     """
-    all_waiting = [request for request in requests if request.waiting_since is not None]
-    category = mode([request.category for request in all_waiting] or [Category.START])
-    requests = [request for request in requests if request.category is category]
-    waiting = [request for request in all_waiting if request.category is category]
     prices = _find_prices(requests, time)
-
     finished = [request for request in requests if request.turns and not request.is_cancelled]
     served = [request for request in finished if _is_within(request.turns[0][1], window)]
-    later_ends = [end for request in finished for _, end in request.turns[1:] if _is_within(end, window)]
-    measured = _skip_idle_time(window, [*(request.turns[0][1] for request in served), *later_ends])
-    # A request that has got its Pods comes back for its status. That is not new work, but takes from what is served.
-    later_begins = (begin for request in requests for begin, _ in request.list_turns(window.end)[1:])
-    returned_count = sum(_is_within(begin, measured) for begin in later_begins)
+    ends = [end for request in finished for _, end in request.turns if _is_within(end, window)]
+    measured = _skip_idle_time(window, ends)
     served_seconds = sum(map(prices.get_first_seconds, served))
-    served_seconds += prices.turn_seconds * (len(later_ends) - returned_count)
+    for request in finished:
+        # A request that has got its Pods comes back for its status. That is no new work, but takes from what is served.
+        ended_count = sum(_is_within(end, window) for _, end in request.turns[1:])
+        begun_count = sum(_is_within(begin, measured) for begin, _ in request.list_turns(window.end)[1:])
+        served_seconds += prices.get_later_seconds(request) * (ended_count - begun_count)
 
-    unstarted = [request for request in waiting if not _has_pods(request)]
-    status_count = len(waiting) - len(unstarted)
-    unit_seconds = fmean(list(map(prices.get_first_seconds, served or waiting)) or [prices.turn_seconds])
     # The two minutes of a young backlog include the quiet time before it, so its own time counts if that shows more.
     spans = {TRIAL_SECONDS, min(TRIAL_SECONDS, max(_MIN_ARRIVAL_SECONDS, window.seconds))}
     arriving_workers = max(_measure_arrivals(requests, Window(window.end - span, window.end), prices) for span in spans)
-    arrived_count = arriving_workers * measured.seconds / unit_seconds
+
+    waiting = [request for request in requests if request.waiting_since is not None]
+    unit_seconds = _price_usual_request((*served, *waiting), prices)
+    flowing_count = (max(0.0, served_seconds) + arriving_workers * measured.seconds) / unit_seconds
     return Work(
         controller=POD_CONTROLLER if time is None else time.controller,
-        waiting=(
-            *(Waiting(1.0, prices.get_first_seconds(request)) for request in unstarted),
-            Waiting(status_count, prices.turn_seconds),
-        ),
+        waiting=tuple(Waiting(1.0, _price_waiting(request, prices)) for request in waiting),
         serving_workers=max(0.0, served_seconds) / measured.seconds,
         arriving_workers=arriving_workers,
         polling_workers=0.0 if time is None or time.polls is None else time.polls.needed_workers,
         workers=math.inf if time is None else time.workers,
-        chance_workers=_DEVIATIONS * math.sqrt(len(served) + arrived_count) * unit_seconds / measured.seconds,
+        chance_workers=_DEVIATIONS * math.sqrt(flowing_count) * unit_seconds / measured.seconds,
         unit_seconds=unit_seconds,
         served_count=len(served),
-        status_count=status_count,
-        failure_count=sum(bool(request.quote) for request in all_waiting),
+        status_count=sum(map(_has_pods, waiting)),
+        failure_count=sum(bool(request.quote) for request in waiting),
     )
 
 
@@ -189,13 +189,23 @@ def _find_prices(requests: Iterable[Request], time: WorkerTime | None) -> _Price
     if time is not None and time.controller != POD_CONTROLLER:
         return _Prices(0.0, 1.0, usual_pod_count)
     pod_seconds = (time and time.pod_seconds) or 1.0
-    usual_turn_seconds = USUAL_STATUS_SHARE * pod_seconds * usual_pod_count
-    return _Prices(pod_seconds, (time and time.update_seconds) or usual_turn_seconds, usual_pod_count)
+    usual_write_seconds = USUAL_STATUS_SHARE * pod_seconds * usual_pod_count
+    return _Prices(pod_seconds, (time and time.update_seconds) or usual_write_seconds, usual_pod_count)
+
+
+def _price_waiting(request: Request, prices: _Prices) -> float:
+    return prices.get_later_seconds(request) if _has_pods(request) else prices.get_first_seconds(request)
+
+
+def _price_usual_request(requests: Sequence[Request], prices: _Prices) -> float:
+    """Return the mean work of a first turn. Quick clean-ups count only in a backlog that has nothing else."""
+    awaited = [request for request in requests if request.category is not Category.CLEANUP]
+    return fmean([prices.get_first_seconds(request) for request in awaited or requests] or [prices.write_seconds])
 
 
 def _has_pods(request: Request) -> bool:
     """Whether a waiting request needs only a short turn. One that a watcher found in that state has no earlier turn."""
-    return bool(request.turns) or request.step in _STATUS_STEPS
+    return request.category is not Category.CLEANUP and (bool(request.turns) or request.step in _STATUS_STEPS)
 
 
 def _is_within(time: float, window: Window) -> bool:
@@ -219,6 +229,6 @@ def _measure_arrivals(requests: Sequence[Request], window: Window, prices: _Pric
         turns = request.list_turns(window.end)
         if turns and 0 <= (step := int((window.end - turns[0][0]) // step_seconds)) < _ARRIVAL_STEPS:
             arrived_seconds[step] += prices.get_first_seconds(request)
-    usual_request_seconds = prices.turn_seconds + prices.pod_seconds * prices.usual_pod_count
+    usual_request_seconds = prices.write_seconds + prices.pod_seconds * prices.usual_pod_count
     limit_seconds = 2.0 * (median_low(arrived_seconds) + usual_request_seconds)
     return sum(min(seconds, limit_seconds) for seconds in arrived_seconds) / window.seconds

@@ -85,12 +85,13 @@ def test_rate_after_a_rollout_stands_beside_the_one_before_for_a_while():
     assert later.served_before_per_minute is None
 
 
-def test_quick_clean_ups_beside_a_backlog_of_starts_do_not_count():
+def test_quick_clean_ups_beside_a_backlog_of_starts_bring_its_end_no_nearer():
     starts = [Request(kind=RequestKind.RAYJOB, subject=f"RayJob a/{n}", waiting_since=0.0) for n in range(20)]
     cleanup = {"kind": RequestKind.DELETION, "category": Category.CLEANUP}
     quick = [Request(subject=f"RayJob b/{time}", turns=((time - 1, time),), **cleanup) for time in pace(60, until=99)]
     outlook = make_outlook(measure_requests(starts + quick, 0.0, 100.0, Objective()), [begin()])
-    assert (outlook.waiting_count, outlook.served_per_minute, outlook.clears_at) == (20, 0, None)
+    assert (outlook.waiting_count, outlook.clears_at) == (20, None)
+    assert outlook.served_per_minute < 5
 
 
 def test_there_is_no_outlook_without_a_backlog_or_in_the_first_seconds():

@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.delay.work import count_starved, measure_work
-from advisor.model.incident import Request, RequestKind
+from advisor.model.incident import Category, Request, RequestKind
 from advisor.model.signal import Window
 from advisor.model.worker_time import PollLoad, WorkerTime
 
@@ -52,6 +52,11 @@ def test_rayjob_that_does_not_show_its_pods_yet_needs_the_usual_number():
 
 def test_request_that_was_found_with_its_pods_needs_only_its_status():
     assert measure_work([ask(waiting_since=0.0, step="report-ready")], Window(0.0, 120.0), TIME).status_count == 1
+
+
+def test_repairs_and_starts_wait_for_the_same_workers():
+    requests = [ask(waiting_since=0.0), *[ask(waiting_since=0.0, category=Category.REPAIR)] * 2]
+    assert measure_work(requests, Window(0.0, 120.0), TIME).waiting_seconds == pytest.approx(3 * TURN_SECONDS)
 
 
 def test_one_object_can_use_only_one_worker():
