@@ -113,7 +113,11 @@ class PhaseFinder:
         """Return the rollouts that no phase has begun with yet. One that begins the incident divides nothing."""
         present = incident.list_phases()[-1]
         known_until = present.since + (LASTING_SECONDS if present.is_rollout else -_MIN_PART_SECONDS)
-        known_until = max(known_until, incident.since + USUAL_HANDOVER_SECONDS)
+        begin_until = incident.since + USUAL_HANDOVER_SECONDS
+        if present.kind is PhaseKind.QUEUE and present.cause is not None:
+            # A queue that was explained before a rollout did not begin with it, and has to keep its action.
+            begin_until = min(begin_until, max(present.until, incident.since + _MIN_PART_SECONDS))
+        known_until = max(known_until, begin_until)
         times = (time for time in map(self._date_start, self.observed.all_rollouts) if time > known_until)
         return [max(time, present.since) for time in times]
 

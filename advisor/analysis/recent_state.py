@@ -4,11 +4,11 @@ from datetime import datetime
 from typing import Final
 
 from advisor.diagnosis.engine import is_cause
+from advisor.diagnosis.leading import get_leading_reason
 from advisor.model.finding import FindingCode, Severity, get_highest_severity
 from advisor.model.formatting import capitalise
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetPeriod
-from advisor.report.summary.headline import get_leading_reason
 
 _WAIT: Final = "queue_wait_seconds_mean"
 _RECENT_SECONDS: Final = 300.0

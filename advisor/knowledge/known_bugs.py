@@ -25,6 +25,7 @@ class Bug(NamedTuple):
     repository: str = _REPOSITORY  # of the fix
     workaround: str = ""  # a sentence; needed while no release has the fix
     risk_sign: str = ""  # shows that the bug can strike, although its signs are missing
+    is_panic: bool = False  # it makes the operator panic
 
     @property
     def link(self) -> str:
@@ -68,6 +69,7 @@ QUEUE_DUMP_RACE: Final = Bug(
     repository=_CONTROLLER_RUNTIME,
     workaround="Set the operator's --zap-log-level to 4 or less.",
     risk_sign="^the operator logs its queue",
+    is_panic=True,
 )
 
 BUGS: Final = (
@@ -76,6 +78,7 @@ BUGS: Final = (
         "1.0.0 to 1.1.0",
         "the operator panics if a container has limits and no requests (1.0.0 only with Volcano); set requests",
         ("assignment to entry in nil map", r"utils\.calculatePodResource"),
+        is_panic=True,
     ),
     Bug(
         2087,
@@ -155,6 +158,7 @@ BUGS: Final = (
         "1.0.0 to 1.4.2",
         "the operator panics if a RayJob has both clusterSelector and metadata; remove spec.metadata",
         ("nil pointer dereference", r"common\.GetK8sJobCommand"),
+        is_panic=True,
     ),
     Bug(
         3923,

@@ -10,7 +10,7 @@ import msgspec
 
 from advisor.model.finding import FindingCode
 from advisor.model.inputs.policy import Positive
-from advisor.model.phase import IncidentPhase, Outlook, PhaseKind, find_costliest
+from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind, find_costliest
 from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 
@@ -239,6 +239,12 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         """The present phase while it lasts, and afterwards the one with the most waiting."""
         phases = self.list_phases()
         return phases[-1] if self.until is None else find_costliest(phases)
+
+    @property
+    def has_resumed(self) -> bool:
+        """Whether requests are served again, while its present phase is still that of an operator that is down."""
+        is_serving = self.outlook is not None and self.outlook.trend is not BacklogTrend.STOPPED
+        return is_serving and self.leading_phase.kind is PhaseKind.DOWN
 
     def with_phases(self, phases: Sequence[IncidentPhase]) -> "Incident":
         """Return it with these phases, and with the cause of the one that leads.

@@ -66,13 +66,14 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     if not chosen.is_at_least(current.with_value("cpu_cores", 0.0)):
         return warning
     if work.is_filled_by_polls:
-        return "Restart now: polling goes on, so this backlog does not end by itself."
-    if backlog.clearing_seconds is None:
-        return f"Restart now: nothing shows that this backlog ends by itself. {warning}".strip()
+        return "Restart now: the polls of running objects keep the reconcile workers full."
 
-    # An incident's page shows the sentence until the next analysis, while the queue drains.
+    # Pages show the sentence until the next analysis, beside an outlook that changes with each reading.
     end = inputs.findings.window.end
-    lead = f"For the queue at {format_clock(format_instant(end), end)},"
+    clock = format_clock(format_instant(end), end)
+    if backlog.clearing_seconds is None:
+        return f"Restart now: at {clock}, no end of this backlog was in sight. {warning}".strip()
+    lead = f"For the queue at {clock},"
     left_seconds = backlog.clearing_seconds * max(0.0, demand.busy_workers - work.arriving_workers)
     left_seconds += _RESTART_SECONDS * work.arriving_workers
     saved_seconds = 0.0

@@ -16,13 +16,13 @@ from advisor.analysis.comparing.predictions import check_predictions
 from advisor.analysis.comparing.quantities import compare_quantities
 from advisor.analysis.comparing.report_pair import ReportFigures, ReportPair, compare_load
 from advisor.analysis.options import ComparisonRules
+from advisor.diagnosis.leading import get_measured_period
 from advisor.model.advice import RolloutTrial
 from advisor.model.incident import LoadDelay, RequestKind
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, DelayChange, Outcome, Quantity, SettingChange, Side, Trend
 from advisor.model.signal import Unit, divide
 from advisor.report.documents.comparison_wording import describe_delay_change, format_figure, name_load
-from advisor.report.summary.headline import get_measured_period
 from advisor.signals.settings import get_known_values
 
 SUMMARIES: Final = {

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from advisor.analysis.options import ComparisonRules
+from advisor.diagnosis.leading import get_measured_period
 from advisor.knowledge.versions import lookup
 from advisor.model.report import Report
 from advisor.model.results.comparison import LoadMeasure
 from advisor.model.signal import Unit, divide
 from advisor.model.signals import EpisodeKind
-from advisor.report.summary.headline import get_measured_period
 
 _DEFAULT_REASON = "not among its figures"
 _MAX_LOGARITHM = 600.0

@@ -20,6 +20,7 @@ from advisor.analysis.comparing.delays import DelayVerdict, find_busiest, judge_
 from advisor.analysis.comparing.predictions import list_deviations
 from advisor.analysis.comparing.report_pair import ReportFigures
 from advisor.analysis.options import ComparisonRules
+from advisor.diagnosis.leading import get_measured_period
 from advisor.knowledge.versions import is_other_release
 from advisor.model.incident import LoadDelay
 from advisor.model.inputs.change import RELEASE, ChangedSetting
@@ -28,7 +29,7 @@ from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeState, Comparison, Outcome
 from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signals import EpisodeKind
-from advisor.report.summary.headline import describe_cause, get_measured_period
+from advisor.report.summary.headline import describe_cause
 
 
 class ChangeRules(msgspec.Struct, frozen=True, kw_only=True):

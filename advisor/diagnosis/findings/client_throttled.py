@@ -10,6 +10,7 @@ from advisor.knowledge.versions import find_qps_upgrade
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import UNKNOWN_SIGNAL, format_setting, format_value
 from advisor.model.signal import Unit
+from advisor.model.steps import AdvisedStep
 
 _PAGE = Page(
     code=FindingCode.CLIENT_THROTTLED,
@@ -111,7 +112,7 @@ def _examine(case: Case) -> Finding | None:
                 cause=FindingCode.API_SERVER_SLOW,
             ),
         ),
-        next_steps=(f"{_name_remedy(case)}, then check that the limiter wait is gone",),
+        next_steps=(_choose_step(case).value,),
         subject=signals.log.throttled_kind,
         lost_seconds=share * case.worker_bound_seconds,
     )
@@ -203,10 +204,10 @@ def _describe_signs(case: Case) -> str:
     return f"Writes take long while objects wait, and there are enough of them to exhaust QPS. {_INFERRED}"
 
 
-def _name_remedy(case: Case) -> str:
+def _choose_step(case: Case) -> AdvisedStep:
     settings = case.signals.settings
     needs_upgrade = settings.is_kuberay and find_qps_upgrade(settings.version) is not None
-    return "upgrade KubeRay as advised" if needs_upgrade else "raise QPS and Burst as advised"
+    return AdvisedStep.UPGRADE_FOR_QPS if needs_upgrade else AdvisedStep.RAISE_QPS
 
 
 def _suspect(case: Case) -> Candidate | None:

@@ -13,6 +13,7 @@ from advisor.diagnosis.candidates import (
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.steps import AdvisedStep
 
 _PAGE = Page(
     code=FindingCode.CPU_LIMITED,
@@ -67,7 +68,7 @@ def _examine(case: Case) -> Finding | None:
                 evidence("CFS periods throttled", process.cpu_throttled_ratio),
             ),
         ),
-        next_steps=("raise the CPU limit as advised, then measure again",),
+        next_steps=(AdvisedStep.RAISE_CPU.value,),
         lost_seconds=causes.cpu_share(case) * case.worker_bound_seconds,
     )
 

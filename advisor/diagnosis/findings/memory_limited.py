@@ -10,6 +10,7 @@ from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.inputs.policy import Policy
+from advisor.model.steps import AdvisedStep
 
 _PAGE = Page(
     code=FindingCode.MEMORY_LIMITED,
@@ -71,7 +72,7 @@ def _examine(case: Case) -> Finding | None:
                 cause=FindingCode.NOT_LEADER,
             ),
         ),
-        next_steps=("raise the memory limit as advised; see what the caches hold (objects, namespaces watched)",),
+        next_steps=(AdvisedStep.RAISE_MEMORY.value,),
         lost_seconds=case.lost_seconds if killed else 0.0,
     )
 

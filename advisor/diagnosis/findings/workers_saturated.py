@@ -6,6 +6,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding
 from advisor.model.finding import Check, Evidence, Finding, FindingCode, Severity
 from advisor.model.signals import ClientSignals, ControllerSignals
+from advisor.model.steps import AdvisedStep
 
 _PAGE = Page(
     code=FindingCode.WORKERS_SATURATED,
@@ -164,7 +165,7 @@ def describe_shortage(case: Case, worst: ControllerSignals) -> Finding:
     if worst.controller in case.signals.profile.fixed_workers:
         next_step = "this controller's reconcile workers are fixed; find out why its reconciles take so long"
     else:
-        next_step = "raise concurrency as advised, then compare queue wait and errors before and after"
+        next_step = AdvisedStep.RAISE_CONCURRENCY.value
     return finding(
         case,
         _PAGE,

@@ -6,11 +6,12 @@ from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.manifests.settings.checkout import SettingEdit
 from advisor.model.formatting import format_setting, get_setting_name
 from advisor.model.report import Report
+from advisor.model.steps import list_steps
 from advisor.report import report_wording as wording
 from advisor.report.rendering.markdown_text import code, escape_markdown, fence_code, markdown_table
 from advisor.report.summary.entries import describe_risk
 from advisor.report.summary.load_wording import describe_assumed, describe_status
-from advisor.report.summary.next_step import list_steps, make_next_step
+from advisor.report.summary.next_step import make_next_step
 
 
 def render_patch_summary(

@@ -5,6 +5,7 @@ from functools import partial
 
 from advisor.model.formatting import format_names, format_value
 from advisor.model.report import Report
+from advisor.model.steps import is_command, list_steps
 from advisor.report import document_model as model
 from advisor.report import report_wording as wording
 from advisor.report.charts import draw_range, draw_shares
@@ -15,7 +16,7 @@ from advisor.report.reason_wording import describe_time, list_other_actions, nam
 from advisor.report.summary import make_summary
 from advisor.report.summary.entries import make_entries, make_patch_code, make_step_blocks
 from advisor.report.summary.finding_charts import make_chart_blocks
-from advisor.report.summary.next_step import is_command, list_steps, make_next_step
+from advisor.report.summary.next_step import make_next_step
 
 MAX_BRIEF_LINES = 25
 _MAX_REASONS = 5

@@ -5,10 +5,11 @@ from typing import Literal
 import msgspec
 
 from advisor.diagnosis.engine import get_role
+from advisor.diagnosis.leading import get_leading_incident, get_leading_reason
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Severity
 from advisor.model.report import Report
-from advisor.report.summary.headline import describe_affected, get_leading_incident, get_leading_reason, make_headline
+from advisor.report.summary.headline import describe_affected, make_headline
 from advisor.report.summary.next_step import make_next_step
 
 SummaryState = Literal["ok", "ongoing", "over", "undated", "unknown"]

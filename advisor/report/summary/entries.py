@@ -4,7 +4,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from advisor.advice.action import get_question, is_step_back
 from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, get_measured_period, has_own_figures
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import FindingCode, Question, Severity
@@ -12,6 +14,7 @@ from advisor.model.formatting import capitalise, describe_quantity, format_insta
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.report import EpisodeReport, Report
 from advisor.model.signal import Unit
+from advisor.model.steps import is_command, list_steps
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Bullets, Code, Entry, Line, Paragraph, Span, View
 from advisor.report.reason_wording import describe_time, name_objects
@@ -43,11 +46,11 @@ _IMPORTANT, _USEFUL, _EXTRA = 1, 2, 3
 
 def make_entries(report: Report) -> Iterator[Block]:
     """Yield impact, cause, next step, and what else is going on."""
-    step, reason = steps.make_next_step(report), headline.get_leading_reason(report)
+    step, reason = steps.make_next_step(report), get_leading_reason(report)
     yield Entry(
         "Affected", [Paragraph(line) for line in headline.describe_affected(report) if not _is_named(line, reason)]
     )
-    incident = headline.get_leading_incident(report)
+    incident = get_leading_incident(report)
     yield Entry("Outlook", [Paragraph("" if incident is None else describe_outlook(incident.outlook))])
     yield Entry("Cause", _quote_reason(reason)) if reason else _make_cause(report)
     yield Entry("Evidence", [Paragraph("" if reason else _describe_evidence(report))])
@@ -57,7 +60,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     yield Entry("Do", make_step_blocks(step), views=~View.HTML)
     if step.changes_settings:
         yield from _make_change(report)
-    elif question := steps.get_question(report):
+    elif question := get_question(report):
         yield Entry("Then", [_describe_next_analysis(question)])
     changes = steps.describe_changes(report)
     if not (step.changes_settings or changes):  # changes stand beside the load that they are for
@@ -170,9 +173,9 @@ def _describe_evidence(report: Report) -> str:
     listed = {f"{cause.code.value}: {cause.reason}" for cause in report.candidates}
     quoted = [evidence for evidence in known if evidence.value is None and evidence.text not in listed][:_MAX_EVIDENCE]
     text = "; ".join(evidence.text for evidence in (*figures, *quoted))
-    period = headline.get_measured_period(report)
+    period = get_measured_period(report)
     is_measured = period is not None and any(other.evidence == finding.evidence for other in period.findings)
-    if text and period and is_measured and not headline.has_own_figures(report):
+    if text and period and is_measured and not has_own_figures(report):
         return f"{_describe_period(report, period)}, when it was worst: {text}"
     return text
 
@@ -193,7 +196,7 @@ def _make_change(report: Report) -> Iterator[Block]:
     yield Entry("Expect", [Paragraph(_describe_gain(report))])
     yield Entry("Needed", [Paragraph(parts and f"Without the change of {parts}.")], rank=_EXTRA)
     limit = Paragraph(advice.next_limit and steps.make_sentence(advice.next_limit))
-    yield Entry("Limit", [limit], rank=_IMPORTANT if steps.is_step_back(report) else _EXTRA)
+    yield Entry("Limit", [limit], rank=_IMPORTANT if is_step_back(report) else _EXTRA)
     if risk := describe_risk(report):
         yield Entry("Risk", [Paragraph(risk)], rank=_USEFUL)
     if report.profile is not None and report.profile.is_assumed:
@@ -206,7 +209,7 @@ def _make_change(report: Report) -> Iterator[Block]:
     if advice.upgrade is not None:  # its last action is what the upgrade needs
         yield Entry("Note", [Paragraph(steps.make_sentence(action)) for action in advice.actions[-1:]], rank=_IMPORTANT)
     first = report.findings[0]
-    further = [step for step in steps.list_steps(first.next_steps) if not (first.is_stated or steps.is_command(step))]
+    further = [step for step in list_steps(first.next_steps) if not (first.is_stated or is_command(step))]
     yield Entry("Then", [Paragraph(steps.make_sentence(step)) for step in further[:1]], rank=_USEFUL)
 
 
@@ -236,7 +239,7 @@ def _describe_gain(report: Report) -> str:
 
 def _make_others(report: Report) -> Iterator[Block]:
     """Yield the further reasons and findings of the headline's time."""
-    first, leading = report.findings[0], headline.get_leading_reason(report) or _get_unexplained_error(report)
+    first, leading = report.findings[0], get_leading_reason(report) or _get_unexplained_error(report)
     reasons = [reason for reason in report.reasons if reason.is_ongoing and reason is not leading]
     for place, reason in enumerate(reasons[:_MAX_LISTED]):
         blocks = _quote_reason(reason, describe_time(reason, report))
@@ -252,7 +255,7 @@ def _make_others(report: Report) -> Iterator[Block]:
 def _make_past(report: Report, changes: str) -> Iterator[Block]:
     """Yield the worst other incident or period, the settings advised for it, and the first reason that is over."""
     advised = Paragraph(changes and f"For the next such load, {changes}.")
-    incidents = [incident for incident in report.incidents if incident is not headline.get_leading_incident(report)]
+    incidents = [incident for incident in report.incidents if incident is not get_leading_incident(report)]
     periods = sorted(_list_other_periods(report), key=lambda period: (not period.is_verdict, -period.lost_seconds))
     if incidents:
         worst = max(incidents, key=lambda incident: incident.total_seconds or incident.longest_seconds)
@@ -264,7 +267,7 @@ def _make_past(report: Report, changes: str) -> Iterator[Block]:
         yield Entry(label, [_describe_periods(report, periods), advised], rank=_IMPORTANT)
     elif changes:
         yield Entry("Also", [Paragraph(f"For the operator itself, {changes}.")], rank=_IMPORTANT)
-    leading = headline.get_leading_reason(report)  # of a paste, it may be over
+    leading = get_leading_reason(report)  # of a paste, it may be over
     past = [reason for reason in report.reasons if not reason.is_ongoing and reason is not leading]
     for reason in past[:1]:
         quoted = _quote_reason(reason, describe_time(reason, report))
@@ -294,7 +297,7 @@ def _list_other_periods(report: Report) -> Iterator[EpisodeReport]:
     }
     for period in report.episodes:
         finding = period.findings[0]
-        is_headline = period.is_verdict and headline.has_own_figures(report)
+        is_headline = period.is_verdict and has_own_figures(report)
         is_headline |= any(period.episode.window.overlap(own.since, own.last_late) for own in report.incidents)
         is_headline |= finding.since is not None and finding.summary == report.findings[0].summary
         is_over = period.episode.window.end < report.source.window.end

@@ -5,6 +5,7 @@ from functools import partial
 from statistics import median
 from typing import Final
 
+from advisor.diagnosis.leading import has_own_figures
 from advisor.model.finding import FindingCode
 from advisor.model.formatting import format_value
 from advisor.model.report import Report
@@ -12,7 +13,7 @@ from advisor.model.signal import Unit
 from advisor.report.charts import draw_bar
 from advisor.report.document_model import Block, Chart, Heading, Line, Paragraph, Row, Span, Table
 from advisor.report.report_wording import MIN_HOT_SHARE
-from advisor.report.summary.headline import get_stuck_clusters, has_own_figures
+from advisor.report.summary.headline import get_stuck_clusters
 from advisor.report.timeline_charts import draw_charts, make_charts, make_delay_charts, make_finding_charts
 
 _MAX_BARS: Final = 5

@@ -54,8 +54,9 @@ def format_delay(incident: Incident) -> str:
 
 
 def describe_cause(incident: Incident) -> str:
-    """Return its cause as a part of a sentence."""
-    return describe_phase_cause(incident.leading_phase, is_over=incident.until is not None)
+    """Return its cause as a part of a sentence; in the past tense once the operator serves requests again."""
+    is_over = incident.until is not None or incident.has_resumed
+    return describe_phase_cause(incident.leading_phase, is_over=is_over)
 
 
 def describe_cost(incident: Incident) -> str:

@@ -2,11 +2,12 @@
 
 from msgspec.structs import replace
 
+from advisor.diagnosis.leading import get_leading_incident
 from advisor.model.incident import Incident
 from advisor.model.phase import IncidentPhase
 from advisor.model.report import Report
-from advisor.report.summary.headline import get_leading_incident
-from advisor.report.summary.next_step import NextStep, is_command, list_steps, make_next_step, make_sentence
+from advisor.model.steps import is_command, list_steps
+from advisor.report.summary.next_step import NextStep, make_next_step, make_sentence
 
 
 def add_steps(report: Report) -> Report:

@@ -6,6 +6,7 @@ from itertools import islice
 from typing import Final
 
 from advisor.analysis.whatif import wording as whatif_wording
+from advisor.diagnosis.leading import get_leading_incident
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch
 from advisor.model.finding import Finding, FindingCode, Severity
@@ -17,12 +18,11 @@ from advisor.model.results.fleet import FleetVerdict
 from advisor.model.results.whatif import WhatIf
 from advisor.model.signal import Unit
 from advisor.model.start import OPERATOR_PHASES, START_PHASES, ClusterStart, StartPhase
+from advisor.model.steps import is_command, list_steps
 from advisor.report import reason_wording, report_wording
 from advisor.report.documents import comparison_wording
 from advisor.report.summary import make_summary
-from advisor.report.summary.headline import get_leading_incident
 from advisor.report.summary.load_wording import describe_headroom, describe_standing, describe_status
-from advisor.report.summary.next_step import is_command, list_steps
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.service.mcp.answer_text import (
     MESSAGE_BYTES,

@@ -11,8 +11,8 @@ from urllib.parse import quote
 import msgspec
 
 from advisor.model.reason import Owner
+from advisor.model.steps import is_command
 from advisor.report.rendering.markup import printable
-from advisor.report.summary.next_step import is_command
 from advisor.service.state.notices import Notice, NoticeKind
 
 MAX_NOTICES: Final = 20

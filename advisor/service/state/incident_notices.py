@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from advisor.analysis.owners import get_platform_problem
 from advisor.delay.work import ACTING_SECONDS
 from advisor.diagnosis.engine import rule_for
+from advisor.diagnosis.leading import get_leading_incident
 from advisor.diagnosis.phases import BACKLOG_CAUSES
 from advisor.model.advice import Status
 from advisor.model.finding import FindingCode, Severity
@@ -16,7 +17,6 @@ from advisor.model.incident import Incident
 from advisor.model.phase import BacklogTrend, IncidentPhase, PhaseKind
 from advisor.model.report import Report
 from advisor.report.summary import make_summary
-from advisor.report.summary.headline import get_leading_incident
 from advisor.report.summary.incident_wording import (
     describe_cause,
     describe_cost,
@@ -139,7 +139,8 @@ def summarise_missed(missed: Sequence[RecordedIncident], time: float) -> Notice:
 
 
 def _make_title(incident: Incident) -> str:
-    if incident.cause is FindingCode.NOT_LEADER:  # the rule's own title is about a standby
+    # The title of the rule not-leader is about a standby, and all titles are in the present tense.
+    if incident.cause is FindingCode.NOT_LEADER or incident.has_resumed:
         return capitalise(describe_cause(incident))
     return _OPEN_TITLE if incident.cause is None else rule_for(incident.cause).title
 

@@ -2,16 +2,18 @@
 
 from typing import NamedTuple
 
+from advisor.advice.action import is_going_back
 from advisor.analysis.owners import Problem
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Recommendation, Status
 from advisor.model.formatting import capitalise
 from advisor.model.report import Report
+from advisor.model.steps import list_steps
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.headline import describe_cause
 from advisor.report.summary.load_wording import describe_status
-from advisor.report.summary.next_step import describe_going_back, is_going_back, list_steps
+from advisor.report.summary.next_step import describe_going_back
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import VERDICTS, explain_verdict, format_patches
 

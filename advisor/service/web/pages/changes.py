@@ -6,6 +6,7 @@ from typing import Final
 
 from flask import url_for
 
+from advisor.advice.action import is_step_back
 from advisor.model.advice import Patch, Prediction
 from advisor.model.formatting import UNKNOWN, describe_quantity, format_age
 from advisor.model.results.comparison import Outcome, PredictionResult
@@ -27,7 +28,7 @@ from advisor.report.documents.comparison import make_load_table, make_outcome_ba
 from advisor.report.documents.comparison_wording import format_figure, make_lists, unchecked_lines
 from advisor.report.report_wording import format_utc
 from advisor.report.summary.entries import choose_patches, make_patch_code
-from advisor.report.summary.next_step import describe_changes, is_step_back
+from advisor.report.summary.next_step import describe_changes
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.change_wording import VERDICTS, describe_forecast, explain_verdict, get_wait, judge_forecast
 from advisor.service.state.service_state import Service

@@ -42,6 +42,8 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     """Say in one line what to set."""
     if recommendation is None:
         return "None yet"
+    if recommendation.state is RecommendationState.HELD and recommendation.status is not Status.CHANGE:
+        return "Keep the settings for now: a finding forbids the needed values"
     if recommendation.awaits_backlog and recommendation.status is not Status.CHANGE:
         return "Keep the settings while they work off the backlog"
     if recommendation.status is Status.NEAREST and recommendation.state is RecommendationState.AWAITING:

@@ -8,10 +8,11 @@ from advisor.model.formatting import capitalise, format_age
 from advisor.model.incident import Incident
 from advisor.model.report import Report
 from advisor.model.results.checks import Link, Outcome
+from advisor.model.steps import is_command
 from advisor.report.document_model import Block, Paragraph
 from advisor.report.summary import make_summary
 from advisor.report.summary.incident_wording import describe_cause, describe_impact
-from advisor.report.summary.next_step import NextStep, is_command
+from advisor.report.summary.next_step import NextStep
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.notice_wording import describe_problem
 from advisor.service.state.service_state import Service

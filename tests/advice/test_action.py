@@ -1,0 +1,137 @@
+"""The action during an incident that lasts, and its words."""
+
+import re
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.advice.action import TABLE, decide_action
+from advisor.advice.values import keep_settings
+from advisor.model.action import ActionKind, Situation
+from advisor.model.advice import Recommendation, RolloutTrial, Status, Writes, raise_setting
+from advisor.model.advice import RecommendationState as State
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.incident import Incident, Objective
+from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
+from advisor.model.signals import KeyLoad
+from advisor.model.steps import AdvisedStep
+from advisor.report.summary import make_summary
+from advisor.report.summary.next_step import make_next_step
+from advisor.service.web.pages.operator.advisory import summarise_recommendation
+from tests.analysis.report_examples import example
+from tests.support import ROOT
+
+KEPT = keep_settings({"concurrency": 2.0, "qps": 100.0, "cpu_cores": 0.015}, "the reason of a stored load")
+MORE_WORKERS = replace(KEPT, concurrency=raise_setting(2.0, 10.0, "all are busy"))
+MORE_CPU = replace(KEPT, cpu_cores=raise_setting(0.015, 0.5, "as before the change"))
+ASKING = {"status": Status.CHANGE, "needed": {"concurrency": 10.0}}
+
+
+def make_report(code=FindingCode.WORKERS_SATURATED, step=AdvisedStep.RAISE_CONCURRENCY, advice=KEPT, **recommended):
+    """Return a report whose incident has lasted for five minutes; keywords are fields of its recommendation."""
+    now = example().data_until
+    since = now - 300.0
+    incident = Incident(since=since, until=None, last_late=now, delay_seconds=40.0, longest_seconds=50.0, cause=code)
+    first = replace(example().findings[0], code=code, severity=Severity.CRITICAL, next_steps=(str(step),))
+    first = replace(first, until=None, incident_since=since)
+    fields = {"state": State.LATE, "status": Status.NEAREST} | recommended
+    recommendation = Recommendation(advice=advice, since=since, why="", objective=Objective(), **fields)
+    return replace(example(), findings=(first,), incidents=(incident,), advice=advice, recommendation=recommendation)
+
+
+def change_incident(report, **fields):
+    return replace(report, incidents=(replace(report.incidents[0], **fields),))
+
+
+def add_outlook(report, trend):
+    outlook = Outlook(time=report.data_until, trend=trend, waiting_count=9, served_per_minute=6, arriving_per_minute=1)
+    return change_incident(report, outlook=outlook)
+
+
+def test_manual_has_the_table():
+    section = (ROOT / "docs" / "incidents.md").read_text(encoding="utf-8").split("\n## What to do\n")[1]
+    rows = re.findall(r"^\| ([a-z ]+) \| ([a-z ]+) \|", section.split("\n## ")[0], re.MULTILINE)
+    assert rows == [(row.situation.name.lower().replace("_", " "), row.kind.value) for row in TABLE]
+    assert [row.situation for row in TABLE] == list(Situation)
+
+
+@pytest.mark.parametrize(
+    ("code", "step", "metric"),
+    [
+        (FindingCode.WORKERS_SATURATED, AdvisedStep.RAISE_CONCURRENCY, "reconcile_time_seconds"),
+        (FindingCode.CPU_LIMITED, AdvisedStep.RAISE_CPU, "cfs_throttled"),
+        (FindingCode.CLIENT_THROTTLED, AdvisedStep.RAISE_QPS, "rest_client_requests_total"),
+    ],
+)
+def test_cause_without_new_values_names_a_metric_and_no_reason_of_another_time(code, step, metric):
+    report = make_report(code, step)
+    assert decide_action(report).kind is ActionKind.FIND_OUT
+    assert metric in make_next_step(report).text
+    assert "stored load" not in make_next_step(report).text
+
+
+def test_step_to_raise_a_limit_is_not_followed_by_the_order_to_keep_it():
+    assert make_next_step(make_report(FindingCode.CPU_LIMITED, "raise the limit")).text == "Raise the limit."
+
+
+def test_action_is_to_wait_while_the_backlog_drains_or_new_settings_are_tried_or_nothing_is_late():
+    calm = change_incident(make_report(), last_late=example().data_until - 60.0)
+    reports = (add_outlook(make_report(), BacklogTrend.DRAINS), make_report(awaits_backlog=True), calm)
+    situations = [decide_action(report).situation for report in reports]
+    assert situations == [Situation.BACKLOG_DRAINS, Situation.SETTINGS_ON_TRIAL, Situation.NO_LONGER_LATE]
+    assert all(make_next_step(report).text.startswith("Wait") for report in reports)
+    assert decide_action(add_outlook(make_report(), BacklogTrend.GROWS)).kind is ActionKind.FIND_OUT
+
+
+def test_full_api_server_is_the_thing_to_fix():
+    report = make_report(advice=replace(KEPT, next_limit="Give the server more capacity."), state=State.AT_CAPACITY)
+    assert make_next_step(report).text == "Give the server more capacity."
+
+
+def test_held_values_are_not_called_useless():
+    report = make_report(state=State.HELD, needed={"concurrency": 8.0})
+    assert make_next_step(report).text.startswith("First fix what forbids raising --reconcile-concurrency: ")
+    assert "forbids" in summarise_recommendation(report.recommendation)
+
+
+def test_operator_that_is_down_after_a_harmful_change_goes_back():
+    report = make_report(FindingCode.OPERATOR_FAILS, "check its Pod", MORE_CPU, state=State.GOING_BACK, **ASKING)
+    assert make_next_step(report).text == "Go back: set the operator's CPU limit from 0.015 cores to 0.5 cores."
+
+
+def test_settings_for_an_earlier_load_are_called_so_beside_another_action():
+    report = make_report(FindingCode.OPERATOR_FAILS, "check its Pod", MORE_WORKERS, state=State.ADVISED, **ASKING)
+    step = make_next_step(report)
+    assert step.text.startswith("Check its Pod. The recommended settings follow from an earlier time")
+    assert not step.changes_settings
+
+
+def test_settings_for_the_present_backlog_follow_the_fix_of_a_stated_cause():
+    report = make_report(FindingCode.HOT_KEY, "stop the loop", MORE_WORKERS, is_provisional=True, **ASKING)
+    step = make_next_step(replace(report, findings=(replace(report.findings[0], is_stated=True),)))
+    assert step.text == "Stop the loop. For the backlog, set --reconcile-concurrency from 2 to 10."
+    assert step.changes_settings
+
+
+@pytest.mark.parametrize(("trial_age_seconds", "kind"), [(150.0, ActionKind.CHANGE_SETTINGS), (900.0, ActionKind.WAIT)])
+def test_only_the_trial_of_the_last_rollout_ends_the_wait_for_it(trial_age_seconds, kind):
+    now, writes = example().data_until, Writes(parallel=1.0, seconds=1.0, count=100)
+    trial = RolloutTrial(time=now - trial_age_seconds, workers_before=1.0, workers=2.0, before=writes, after=writes)
+    report = make_report(advice=MORE_WORKERS, is_provisional=True, trial=trial, **ASKING)
+    rollout = IncidentPhase(since=now - 135.0, until=now, is_rollout=True)
+    assert decide_action(change_incident(report, phases=(rollout,))).kind is kind
+
+
+@pytest.mark.parametrize(("reconciles", "says_stop"), [(40, True), (3, False)])
+def test_cluster_that_is_scaled_again_and_again_is_to_be_stopped_but_one_large_scale_up_is_not(reconciles, says_stop):
+    counts = {"reconciles": reconciles, "hot_reconciles": reconciles, "errors": 0, "conflicts": 0, "pods_created": 209}
+    key = KeyLoad(controller="raycluster", namespace="a", name="b", busy_seconds=250.0, busy_share=0.84, **counts)
+    report = change_incident(make_report(advice=MORE_WORKERS, **ASKING), holders=("RayCluster a/b",))
+    text = make_next_step(replace(report, keys=(key,))).text
+    assert ("stop it" in text) == says_stop
+    assert "--reconcile-concurrency from 2 to 10" in text
+
+
+@pytest.mark.parametrize(("trend", "cause"), [(BacklogTrend.STOPPED, "does not run"), (BacklogTrend.GROWS, "was down")])
+def test_operator_that_serves_requests_again_was_down(trend, cause):
+    assert cause in make_summary(add_outlook(make_report(FindingCode.OPERATOR_FAILS), trend)).headline
