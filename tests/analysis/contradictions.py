@@ -4,10 +4,10 @@ import re
 from itertools import pairwise
 
 from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.diagnosis.leading import has_own_figures
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signal import Quality
-from advisor.report.summary.headline import has_own_figures
 from advisor.report.summary.next_step import make_next_step
 
 ASCENDING = (

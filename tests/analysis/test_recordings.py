@@ -13,11 +13,13 @@ import pytest
 
 from advisor.analysis import Options, analyse
 from advisor.model.report import Report
+from advisor.report.renderers import render
 from advisor.report.rendering.json_report import render_json
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.contradictions import find_contradictions
 from tests.lab.scenario import load_scenario
 from tests.report import readability
+from tests.report.verdict.contradictions import check_moment
 from tests.support import UNSIMULATED, shared_recordings
 from tests.verdicts import Answer
 
@@ -82,6 +84,11 @@ def test_default_reports_are_short_and_in_the_readers_words(reports: dict[str, R
 def test_reports_do_not_contradict_themselves(reports: dict[str, Report]) -> None:
     faults = {name: find_contradictions(report) for name, report in reports.items()}
     assert {name: found for name, found in faults.items() if found} == {}
+
+
+def test_rendered_reports_give_one_verdict(reports: dict[str, Report]) -> None:
+    pages = {name: render(report, "markdown") for name, report in reports.items()}
+    assert [found for name, text in pages.items() for found in check_moment({name: text})] == []
 
 
 def test_healthy_operator_is_not_restarted_for_a_forecast_gain_below_a_second(shared: Path, tmp_path: Path) -> None:

@@ -23,7 +23,8 @@ class Said(msgspec.Struct, frozen=True):
     """One statement of a source.
 
     The channel is ``state``, ``notice``, ``incidents``, ``changes``, ``recommendation``, ``reconciles`` (by
-    controller), ``loops`` (the labels of their gauge), ``orders`` (by page), ``footprint`` or ``page``.
+    controller), ``loops`` (the labels of their gauge), ``orders`` and ``texts`` (both by page), ``footprint`` or
+    ``page``.
     """
 
     time: float

@@ -42,21 +42,37 @@ def parse_orders(text: str) -> dict[str, Any]:
     }
 
 
-def read_orders(client: httpx.Client, operator: str) -> dict[str, dict[str, Any]]:
-    """Return what each channel of the service orders now; notices are sent, not read."""
+def read_pages(client: httpx.Client, operator: str) -> dict[str, str]:
+    """Return what each channel of the service says now, as text; notices are sent, not read."""
     status = client.get(f"/api/v1/operators/{operator}")
     if not status.is_success or status.json()["report"] is None:
         return {}
-    pages = {"overview": f"/operators/{operator}", "report": f"/reports/latest/{operator}"}
+    paths = {
+        "overview": f"/operators/{operator}",
+        "advisory": f"/advisory/{operator}",
+        "report": f"/reports/latest/{operator}",
+    }
     if (incident := status.json()["incident"]) is not None:
-        pages["incident"] = f"/incidents/{incident['id']}"
+        paths["incident"] = f"/incidents/{incident['id']}"
+    elif past := client.get(f"/api/v1/operators/{operator}/incidents").json()["incidents"]:
+        paths["past incident"] = f"/incidents/{past[0]['id']}"
     texts = {
         name: _PAST_SECTION.sub("", client.get(path, params={"export": "markdown"}).raise_for_status().text)
-        for name, path in pages.items()
+        for name, path in paths.items()
     }
     texts["mcp"] = _call_diagnose(client, operator)
     texts["api"] = "\n".join(_list_api_steps(client, operator, incident or {}))
-    return {name: parse_orders(text) for name, text in texts.items()}
+    return texts
+
+
+def parse_pages(pages: Mapping[str, str]) -> dict[str, dict[str, Any]]:
+    """Return what each channel orders. Pages that quote the changes or the advice of the past are left out."""
+    return {name: parse_orders(text) for name, text in pages.items() if name not in ("advisory", "past incident")}
+
+
+def read_orders(client: httpx.Client, operator: str) -> dict[str, dict[str, Any]]:
+    """Return what each channel of the service orders now."""
+    return parse_pages(read_pages(client, operator))
 
 
 def _call_diagnose(client: httpx.Client, operator: str) -> str:

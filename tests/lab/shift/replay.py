@@ -30,7 +30,7 @@ from tests.lab.shift.channels import INSTALL_SECONDS, LOOP_GAUGE, STATE_SECONDS,
 from tests.lab.shift.driver import Shift
 from tests.lab.shift.exports import format_prometheus_samples
 from tests.lab.shift.monitoring import format_operator
-from tests.lab.shift.orders import ORDER_SECONDS, read_orders
+from tests.lab.shift.orders import ORDER_SECONDS, parse_pages, read_pages
 from tests.lab.shift.replayed_sidecar import ReplayedSidecar
 from tests.lab.shift.virtual_clock import VirtualClock, VirtualEvent
 from tests.prometheusserver.server import create_tsdb, running
@@ -117,7 +117,8 @@ def _run_service(
             if rollouts and rollouts[0][0] <= now:
                 advisor.apply(configure(rollouts.pop(0)[1]))
             if step % ORDER_SECONDS == 0:
-                said.append(Said(now, source, "orders", read_orders(client, source)))
+                pages = read_pages(client, source)
+                said += [Said(now, source, "texts", pages), Said(now, source, "orders", parse_pages(pages))]
             if step % STATE_SECONDS == 0:
                 said += [Said(now, source, channel, body) for channel, body in read_channels(client, source)]
                 if sidecar is not None:

@@ -12,6 +12,8 @@ from tests.lab.shift.replay import replay
 from tests.lab.shift.score import score_source
 from tests.lab.shift.table import BARS, format_details
 from tests.lab.shift.truth import Truth, find_truth
+from tests.report.verdict.contradictions import check_moments
+from tests.report.verdict.moments import list_moments
 from tests.support import ROOT, find_tool
 
 pytestmark = pytest.mark.slow
@@ -25,7 +27,9 @@ def truth() -> Truth:
 
 def _check_bars(truth: Truth, source: str) -> None:
     shift = read_shift(_FOLDER)
-    score = score_source(shift, truth, source, replay(shift, _FOLDER / "inputs", source, has_forecasts=False))
+    said = replay(shift, _FOLDER / "inputs", source, has_forecasts=False)
+    assert list(check_moments(list_moments(said))) == []
+    score = score_source(shift, truth, source, said)
     assert [incident.truth.faults for incident in score.incidents] == [["throttled-client"], ["dead-webhook"]]
     results = {bar.measure: bar.judge(source, [score]) for bar in BARS}
     missed = {measure: result.text for measure, result in results.items() if result.is_met is False}

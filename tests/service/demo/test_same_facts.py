@@ -15,6 +15,9 @@ from advisor.cli.serving.live_demo import MAIN, LiveDemo
 from advisor.model.formatting import format_age, format_instant, format_setting
 from advisor.service.demo.demo_operator import WatchIntervals
 from advisor.service.demo.story import Story
+from tests.lab.shift.orders import read_pages
+from tests.report.verdict.contradictions import check_moments
+from tests.report.verdict.moments import format_notice
 from tests.service.web.test_pages import ParsedPage
 from tests.service.web.test_webhook import Hook, statuses
 from tests.sources.servers import serve_in_thread
@@ -34,6 +37,7 @@ class Moment:
     api: dict[str, Any]
     samples: list[Sample]
     notices: list[dict[str, Any]]
+    texts: dict[str, str]  # the pages as Markdown, and the answer to an agent
 
     @property
     def incidents(self) -> list[dict[str, Any]]:
@@ -65,6 +69,7 @@ def _look(client: httpx.Client, hook: Hook) -> Moment:
         api,
         [sample for family in families for sample in family.samples],
         [notice for _, _, body in hook.received for notice in body["notices"]],
+        read_pages(client, MAIN),
     )
 
 
@@ -109,6 +114,16 @@ def test_state_and_its_headline(moments: list[Moment]) -> None:
     assert {"ok", "critical"} <= {moment.api[""]["platform_state"] for moment in moments}
 
 
+def test_no_page_or_notice_contradicts_itself(moments: list[Moment]) -> None:
+    notices = [{"notice": format_notice(notice)} for notice in moments[-1].notices]
+    assert list(check_moments(enumerate((*(moment.texts for moment in moments), *notices)))) == []
+
+
+def test_incident_keeps_its_action_after_the_rollout_that_ended_it(moments: list[Moment]) -> None:
+    (throttled,) = (incident for incident in moments[-1].incidents if incident["cause"] == "client-throttled")
+    assert "Go back: set --qps to 100" in moments[-1].read(f"incident {throttled['id']}", "cause").text
+
+
 def test_share_in_time(moments: list[Moment]) -> None:
     for moment in moments:
         shown = float(moment.get_figure("overview", "share").removesuffix("%"))
@@ -129,7 +144,9 @@ def test_begin_length_cause_and_requests_of_each_incident(moments: list[Moment])
             assert length == moment.get_figure(page, "length")
             assert length.removesuffix(" so far") == format_age(incident["last_late"] - incident["since"])
             assert cause.lower() in moment.read(page).text.lower()
-            assert (incident["cause"] or "not proven") in moment.read(page, "cause").text
+            is_measuring = incident["until"] is None and any(last["is_rollout"] for last in incident["phases"][-1:])
+            open_cause = "their effect is not known yet" if is_measuring else "not proven"
+            assert (incident["cause"] or open_cause) in moment.read(page, "cause").text
             assert waited.startswith(f"{incident['request_count']} ")
             assert sum(int(row[1]) for row in moment.read(page, "teams").rows[1:]) == incident["request_count"]
     causes = [incident["cause"] for incident in reversed(moments[-1].incidents)]

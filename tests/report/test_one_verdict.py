@@ -1,0 +1,44 @@
+"""The reader of rendered pages finds each kind of contradiction in what an earlier commit said."""
+
+import re
+
+import pytest
+
+from tests.report.verdict.contradictions import check_moment, check_moments
+from tests.support import ROOT
+
+_TEXT = (ROOT / "tests" / "data" / "earlier-pages.txt").read_text(encoding="utf-8")
+PAGES = dict(re.findall(r"^=== ([^\n]+)\n(.*?)(?=^=== |\Z)", _TEXT, re.MULTILINE | re.DOTALL))
+
+
+@pytest.mark.parametrize(
+    ("name", "kinds"),
+    [
+        ("throttled", {"cause is denied", "only what not to do"}),
+        ("demo", {"cause is denied"}),
+        ("flicker, minute 20", {"unrelated recommendation", "down but serving"}),
+        ("flicker, minute 26", {"only what not to do"}),
+        ("loop", {"loop is not stopped", "loop is not blamed"}),
+        ("held", {"needed but no better"}),
+        ("slow dashboard", {"end and no end"}),
+        ("failing writes", set()),
+        ("draining", set()),
+    ],
+)
+def test_earlier_page_has_exactly_its_known_contradictions(name, kinds):
+    assert {found.kind for found in check_moment({"overview": PAGES[name]})} == kinds
+
+
+def test_webhook_may_be_forgotten_only_after_a_change_of_settings():
+    named, denied = PAGES["webhook, minute 18"], PAGES["webhook, minute 20"]
+
+    def list_kinds(later):
+        return [found.kind for _, found in check_moments([(18, {"overview": named}), (20, {"overview": later})])]
+
+    assert list_kinds(denied) == ["webhook is forgotten"]
+    assert list_kinds(denied.replace("concurrency 3", "concurrency 6")) == []
+
+
+def test_advisory_may_not_deny_the_cause_on_the_overview():
+    found = check_moment({"overview": PAGES["throttled"], "advisory": "- CPU limit: CPU is not the limit"})
+    assert ("cause is denied", "advisory") in {(one.kind, one.channel) for one in found}

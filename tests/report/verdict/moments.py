@@ -1,0 +1,64 @@
+"""Collects what the service has rendered during a replayed shift or a story of the closed loop."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final
+from unittest import mock
+
+import httpx
+import msgspec
+
+from advisor.service.state.notices import Notice
+from advisor.service.state.service_state import Service
+from advisor.service.web.security import AccessPolicy
+from benchmarks.regret.closed_loop import service as closed_loop
+from benchmarks.regret.closed_loop.run import Reading, Run
+from benchmarks.regret.closed_loop.stories import draw_story
+from tests.lab.shift.channels import Said
+from tests.lab.shift.orders import ORDER_SECONDS, read_pages
+from tests.service.web.running_service import make_app
+
+_ADDRESS: Final = "http://127.0.0.1:8091"
+"""Only the Host header; the requests go to the application in this process."""
+
+
+def format_notice(notice: Mapping[str, Any]) -> str:
+    """Return the texts of a notice as a receiver shows them. The notice of an end shows no title."""
+    title = "" if notice["kind"] in ("resolved", "past") else notice["title"]
+    return f"Notice: {title}. {notice['summary']}\nDo: {notice['next_step']}"
+
+
+def list_moments(statements: Iterable[Said]) -> Iterator[tuple[float, Mapping[str, str]]]:
+    """Yield the texts of each reading and of each notice, with their Unix time."""
+    for said in statements:
+        if said.channel == "texts":
+            yield said.time, said.body
+        elif said.channel == "notice":
+            yield said.time, {"notice": format_notice(said.body)}
+
+
+def watch_closed_loop(seed: int) -> list[Said]:
+    """Follow the advice during a drawn story, and return the pages of each minute and the notices."""
+    said: list[Said] = []
+
+    # The benchmark caches its baselines by the source of its modules, so the pages are read from outside of them.
+    class WatchedService(closed_loop._Service):
+        def __init__(self, run: Run, *, has_watcher: bool) -> None:
+            super().__init__(run, has_watcher=has_watcher)
+            kind = "sidecar" if has_watcher else "scrape"
+            service = Service(self._store, tuple, self._clock.wall, lambda _: kind, reading=self._recorder.get_reading)
+            transport = httpx.WSGITransport(make_app(service, AccessPolicy()))
+            self._client = httpx.Client(transport=transport, base_url=_ADDRESS)
+
+        def read(self) -> Reading:
+            reading = super().read()
+            if self._run.now % ORDER_SECONDS == 0:
+                said.append(Said(self._clock.wall(), "", "texts", read_pages(self._client, closed_loop._OPERATOR)))
+            return reading
+
+        def _receive(self, notices: Sequence[Notice]) -> None:
+            super()._receive(notices)
+            said.extend(Said(notice.time, "", "notice", msgspec.to_builtins(notice)) for notice in notices)
+
+    with mock.patch.object(closed_loop, "_Service", WatchedService):
+        closed_loop.follow_advice(draw_story(seed))
+    return said
