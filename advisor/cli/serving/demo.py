@@ -132,7 +132,7 @@ def _introduce(live: "LiveDemo", *, opens: bool) -> None:
     overview = f"{live.address}operators/{MAIN}"
     click.echo(
         f"the last {live.seconds / 60:.0f} minutes are replayed; from now on two simulated operators are live\n"
-        f"  {overview}  start here: past incidents, a change that helped, and a hot key\n"
+        f"  {overview}  start here: past incidents, changes that helped or did harm, and a hot object\n"
         f"  {live.address}advisory/{QUIET}  a recommendation that is still to be applied\n"
         f"  {live.address}mcp  the tools for an agent: `kuberay-advisor docs agents`",
         err=True,

@@ -211,9 +211,11 @@ class LiveDemo:
         return self._main.seconds
 
     def _describe(self) -> str:
-        """Say which chapter is playing."""
-        verb = "Now playing" if self._clock.replayed_time is None else "Replaying the past"
-        return f"{verb} on {MAIN}: {self._story.at(self.seconds)[1].title}"
+        """Say what is happening to the main operator, for the banner of each page."""
+        story = f"The operator {MAIN} is in {self._story.describe(self.seconds)}"
+        if self._clock.replayed_time is None:
+            return story
+        return f"The last minutes are being replayed quickly. {story}"
 
     def begin(
         self,

@@ -17,7 +17,7 @@ from advisor.analysis.inputs.simulated_operator import (
 from advisor.model.inputs.source_data import Selection
 from advisor.model.signal import Window
 from advisor.service.demo.ordinary_life import EXISTING, TEAMS, OrdinaryLife, Rates
-from advisor.service.demo.story import FULL_NAMESPACE, LIFE_SECONDS, PAST_BURST, START, Chapter, Story
+from advisor.service.demo.story import FULL_NAMESPACE, PAST_BURST, START, Chapter, Story
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import Family, SimulatedOperator
 from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
@@ -266,7 +266,7 @@ class _StoryWorkload:
         teams = (FULL_NAMESPACE,) if chapter.is_over_quota else TEAMS
         arrivals = self._arrivals(chapter.clusters_per_second, teams, fault, end - chapter.calm_seconds)
         deletions = [
-            Deletion(end if chapter.is_over_quota else arrival.at_seconds + LIFE_SECONDS, arrival.key)
+            Deletion(end if chapter.is_over_quota else arrival.at_seconds + chapter.life_seconds, arrival.key)
             for arrival in arrivals
         ]
         writer = Writer((_HOT_KEY,), chapter.writes_per_second, fault, end)

@@ -16,7 +16,16 @@ START: Final = OperatorSettings(concurrency=1, qps=100.0, burst=200)
 FULL_NAMESPACE: Final = "research"
 """The namespace whose quota of Pods is used up."""
 LIFE_SECONDS: Final = 30.0
-"""A chapter's RayClusters are deleted after this time."""
+"""A chapter's RayClusters are usually deleted after this time."""
+_STREAM_PER_SECOND: Final = 2.6
+"""One worker serves about 0.7 of these RayClusters a second, and ten workers serve more than five."""
+_STREAM_SLOW_FACTOR: Final = 3.0
+"""During the stream a write takes 0.17 s, as behind an admission webhook. With the usual writes, the same backlog would
+need three times as many RayClusters, and the demo would start more slowly."""
+_STREAM_AFTER_STEP_SECONDS: Final = 60.0
+"""The stream outlasts its backlog, so that the new settings end the backlog, and not a lack of new RayClusters."""
+_STREAM_LIFE_SECONDS: Final = 90.0
+"""Longer than any wait in the backlog. Otherwise the backlog would shrink because RayClusters are deleted unserved."""
 _PAUSE_SECONDS: Final = 12.0
 """Pause after a restart. Otherwise the list of all clusters would cause the first finding, not the fault."""
 _DRAIN_SECONDS: Final = 21.0
@@ -38,12 +47,15 @@ PERIODS: Final = 2
 class Chapter:
     """A part of the story with one fault or none.
 
-    Load and fault begin after `pause_seconds`, and the last `calm_seconds` have only ordinary life.
-    With `settings` the operator restarts at the beginning; those
-    named in `advised` are taken from the last report, and those in `kept` stay. With `down_seconds` it
-    stops for that long instead. `slow_factor` lengthens requests to
-    the API server. `writes_per_second` are those of a client that changes an annotation of one RayCluster. With
-    `is_over_quota` the new clusters get no Pods, and are deleted at the end of the chapter.
+    The `title` tells a visitor what is happening. Load and fault begin after `pause_seconds`. The last `calm_seconds`
+    have only ordinary life, and show the `calm_title` if there is one. Each new RayCluster lives for `life_seconds`.
+
+    With `settings` the operator restarts at the beginning. The settings named in `advised` are taken from the last
+    report, and those in `kept` stay. With `down_seconds` the operator stops for that long instead.
+
+    `slow_factor` lengthens requests to the API server. `writes_per_second` are those of a client that changes an
+    annotation of one RayCluster. With `is_over_quota` the new clusters get no Pods, and are deleted at the end of the
+    chapter.
     """
 
     name: str
@@ -53,6 +65,8 @@ class Chapter:
     seconds: float = 60.0
     pause_seconds: float = _PAUSE_SECONDS
     calm_seconds: float = 0.0
+    calm_title: str = ""
+    life_seconds: float = LIFE_SECONDS
     settings: OperatorSettings | None = None
     advised: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
@@ -70,7 +84,7 @@ class Chapter:
 CHAPTERS: Final = (
     Chapter(
         name="idle",
-        title="There are a hundred idle RayClusters, and few new ones.",
+        title="Nothing is wrong. The operator has KubeRay's default of one reconcile worker, and few new RayClusters.",
         seconds=45.0,
         pause_seconds=0.0,
         expected=FindingCode.HEALTHY,
@@ -78,27 +92,31 @@ CHAPTERS: Final = (
         settings=START,
     ),
     Chapter(
-        name="burst",
-        title="A class begins: users create clusters faster than the single worker can handle.",
-        seconds=165.0,
-        calm_seconds=120.0,  # the backlog drains and the incident ends: then the first step is refined
+        name="stream",
+        title="Users keep creating RayClusters faster than the only reconcile worker serves them, so a backlog grows.",
+        seconds=75.0,
         expected=FindingCode.WORKERS_SATURATED,
-        clusters_per_second=4.0,
+        clusters_per_second=_STREAM_PER_SECOND,
+        slow_factor=_STREAM_SLOW_FACTOR,
+        life_seconds=_STREAM_LIFE_SECONDS,
     ),
     Chapter(
         name="more workers",
-        title="The operator gets the advised reconcile workers; the next class is as large, but less punctual.",
+        title="The operator has restarted with the recommended settings, and catches up while the stream goes on.",
+        calm_title="The backlog is gone, and the stream has ended. The incident ends 90 s after the last late request.",
         expected=FindingCode.HEALTHY,
-        clusters_per_second=2.7,
+        clusters_per_second=_STREAM_PER_SECOND,
+        slow_factor=_STREAM_SLOW_FACTOR,
+        life_seconds=_STREAM_LIFE_SECONDS,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
-        advised=("concurrency",),
-        pause_seconds=_DRAIN_SECONDS,
-        seconds=_MEASURED_SECONDS + _TRIAL_SECONDS,
+        advised=("concurrency", "qps", "burst"),
+        pause_seconds=0.0,
+        seconds=_STREAM_AFTER_STEP_SECONDS + _TRIAL_SECONDS,
         calm_seconds=_TRIAL_SECONDS,
     ),
     Chapter(
         name="bad change",
-        title="To protect the API server, someone reduces the client's limits: QPS 100 -> 5, Burst 200 -> 10.",
+        title="Someone has lowered the operator's rate limit to 5 API requests a second, which is too few.",
         seconds=60.0,
         expected=FindingCode.CLIENT_THROTTLED,
         clusters_per_second=1.6,
@@ -107,7 +125,7 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="going back",
-        title="The operator gets the QPS and burst that the last report advises.",
+        title="The harmful change is undone: the operator has restarted with the recommended rate limit.",
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
@@ -129,7 +147,7 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="API server slow",
-        title="Requests to the API server take thirty times as long.",
+        title="The API server takes thirty times as long as usual to answer, so a backlog grows.",
         pause_seconds=_DRAIN_SECONDS,
         seconds=90.0,
         expected=FindingCode.API_SERVER_SLOW,
@@ -138,7 +156,7 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="crash",
-        title="In the middle of that backlog, the operator crashes, and stays down.",
+        title="The operator has crashed in the middle of a backlog, and stays down.",
         pause_seconds=USUAL_HANDOVER_SECONDS,  # until then it may be an ordinary restart
         seconds=_CRASH_SECONDS,
         down_seconds=_CRASH_SECONDS,
@@ -156,7 +174,10 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="stuck clusters",
-        title=f"The namespace {FULL_NAMESPACE} has used up its quota: its new RayClusters get no Pods.",
+        title=(
+            f"The namespace {FULL_NAMESPACE} has used up its quota, so its new RayClusters get no Pods. "
+            "The operator itself is fine."
+        ),
         seconds=300.0,  # on a slow machine, the replay of the earlier chapters takes minutes
         expected=FindingCode.ERROR_RETRIES,
         clusters_per_second=0.4,
@@ -165,7 +186,14 @@ CHAPTERS: Final = (
 )
 PAST_BURST: Final = (
     replace(CHAPTERS[0], settings=None, seconds=90.0),
-    replace(CHAPTERS[1], seconds=26.0, pause_seconds=0.0, calm_seconds=0.0, clusters_per_second=5.0),
+    Chapter(
+        name="burst",
+        title="Users create 130 RayClusters in half a minute.",
+        seconds=26.0,
+        pause_seconds=0.0,
+        expected=FindingCode.WORKERS_SATURATED,
+        clusters_per_second=5.0,
+    ),
     replace(CHAPTERS[0], settings=None, seconds=7200.0),
 )
 """The story of the second operator: a short burst, and then little to do."""
@@ -197,6 +225,13 @@ class Story:
         rounds, within = divmod(max(0.0, seconds), self.seconds)
         index = bisect_right(self._ends, within)
         return int(rounds) * len(self.chapters) + index, self.chapters[index]
+
+    def describe(self, seconds: float) -> str:
+        """Say which chapter plays at a time, and what is happening in it."""
+        number, chapter = self.at(seconds)
+        is_calm = seconds >= self.get_begin(number + 1) - chapter.calm_seconds
+        title = chapter.calm_title if is_calm and chapter.calm_title else chapter.title
+        return f"chapter {number % len(self.chapters) + 1} of {len(self.chapters)}: {title}"
 
     def precedes_advice(self, seconds: float) -> bool:
         """Whether the next chapter applies the advice of this one."""

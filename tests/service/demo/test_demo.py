@@ -68,7 +68,8 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert "check the source" not in get(port, "/")[1]
         overview = get(port, "/operators/kuberay")[1]
         assert all(part in overview for part in ("API server", "/incidents/1", "helped", "cost-exporter"))
-        assert "Now playing on kuberay: The namespace research" in overview
+        assert "The operator kuberay is in chapter 10 of 10: The namespace research" in overview
+        assert "being replayed" not in overview
         assert run("mcp", "--service", f"http://127.0.0.1:{port}", "--call", "list_operators") == 0
         metrics = get(port, "/metrics")[1]
         assert 'kuberay_advisor_current{operator="kuberay",setting="concurrency"}' in metrics
@@ -87,15 +88,14 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
             (["qps", "burst"], "worse"),
             (["concurrency"], "better"),
         ]
-        assert changes[-1]["predicted"]["predictions"]
         assert any(report["verdict"]["change"] for report in kept)
-        assert "Predicted and measured" in get(port, "/changes/kuberay")[1]
+        assert "During the backlog the operator created" in get(port, "/changes/kuberay")[1]
         names = ("kuberay", "kuberay-staging")
         applied, still_open = (json.loads(get(port, f"/api/v1/operators/{name}/recommendation")[1]) for name in names)
         assert applied["needed"]["concurrency"] >= changes[-1]["settings"][0]["after"]
         assert applied["needed"].get("qps", 0) <= 100  # no load needs more than it had before the bad change
         assert still_open["status"] == "change"
-        assert "RayClusters" in get(port, "/advisory/kuberay-staging")[1]
+        assert all(part in get(port, "/advisory/kuberay-staging")[1] for part in ("RayClusters", "predicted mean"))
         keys = get(port, "/keys/kuberay")[1]
         assert "team-a/standing-0" in keys
         assert "cost-exporter" in keys

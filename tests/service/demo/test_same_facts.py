@@ -14,8 +14,9 @@ from prometheus_client.samples import Sample
 from advisor.cli.serving.live_demo import MAIN, LiveDemo
 from advisor.model.formatting import format_age, format_instant, format_setting
 from advisor.service.demo.demo_operator import WatchIntervals
-from advisor.service.demo.story import Story
+from advisor.service.demo.story import CHAPTERS, Story
 from tests.lab.shift.orders import read_pages
+from tests.messages import Mentions
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import format_notice
 from tests.service.web.test_pages import ParsedPage
@@ -195,6 +196,27 @@ def test_verdicts_on_changes(moments: list[Moment]) -> None:
         assert all(effect in moment.read("overview", "advice").text for effect in effects[:1])
     sent = [notice["outcome"] for notice in reversed(moments[-1].notices) if notice["outcome"]]
     assert sent == outcomes == ["better", "worse", "better"]
+
+
+def test_step_during_the_stream_has_its_result_and_ends_the_backlog(moments: list[Moment]) -> None:
+    overviews = [moment.read("overview").text + moment.read("overview", "advice").text for moment in moments]
+    stages = (
+        Mentions("all reconcile workers are busy ... the backlog grows ... Set concurrency to"),
+        Mentions("it clears in ... Before the rollout"),
+        Mentions("The last change helped: ... Pods a minute"),
+        Mentions("The operator keeps up now ... Keep the settings"),
+    )
+    remaining = iter(overviews)
+    assert [stage for stage in stages if stage not in remaining] == []  # each is looked for after the one before it
+    stream, step = CHAPTERS[1:3]
+    stream_seconds = stream.seconds - stream.pause_seconds + step.seconds - step.calm_seconds
+    incident = moments[-1].incidents[-1]
+    assert stream.seconds - stream.pause_seconds < incident["last_late"] - incident["since"] < stream_seconds
+
+
+def test_banner_says_that_the_past_is_replayed_and_what_is_happening(moments: list[Moment]) -> None:
+    for moment in moments:
+        assert re.search(r"being replayed .* kuberay is in chapter \d+ of 10: ", moment.pages["overview"])
 
 
 def test_blocked_objects(moments: list[Moment]) -> None:

@@ -158,6 +158,14 @@ def test_chapters_follow_each_other_and_repeat() -> None:
     assert story.get_number(second.name) == 1
 
 
+def test_story_says_what_is_happening_also_in_the_calm_time_and_the_next_round() -> None:
+    load = replace(CHAPTERS[0], title="A load.", calm_title="It is over.", seconds=30.0, calm_seconds=10.0)
+    story = Story((load, replace(load, title="Another.", calm_title="")))
+    assert story.describe(19.0) == story.describe(story.seconds) == "chapter 1 of 2: A load."
+    assert story.describe(20.0) == "chapter 1 of 2: It is over."
+    assert story.describe(59.0) == "chapter 2 of 2: Another."
+
+
 def test_faults_are_judged_by_first_two_analyses_and_health_by_last() -> None:
     fault = replace(CHAPTERS[1], seconds=60.0, pause_seconds=5.0)
     well = replace(CHAPTERS[0], seconds=40.0)

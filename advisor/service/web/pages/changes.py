@@ -44,6 +44,7 @@ _NOTHING: Final = (
     "No change of settings yet. When concurrency, QPS, burst, a limit or the release of the operator changes, this "
     "page shows the predicted effect, and later the measured one."
 )
+_TRIAL_FIGURE: Final = "Pods a minute"
 _EFFECTS: Final = {
     Outcome.BETTER: "helped",
     Outcome.NO_CLEAR_CHANGE: "made no clear difference",
@@ -67,8 +68,10 @@ def make_verdict_span(change: Change) -> Span:
 
 
 def summarise_change(change: Change) -> str:
-    """Say what a change did, to follow "it": the verdict, and the wait before and after."""
+    """Say what a change did, to follow "it": the verdict, and the figure that gave it, before and after."""
     wait, verdict = get_wait(change), _EFFECTS[change.outcome]
+    if (rates := _format_trial_rates(change)) is not None:
+        return use_arrows(f"{verdict}: {' -> '.join(rates)} {_TRIAL_FIGURE}")
     if wait.before is None or wait.measured is None or change.outcome is Outcome.NOT_COMPARABLE:
         return verdict
     pairs = () if change.measured is None else change.measured.comparison.delays
@@ -78,13 +81,21 @@ def summarise_change(change: Change) -> str:
     return use_arrows(f"{verdict}: {about}{format_seconds(wait.before)} -> {format_seconds(wait.measured)}")
 
 
+def _format_trial_rates(change: Change) -> tuple[str, str] | None:
+    """Return the Pods a minute before and after a change during a backlog; None for any other change."""
+    trial = None if change.measured is None else change.measured.comparison.trial
+    if trial is None:
+        return None
+    return f"{60.0 * trial.before.per_second:,.0f}", f"{60.0 * trial.after.per_second:,.0f}"
+
+
 def make_view(service: Service, name: str) -> View:
     """Return the page of an operator's changes."""
     abort_if_unknown(service, name)
     now, rules = service.clock(), service.change_rules()
     changes = list_changes(service.store, name, now, rules, limit=_MAX_CHANGES)
     about = Paragraph("What each change of the operator did to the time that users wait.")
-    heads = ("time", "change", "verdict", "wait", "before", "predicted", "measured")
+    heads = ("time", "change", "verdict", "figure", "before", "predicted", "measured")
     rows = [_make_row(change, is_linked=index < _MAX_DETAILED) for index, change in enumerate(changes)]
     overview = Table("All changes", heads, rows, (4, 6)) if changes else Paragraph(_NOTHING, style="empty")
     sections = [Section("All changes", [overview], "changes")]
@@ -97,11 +108,17 @@ def make_view(service: Service, name: str) -> View:
 
 
 def _make_row(change: Change, *, is_linked: bool) -> Row:
-    wait = get_wait(change)
-    return (
+    about = (
         make_time_span(change.since),
         Span(use_arrows(change.description), link=f"change-{change.id}" if is_linked else ""),
         make_verdict_span(change),
+    )
+    if (rates := _format_trial_rates(change)) is not None:
+        before, after = rates
+        return (*about, _TRIAL_FIGURE, before, "not predicted", after)
+    wait = get_wait(change)
+    return (
+        *about,
         wait.title,
         format_seconds(wait.before),
         "not predicted" if wait.predicted is None else describe_forecast(wait.predicted),
