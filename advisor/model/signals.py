@@ -236,6 +236,7 @@ class LogSignals(msgspec.Struct, frozen=True, kw_only=True):
     commonest_error: str
     lease_losses: Signal
     has_later_leader: bool = False  # whether a process has acquired the lease since its last loss
+    longest_blocked_group: str = ""  # the worker group of `blocked_seconds_peak`, as in "gpu of RayCluster team-a/x"
 
 
 class TimeBudget(msgspec.Struct, frozen=True, kw_only=True):

@@ -53,7 +53,7 @@ def get_hint(reason: str, *, is_kuberay: bool = True) -> str:
 
 
 KEY_HEADS = ("object", "busy", "reconciles", "errors", "conflicts", "Pods created")
-PREDICTION_HEADS = ("quantity", "now", "then", "low", "high")
+PREDICTION_HEADS = ("quantity", "without the change", "with it", "low", "high")
 
 _LIMITS = frozenset({"cpu_cores", "memory_bytes"})
 _BUDGET = (

@@ -7,7 +7,7 @@ import pytest
 from advisor.advice.load_model import LoadModel
 from advisor.advice.results.arithmetic import explain_step_back, explain_value
 from advisor.advice.search import Sizing
-from advisor.model.advice import LoadKind
+from advisor.model.advice import LoadKind, Prediction
 from tests.advice.built_loads import build_capacity, build_inputs, build_kept, build_load, build_queue, list_figures
 
 CURRENT = Sizing(2.0, 100.0, 0.5)
@@ -15,9 +15,9 @@ WORKERS, QPS, CPU = Sizing(8.0, 100.0, 0.5), Sizing(2.0, 400.0, 0.5), Sizing(2.0
 ALL = Sizing(8.0, 400.0, 2.0)
 
 
-def explain(chosen, *queues, kind=LoadKind.RAYJOBS, **fields):
+def explain(chosen, *queues, kind=LoadKind.RAYJOBS, delay=None, **fields):
     kept = build_kept(build_load(*queues, **fields), kind=kind, object_count=60)
-    return explain_value(LoadModel(kept.model, build_inputs(kept), kept), CURRENT, chosen)
+    return explain_value(LoadModel(kept.model, build_inputs(kept), kept), CURRENT, chosen, delay)
 
 
 @pytest.mark.parametrize(
@@ -38,6 +38,21 @@ def explain(chosen, *queues, kind=LoadKind.RAYJOBS, **fields):
 def test_burst_has_its_work_and_the_time_for_it_with_both_values(chosen, queue, figures):
     """The burst of 60 RayJobs lasted for 100 s."""
     assert list_figures(explain(chosen, queue)) == [60, *figures]
+
+
+@pytest.mark.parametrize(
+    ("forecast", "ending"),
+    [
+        ({"then": 2.0, "simulated": True}, "only for the work ahead of it: 2 s on average."),
+        ({"then": 2.0, "condition": "if writes get no slower"}, "ahead of it: 2 s on average, at best."),
+        ({"then": 2.0}, "ahead of it: 1 s to 40 s on average."),
+        ({"then": 30.0, "simulated": True}, "A request is then expected to wait 30 s on average."),
+    ],
+)
+def test_calculation_for_a_burst_ends_with_the_forecast_that_it_explains(forecast, ending):
+    """With eight workers, all the work takes 25 s."""
+    delay = Prediction(quantity="delay_seconds_mean", unit="", now=60.0, low=1.0, high=40.0, method="", **forecast)
+    assert explain(WORKERS, build_queue(), delay=delay).endswith(ending)
 
 
 def test_burst_that_has_just_begun_has_no_calculation_since_its_size_is_not_known():

@@ -208,7 +208,9 @@ def test_contributions_are_in_terms_of_the_goal(delay_seconds, goal, seconds):
         pytest.param(keep("", IN_TIME, SHORT, {"qps": NEEDED}), {"qps": None}, {}, False, False, id="an open value"),
     ],
 )
-def test_next_limit_is_named_for_a_load_that_needs_more(load, present, values, has_limit, is_settled):
+def test_next_limit_is_named_for_a_load_that_needs_more(load, present, values, has_limit, is_settled, monkeypatch):
+    # Which limit it is, and whether the data shows one at all, is the subject of test_explanation.py.
+    monkeypatch.setattr("advisor.advice.results.choice.describe_next_limit", lambda *_: "a limit")
     advice = choose(load, given={"target": build_target(**present)}, **values).advice
     assert (bool(advice.next_limit), advice.is_settled) == (has_limit, is_settled)
 

@@ -147,20 +147,22 @@ def test_contribution_is_the_delay_without_one_change(current, seconds_without, 
     [
         pytest.param({"qps": 17.0}, USELESS, "1.7.0", 100.0, USELESS.reason, id="QPS that must stay"),
         pytest.param({"qps": 17.0}, POSSIBLE, "1.4.2", 100.0, "KubeRay 1.5", id="QPS that cannot be set"),
-        pytest.param({"qps": 100.0 / 6.0}, USELESS, "1.7.0", 100.0, "measurement", id="room for half as much again"),
-        pytest.param({"qps": 5.0}, USELESS, "1.7.0", 100.0, "measurement", id="room for much more"),
-        pytest.param({"qps": 50.0}, POSSIBLE, "1.7.0", 100.0, "measurement", id="QPS that may rise"),
-        pytest.param({"qps": 50.0}, USELESS, "1.7.0", 200.0, "measurement", id="QPS that rises"),
-        pytest.param({"qps": 50.0}, USELESS, "1.7.0", 50.0, "measurement", id="QPS that falls"),
+        pytest.param({"qps": 100.0 / 6.0}, USELESS, "1.7.0", 100.0, "", id="room for half as much again"),
+        pytest.param({"qps": 5.0}, USELESS, "1.7.0", 100.0, "", id="room for much more"),
+        pytest.param({"qps": 50.0}, POSSIBLE, "1.7.0", 100.0, "", id="QPS that may rise"),
+        pytest.param({"qps": 50.0}, USELESS, "1.7.0", 200.0, "", id="QPS that rises"),
+        pytest.param({"qps": 50.0}, USELESS, "1.7.0", 50.0, "", id="QPS that falls"),
         pytest.param({"waits_for_calls": True}, POSSIBLE, "1.7.0", 100.0, "other services", id="calls"),
         pytest.param({"keys": 8.0}, POSSIBLE, "1.7.0", 100.0, "one reconcile", id="a worker for each object"),
         pytest.param({"keys": 5.0}, POSSIBLE, "1.7.0", 100.0, "one reconcile", id="more workers than objects"),
-        pytest.param({"keys": 9.0}, POSSIBLE, "1.7.0", 100.0, "measurement", id="fewer"),
+        pytest.param({"keys": 9.0}, POSSIBLE, "1.7.0", 100.0, "", id="fewer"),
     ],
 )
 def test_next_limit_with_four_times_the_workers(figures, ruling, version, qps, limit):
     load, target = build_load(build_queue(**figures), rulings={"qps": ruling}), build_target(version=version)
-    assert limit in explanation.describe_next_limit(load.queues[0], load, Sizing(8.0, qps, math.inf), target, None)
+    text = explanation.describe_next_limit(load.queues[0], load, Sizing(8.0, qps, math.inf), target, None)
+    assert limit in text
+    assert bool(text) == bool(limit)
 
 
 def test_fully_used_server_is_the_next_limit():
@@ -199,4 +201,4 @@ def test_figure_to_watch_is_the_goal():
     ]
     advice = replace(build_advice(concurrency=8.0), goal="delay_seconds_mean")
     watch = explanation.describe_risk(advice, build_load(), predictions).watch
-    assert f"{describe_quantity(advice.goal)} (now 60 s)" in watch
+    assert f"{describe_quantity(advice.goal)} (60 s expected without the change)" in watch

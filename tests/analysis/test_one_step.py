@@ -36,7 +36,7 @@ def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulate
     values = {name: getattr(report.advice, name).value for name in bounds}
     assert all(low <= values[name] <= high for name, (low, high) in bounds.items()), values
     assert get_prediction(report, report.advice.goal).simulated is bool(simulated_pods)
-    assert report.advice.next_limit
+    assert report.advice.next_limit or "API server" in report.advice.risk.summary
 
 
 def test_forecast_that_a_full_server_breaks_has_named_its_condition():

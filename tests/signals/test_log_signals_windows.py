@@ -50,6 +50,7 @@ class TestLogSignals:
             "lease_losses": 2.0,
         }
         assert (found.throttled_kind, found.commonest_error) == ("pods", "quota exceeded")
+        assert found.longest_blocked_group == Mentions("gpu of RayCluster ... /b")
 
     def test_throttling_line_count_is_a_lower_bound(self) -> None:
         """At most one such line is written in ten seconds."""

@@ -8,13 +8,16 @@ from advisor.advice.loads.naming import name_load
 from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.explanation import count_workers
 from advisor.advice.search import Sizing
-from advisor.model.advice import Capacity
+from advisor.model.advice import Capacity, Prediction
 from advisor.model.formatting import capitalise, format_kind, format_setting, format_value
 from advisor.model.signal import Unit
 
 
-def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
-    """Return the calculation for the raised setting that limited a load most; "" if its figures give none."""
+def explain_value(model: LoadModel, current: Sizing, chosen: Sizing, delay: Prediction | None = None) -> str:
+    """Return the calculation for the raised setting that limited a load most; "" if its figures give none.
+
+    `delay` is the forecast of the load's mean operator delay with the chosen settings.
+    """
     queue = model.main_queue or next(iter(model.queues), None)
     if queue is None or model.is_unfinished:
         return ""
@@ -30,9 +33,28 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing) -> str:
     busy_share = (queue.utilisation or 1.0) if name == "concurrency" else 1.0
     work = (queue.usage[name] or 0.0) * busy_share * seconds
     unit = {"concurrency": "worker-seconds", "qps": "tokens of the client limiter", "cpu_cores": "CPU-seconds"}[name]
-    now, then = (_format_seconds(work / sizing.get(name)) for sizing in (current, chosen))
-    times = f"{now} with {_name(name, current)}, {then} with {chosen.get(name):g}"
-    return f"{capitalise(load)} {_format_number(work)} {unit}: {times}."
+    work_seconds = work / chosen.get(name)
+    before = f"{_format_seconds(work / current.get(name))} with {_name(name, current)}"
+    after = f"{_format_seconds(work_seconds)} with {chosen.get(name):g}"
+    text = f"{capitalise(load)} {_format_number(work)} {unit}. All of it takes {before}, and {after}."
+    return text if delay is None else f"{text} {_relate_to_forecast(work_seconds, delay)}"
+
+
+def _relate_to_forecast(work_seconds: float, delay: Prediction) -> str:
+    """Lead from the time for a burst's whole work to the forecast, which is the mean delay of its requests.
+
+    The two can be far apart. If work for 14 s arrives over half a minute, each request waits less than a second.
+    """
+    seconds = _format_seconds(delay.then)
+    if delay.condition:
+        mean = f"{seconds} on average, at best"
+    elif delay.simulated:
+        mean = f"{seconds} on average"
+    else:
+        mean = f"{_format_seconds(delay.low)} to {_format_seconds(delay.high)} on average"
+    if delay.then < work_seconds:
+        return f"A request waits only for the work ahead of it: {mean}."
+    return f"A request is then expected to wait {mean}."
 
 
 def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:

@@ -112,7 +112,7 @@ def make_choice(
             forecast, seconds=delay.then, low_seconds=delay.low, high_seconds=delay.high
         )
     advice = replace(_explain(advice, predictions, leading, inputs.target), actions=notes)
-    advice = upgrade_for_qps(_explain_values(advice, leading, inputs), inputs.target)
+    advice = upgrade_for_qps(_explain_values(advice, predictions, leading, inputs), inputs.target)
     is_for_backlog = method is Method.FIRST_STEP or leading.measured != current
     if inputs.backlog is not None and is_for_backlog and advice.concurrency.direction is Direction.RAISE:
         advice = replace(advice, arithmetic=explain_needed_workers(inputs.backlog, chosen, inputs))
@@ -224,14 +224,17 @@ def _lower_workers(advice: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
     return advice
 
 
-def _explain_values(advice: Advice, leading: LoadModel, inputs: AdviceInputs) -> Advice:
+def _explain_values(
+    advice: Advice, predictions: Sequence[Prediction], leading: LoadModel, inputs: AdviceInputs
+) -> Advice:
     """Return the advice with the calculation behind its values, and with a learnt capacity that bounds them."""
     capacity, chosen = inputs.capacity, Sizing.after(advice)
     if capacity is not None and 2.0 * chosen.concurrency > capacity.workers and not leading.only_polls:
         advice = replace(advice, next_limit=describe_full_server(capacity))
     if capacity is not None and lowers_workers(advice):
         return replace(advice, arithmetic=explain_step_back(capacity))
-    return replace(advice, arithmetic=explain_value(leading, inputs.current, chosen))
+    delay = next((made for made in predictions if made.quantity == DELAY), None)
+    return replace(advice, arithmetic=explain_value(leading, inputs.current, chosen, delay))
 
 
 def _explain(advice: Advice, predictions: Sequence[Prediction], leading: LoadModel, target: Target) -> Advice:

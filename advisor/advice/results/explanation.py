@@ -129,7 +129,10 @@ def list_contributions(
 def describe_next_limit(
     queue: Queue, load: Load, chosen: Sizing, target: Target, server_writes_per_second: float | None
 ) -> str:
-    """Say what limits a load with the chosen settings; the writes are given if the API server is then fully used."""
+    """Say what limits a load with the chosen settings; "" if the data does not single out one limit.
+
+    The writes are given if the API server is then fully used.
+    """
     if server_writes_per_second is not None:
         return f"The next bottleneck is the API server, at about {server_writes_per_second:,.0f} writes/s in all."
     speedups, release = queue.list_speedups(chosen), find_qps_release(target.settings)
@@ -143,7 +146,7 @@ def describe_next_limit(
         return "The next bottleneck is the latency of other services: each call occupies a reconcile worker."
     if chosen.concurrency >= (queue.keys or math.inf):
         return "The next bottleneck is the duration of one reconcile: every object has a worker."
-    return "The next bottleneck is the API server or the reconcile workers; only a measurement can show which."
+    return ""
 
 
 def describe_full_server(capacity: Capacity) -> str:
@@ -169,9 +172,9 @@ def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction])
         summary += " The Pod may need more free CPU on its node."
     goal = next((prediction for prediction in predictions if prediction.quantity == advice.goal), None)
     figure = describe_quantity(advice.goal or "queue_wait_seconds_mean")
-    now = "" if goal is None else f" (now {format_value(goal.now, 'seconds')})"
+    unchanged = "" if goal is None else f" ({format_value(goal.now, 'seconds')} expected without the change)"
     return Risk(
         summary=summary,
-        watch=f"the {figure}{now}, webhook timeouts and 429 responses",
+        watch=f"the {figure}{unchanged}, webhook timeouts and 429 responses",
         rollback={name: knob.current for name, knob in advice.knobs() if knob.moves and knob.current is not None},
     )

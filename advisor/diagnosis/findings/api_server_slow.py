@@ -101,6 +101,9 @@ def _examine(case: Case) -> Finding | None:
         return None  # nothing is delayed, and the time of a write is only inferred
     server_causes, server_figures = _server_evidence(case)
     lost = causes.excess_share(case) * case.worker_bound_seconds
+    # A short report shows only the first figures. Where the 429 responses make the finding, they have to be among them.
+    refusals = (evidence("API requests refused with 429", signals.client.too_many_requests_ratio),)
+    sheds_load = causes.server_sheds_load(case)
     return finding(
         case,
         _PAGE,
@@ -108,11 +111,12 @@ def _examine(case: Case) -> Finding | None:
         confidence=_confidence(case),
         summary=_summarise(case),
         shown=(
+            *(refusals if sheds_load else ()),
             *server_causes,
             evidence("time of a write at the API server, mean", signals.client.write_api_seconds_mean),
             evidence("API server's share of reconcile time", signals.budget.api_server),
             evidence("write latency, estimated from reconcile times", signals.client.inferred_write_seconds_mean),
-            evidence("answers 429", signals.client.too_many_requests_ratio),
+            *(() if sheds_load else refusals),
             evidence("API requests in flight, mean", signals.client.in_flight),
             *_list_known(
                 ("added API latency when many are in flight", case.queueing_seconds),

@@ -4,7 +4,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import RAYCLUSTER_SETTLE_SECONDS
-from advisor.model.finding import Confidence, Finding, FindingCode
+from advisor.model.finding import Confidence, Evidence, Finding, FindingCode
 from advisor.model.start import StartPhase, UnreadyGroup
 
 _PAGE = Page(
@@ -121,6 +121,7 @@ def _skipped_groups(case: Case) -> Finding | None:
         is_found = is_in_log
     if not is_found:
         return None
+    named = Evidence(text=f"group that was skipped longest: {log.longest_blocked_group}", origin="operator log")
     return finding(
         case,
         _PAGE,
@@ -135,6 +136,7 @@ def _skipped_groups(case: Case) -> Finding | None:
             evidence("time of clusters that differ from their spec without a pending Pod, summed", lacking),
             evidence("longest time that one cluster lacked a Pod", demand.missing_pod_seconds_max),
             evidence("clusters that differ from their spec at the same time, peak", demand.unready_clusters_peak),
+            *((named,) if is_in_log and log.longest_blocked_group else ()),
         ),
         checks=(
             check("Do pending Pods explain the wait?", evidence("Pods pending", demand.pending_pod_seconds)),

@@ -16,11 +16,11 @@ from advisor.report.document_model import Block, Chart, Code, Heading, Line, Par
 from advisor.report.summary import load_wording
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.entries import choose_patches, make_patch_code
-from advisor.report.summary.incident_wording import format_share, name_counted
+from advisor.report.summary.incident_wording import describe_objective, format_share, name_counted
 
 TITLE: Final = "Advisory report"
 SECTION: Final = "recommendation"
-_LOAD_HEADS: Final = ("load", "seen", "measured", "predicted now", "with the advice", "objective")
+_LOAD_HEADS: Final = ("load", "seen", "measured", "predicted as is", "as recommended", "objective")
 _ABOUT_LOADS: Final = (
     "Times are operator delays: the median where measured, and the mean where predicted. "
     "From metrics alone, a measured delay is a lower bound."
@@ -50,12 +50,8 @@ def make_recommendation_blocks(recommendation: Recommendation, *, has_patch: boo
         yield Heading("The loads behind it")
     yield from list_load_blocks(recommendation)
     if recommendation.days:
-        objective = recommendation.objective
-        limit = format_value(objective.delay_seconds, Unit.SECONDS)
-        yield Heading(
-            "The objective, day by day", f"{format_share(objective.ratio)} of the requests within {limit}; UTC"
-        )
-        yield make_day_table(recommendation.days, objective)
+        yield Heading("The objective, day by day", f"{describe_objective(recommendation.objective)}; UTC")
+        yield make_day_table(recommendation.days, recommendation.objective)
 
 
 def list_curve_blocks(recommendation: Recommendation) -> Iterator[Block]:

@@ -3,7 +3,7 @@
 from typing import Final
 
 from advisor.model.formatting import format_age, format_clock, format_instant, format_value
-from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Incident, RequestKind
+from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Incident, Objective, RequestKind
 from advisor.model.signal import Unit
 from advisor.report.summary.phase_wording import describe_phase_cause
 
@@ -79,13 +79,21 @@ def count_waiting(incident: Incident) -> str:
     return f"; {incident.waiting_count:,} still waiting" if incident.waiting_count and not incident.outlook else ""
 
 
+def describe_objective(objective: Objective) -> str:
+    """Write an objective out, as in "95% within 10 s, plus 0.1 s a Pod"."""
+    allowance = f", plus {objective.seconds_per_pod:g} s a Pod" if objective.seconds_per_pod else ""
+    return f"{format_share(objective.ratio)} within {objective.delay_seconds:g} s{allowance}"
+
+
 def describe_delay(delay: Delay) -> str:
     """Say how well the objective was met in a whole observation."""
-    objective = delay.objective
-    limit = format_value(objective.delay_seconds, Unit.SECONDS)
-    share, wanted = format_share(delay.met_ratio), f"The objective is {format_share(objective.ratio)}."
+    wanted = f"The objective is {describe_objective(delay.objective)}."
     if delay.origin is DelayOrigin.METRICS:
-        return f"The metrics show no delay above {limit} in {share} of the time. {wanted}"
+        late_percent = 100.0 - _round_percent_down(delay.met_ratio)
+        if not late_percent:
+            return f"The metrics show no late request. {wanted}"
+        return f"The metrics show late requests for {late_percent:g}% of the time. {wanted}"
+    share = format_share(delay.met_ratio)
     if not delay.is_met and len(delay.categories) > 1 and (worst := delay.worst) is not None:
         missed = f"{format_share(worst.met_ratio)} of {_count(worst.request_count, worst.category)}"
         return f"{missed} were in time, and {share} of all requests. {wanted}"
@@ -120,4 +128,8 @@ def name_counted(share: CategoryShare) -> str:
 
 def format_share(ratio: float) -> str:
     """Round down, so that a missed objective never looks met."""
-    return f"{int(1000.0 * ratio + 1e-9) / 10.0:g}%"
+    return f"{_round_percent_down(ratio):g}%"
+
+
+def _round_percent_down(ratio: float) -> float:
+    return int(1000.0 * ratio + 1e-9) / 10.0

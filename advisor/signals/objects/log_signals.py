@@ -8,7 +8,7 @@ import re
 from array import array
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import replace
 from typing import NamedTuple
@@ -218,6 +218,14 @@ class LogDigest:
         return _find_most_common(" ".join(text.split())[:200] for text in texts)
 
 
+def _name_longest_blocked(blocked: Mapping[tuple[Key, str], float]) -> str:
+    """Name the worker group that was skipped for the longest time; "" if none was skipped."""
+    if not blocked:
+        return ""
+    key, group = max(blocked, key=blocked.__getitem__)
+    return f"{group or 'a group'} of RayCluster {key.namespace}/{key.name}"
+
+
 def _find_most_common(texts: Iterable[str]) -> str:
     """Return the most frequent text, the last in sort order among equals; "" without any."""
     counts = Counter(texts)
@@ -277,6 +285,7 @@ def log_signals(digest: LogDigest, window: Window) -> LogSignals:
             quality=Quality.ESTIMATED,
             reason="no group was skipped" if known else unknown,
         ),
+        longest_blocked_group=_name_longest_blocked(blocked),
         control_flow_errors=count(float(round(total.control_flow_errors)), "reconcile errors that are control flow"),
         conflicts=count(float(round(total.conflicts)), "reconciles that ended in a conflict"),
         commonest_error=digest.commonest_error(window),

@@ -71,6 +71,7 @@ def test_share_of_429_responses_is_enough(ratio: float, holds: bool) -> None:
     assert (finding is not None) == holds
     if finding is not None:
         assert "429" in finding.summary
+        assert (finding.evidence[0].text, finding.evidence[0].value) == (Mentions("refused with 429"), ratio)
         assert finding.confidence is Confidence.HIGH
         assert finding.severity is Severity.CRITICAL
 

@@ -38,6 +38,14 @@ def test_missing_pods_and_skipped_group_give_high_confidence() -> None:
     assert True not in get_check_results(finding).values()
 
 
+@pytest.mark.parametrize(("seconds", "is_named"), [(250.0, True), (1.0, False)])
+def test_group_is_named_only_if_it_was_skipped_for_long(seconds: float, is_named: bool) -> None:
+    group = "gpu of RayCluster team-a/big"
+    skipped = log(blocked_seconds_peak=seconds, longest_blocked_group=group)
+    finding = must_find(CODE, case(IDLE, missing_pods(300.0), skipped))
+    assert any(group in evidence.text for evidence in finding.evidence) == is_named
+
+
 @pytest.mark.parametrize(("seconds", "holds"), [(61.0, True), (60.9, False), (None, False)])
 def test_missing_pod_time_threshold_is_configurable(seconds: float | None, holds: bool) -> None:
     finding = examine(CODE, case(IDLE, missing_pods(seconds)))

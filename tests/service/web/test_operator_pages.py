@@ -122,7 +122,8 @@ class TestOverview:
     def test_past_incident_is_listed_and_marked_but_does_not_lead(self) -> None:
         seen = page(make_world(PAST), "/operators/one")
         assert seen.text == Mentions(
-            "OK The operator keeps up now, but was late earlier ... 2 h on record ... below the objective of 95%"
+            "OK The operator keeps up now, but was late earlier ... 2 h on record ... "
+            "below the objective of 95% within 10 s, plus 0.1 s a Pod"
         )
         assert seen.rows[1][2:] == ["10 min", "A webhook does not answer", "60 RayJobs of 4 teams"]
         assert [mark["href"] for mark in read_charts(seen)[0]["marks"]] == ["/incidents/1"]

@@ -13,6 +13,7 @@ from advisor.model.signal import Window
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import load_wording
+from advisor.report.summary.incident_wording import describe_objective
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.freshness import explain_outdated
 from advisor.service.state.service_state import Service
@@ -101,6 +102,7 @@ def make_view(service: Service, name: str) -> View:
 
 def _list_days(service: Service, name: str, days: Sequence[Day], recommendation: Recommendation) -> Iterator[Block]:
     yield document.make_day_table(days, recommendation.objective)
+    yield Paragraph(f"The objective is {describe_objective(recommendation.objective)}.", is_note=True)
     now = service.clock()
     history = service.store.record.read_delay(name, Window(now - KEPT_SECONDS, now), service.options().objective)
     if history.objective_since is not None:
@@ -145,6 +147,7 @@ def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
                 note += " at best: more parallel writes than were measured" if point.is_unproven else spread
     if recommendation.status is Status.CHANGE and load.now_seconds is not None:
         figure = use_arrows(f"{format_seconds(load.now_seconds)} -> {figure}")
+        note = f"without and with the change; {note}"
     return figure, note
 
 

@@ -15,7 +15,7 @@ from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.summary.entries import make_step_blocks
-from advisor.report.summary.incident_wording import describe_account, format_share, name_counted
+from advisor.report.summary.incident_wording import describe_account, describe_objective, format_share, name_counted
 from advisor.report.summary.phase_wording import describe_outlook
 from advisor.service.record.values import DelayHistory, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
@@ -57,7 +57,9 @@ def make_view(service: Service, name: str) -> View:
     whole = Window(now - span.seconds, now)
     incidents = record.list_incidents(name, whole, limit=_MAX_MARKED_INCIDENTS)
     changes = list_changes(service.store, name, now, service.change_rules(), limit=_MAX_CHANGES)
-    window, objective = _skip_time_before_record(service, name, whole, incidents), service.options().objective
+    on_record = _skip_time_before_record(service, name, whole, incidents)
+    window = Window(min(on_record.start, now - _MIN_CHART_SECONDS), now)
+    objective = service.options().objective
     history = record.read_delay(name, window, objective)
     marks = [delay_chart.mark_incident(recorded) for recorded in incidents]
     chart = delay_chart.make_delay_chart(
@@ -66,7 +68,7 @@ def make_view(service: Service, name: str) -> View:
         [*marks[:_MAX_ROWS], *delay_chart.mark_changes(name, changes, window), *marks[_MAX_ROWS:]],
     )
     picture = layout_charts([replace(chart, width=_CHART_WIDTH, height=_CHART_HEIGHT)], "delay")
-    words = span.words if window == whole else f"{format_age(window.seconds)} on record"
+    words = span.words if on_record == whole else f"{format_age(on_record.seconds)} on record"
     if history.objective_since is not None:
         # The record knows where the figures begin, but not when the objective was changed: see `DelayHistory`.
         words = f"counted from {format_clock(format_instant(history.objective_since), now)}, for a changed objective"
@@ -96,7 +98,7 @@ def _skip_time_before_record(
     """Begin a window where the record does, so that the first minutes of a new service fill the chart."""
     observed = service.store.record.list_observed(name, Window(0.0, window.end))
     starts = [part.start for part in observed[:1]] + [recorded.incident.since for recorded in incidents[-1:]]
-    first = min(*starts, window.end - _MIN_CHART_SECONDS) if starts else window.start
+    first = min(*starts, window.end) if starts else window.start
     return Window(max(window.start, first), window.end)
 
 
@@ -137,7 +139,7 @@ def _describe_settings(status: OperatorStatus) -> str:
 def _make_share_tile(delay: Delay | None, words: str) -> Section:
     if delay is None:
         return make_tile("share", f"Requests in time, {words}", UNKNOWN, "no request was observed")
-    objective = f"{'meets' if delay.is_met else 'below'} the objective of {format_share(delay.objective.ratio)}"
+    objective = f"{'meets' if delay.is_met else 'below'} the objective of {describe_objective(delay.objective)}"
     verdict = Span(objective, "" if delay.is_met else "stale")
     share = format_share((delay.worst or delay).met_ratio)
     if delay.origin is DelayOrigin.METRICS:
