@@ -78,7 +78,8 @@ def summarise_change(change: Change) -> str:
     about = "about " if pairs and pairs[0].before.high_seconds is not None else ""  # the middle of a range
     is_harm_elsewhere = change.outcome is Outcome.WORSE and wait.measured < wait.before
     verdict += ", although the wait fell" if is_harm_elsewhere else ""
-    return use_arrows(f"{verdict}: {about}{format_seconds(wait.before)} -> {format_seconds(wait.measured)}")
+    figures = f"{about}{format_seconds(wait.before)} -> {format_seconds(wait.measured)}"
+    return use_arrows(f"{verdict}: {figures} {wait.title}")
 
 
 def _format_trial_rates(change: Change) -> tuple[str, str] | None:

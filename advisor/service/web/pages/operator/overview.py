@@ -75,7 +75,7 @@ def make_view(service: Service, name: str) -> View:
     room = "" if report is None or outdated or report.ongoing_incident else describe_room(report.poll_loads)
     sections = [
         _make_share_tile(history.delay, words),
-        _make_delay_tile(history),
+        _make_delay_tile(history, words),
         _make_advice_tile(name, None if report is None else report.recommendation, changes),
         Section(delay_chart.TITLE, [picture, Paragraph(room)], "delay", "plots"),
         Section("Incidents", list(_list_incidents(service, name, incidents, span)), "incidents", "greater"),
@@ -150,7 +150,7 @@ def _make_share_tile(delay: Delay | None, words: str) -> Section:
     return make_tile("share", f"Requests in time, {words}", share, (counted, verdict))
 
 
-def _make_delay_tile(history: DelayHistory) -> Section:
+def _make_delay_tile(history: DelayHistory, words: str) -> Section:
     delay, chart = history.delay, history.chart
     if delay is not None and delay.origin is DelayOrigin.METRICS:
         ends = (max(filter(None, values), default=0.0) for values in (chart.low_seconds, chart.high_seconds))
@@ -158,7 +158,7 @@ def _make_delay_tile(history: DelayHistory) -> Section:
         return make_tile("median", "Operator delay at its worst", figure, "a range; a watcher measures each request")
     median = format_seconds(None if delay is None else delay.median_seconds)
     note = "" if history.p95_seconds is None else f"95th percentile {format_seconds(history.p95_seconds)}"
-    return make_tile("median", "Operator delay, median", median, note)
+    return make_tile("median", f"Median operator delay, {words}", median, note)
 
 
 def _make_advice_tile(name: str, recommendation: Recommendation | None, changes: Sequence[Change]) -> Section:
