@@ -21,6 +21,7 @@ from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
 from advisor.errors import OutputError
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure
+from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.configuration.settings import Config
 from advisor.service.notifying.delivery import Sender
 from advisor.service.notifying.webhook import WebhookSettings, make_webhooks
@@ -147,6 +148,10 @@ class Advisor:
         for name, body in loops.items():
             threading.Thread(target=body, name=name, daemon=True).start()
 
+    def announce(self, operators: Sequence[OperatorSpec]) -> None:
+        """Tell the pages which kind of source each operator has, without reading the sources."""
+        self._kinds = {operator.name: operator.kind for operator in operators}
+
     def apply(self, config: Config) -> None:
         """Apply a new configuration, except address and store path.
 
@@ -180,7 +185,7 @@ class Advisor:
             comparison=config.analysis.comparison,
         )
         self._options = config.analysis
-        self._kinds = {operator.name: operator.kind for operator in config.operators}
+        self.announce(config.operators)
         self._scheduler.replace(plan.targets, config.schedule)
         self._scraping.set()
         self._watched = plan

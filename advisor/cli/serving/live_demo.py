@@ -236,6 +236,7 @@ class LiveDemo:
 
         for operator in self._operators:
             operator.serve()
+        self._advisor.announce([make_operator_spec(operator, self._intervals) for operator in self._operators])
         service = PastService(
             self._advisor.store,
             self._advisor.sink,

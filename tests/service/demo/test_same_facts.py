@@ -217,6 +217,7 @@ def test_step_during_the_stream_has_its_result_and_ends_the_backlog(moments: lis
 def test_banner_says_that_the_past_is_replayed_and_what_is_happening(moments: list[Moment]) -> None:
     for moment in moments:
         assert re.search(r"being replayed .* kuberay is in chapter \d+ of 10: ", moment.pages["overview"])
+        assert "Metrics show no objects" not in moment.pages["overview"]  # the operator has a watcher
 
 
 def test_blocked_objects(moments: list[Moment]) -> None:
