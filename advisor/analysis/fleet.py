@@ -2,7 +2,6 @@
 
 import re
 import time
-import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
@@ -13,7 +12,7 @@ from typing import Final
 import msgspec
 
 from advisor import __version__
-from advisor.analysis.engines.base import Engine, TaskOutcome, TaskTimeoutError
+from advisor.analysis.engines.base import Engine, TaskOutcome, TaskTimeoutError, list_frames
 from advisor.analysis.inputs.fleet_sources import get_observation_seconds, load_entry
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.analysis.options import Options
@@ -157,7 +156,7 @@ def describe_failure(error: BaseException) -> FleetFailure:
     """Describe an error; for a bug, include its file and line."""
     if isinstance(error, AdvisorError):
         return FleetFailure(error=error.message, where=error.where, hint=error.hint, exit_code=error.exit_code)
-    frames = traceback.extract_tb(error.__traceback__)
+    frames = list_frames(error)
     where = f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else ""
     # Ray's message is a whole traceback; its last line is the error.
     last = str(error).strip().rpartition("\n")[2].strip()[:_MAX_MESSAGE_CHARACTERS]

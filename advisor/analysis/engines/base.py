@@ -6,6 +6,7 @@ tasks and results are pickled; the function has to be importable.
 
 import pickle
 import signal
+import traceback
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
@@ -28,6 +29,7 @@ OnFinished = Callable[[int, int], None]
 """Called with the number of finished tasks and of all tasks."""
 _ALARM_INTERVAL_SECONDS = 1.0
 """Interval of further alarms, for a task that catches the first one."""
+_KEPT_FRAMES = "advisor_frames"
 
 
 class EngineUnavailableError(AdvisorError):
@@ -168,8 +170,24 @@ def _alarm(seconds: float) -> Iterator[None]:
         signal.signal(signal.SIGALRM, previous_handler)
 
 
+def list_frames(error: BaseException) -> list[traceback.FrameSummary]:
+    """Return the calls that led to an error, the innermost last; of an error from another process, those in there."""
+    kept = getattr(error, _KEPT_FRAMES, None)
+    return list(traceback.extract_tb(error.__traceback__) if kept is None else traceback.StackSummary.from_list(kept))
+
+
+def _keep_frames(error: BaseException) -> None:
+    """Copy the traceback of a bug into its error, since pickling drops a traceback. A log shows the copy as a note."""
+    if isinstance(error, AdvisorError) or not (frames := list_frames(error)):
+        return
+    setattr(error, _KEPT_FRAMES, [tuple(frame) for frame in frames])
+    error.add_note(f"It was raised in another process:\n{''.join(traceback.format_list(frames)).rstrip()}")
+
+
 def pack_outcome(outcome: TaskOutcome[object]) -> bytes:
     """Pickle an outcome. An exception that cannot be pickled is replaced by its text."""
+    if outcome.error is not None:
+        _keep_frames(outcome.error)
     try:
         data = pickle.dumps(outcome, pickle.HIGHEST_PROTOCOL)
         if outcome.error is not None:

@@ -257,8 +257,12 @@ class Recorder:
         context = replace(target.context, get_incidents=partial(self._store.record.recall, unsaved=entry.incidents))
         try:
             return started_at, replace(target, context=context).without_forecast().analyse(stop)
-        except Exception as error:  # noqa: BLE001 - the regular analysis reports it
+        except AdvisorError as error:  # the regular analysis reads the same source, and reports it
             _LOG.debug("%s: its incident was not analysed: %s", target.name, error)
+            return None
+        except Exception:  # noqa: BLE001 - a bug, which the regular analysis may never meet
+            if not stop.is_set():
+                _LOG.exception("analysis of the incident of %s", target.name)
             return None
         finally:  # an analysis that has started meanwhile does not know of this one's advice
             watch.analysed_at = target.context.clock.wall()
