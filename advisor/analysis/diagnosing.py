@@ -52,15 +52,15 @@ def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[Kno
     """Measure the operator delay, and diagnose each episode; ``recorded`` are a service's incidents."""
     observed = loaded.observed
     measure = _measure(observed, options)
-    earlier, incidents = _divide_incidents(measure, recorded, loaded.info.window)
+    window = loaded.info.window
+    scrapes = () if isinstance(observed, FactsObservation) else observed.all_scrapes
+    earlier, incidents = _divide_incidents(measure, recorded, window, scrapes[0] if scrapes else window.start)
     is_fixed = {known.incident.since: known.is_fixed for known in recorded}
-    make_case = _prepare_cases(observed, loaded.info.window, options)
-    if measure is not None and not isinstance(observed, FactsObservation) and incidents:
-        from advisor.analysis.phase_finding import PhaseFinder  # most reports have no incident, and are faster without
-
-        min_scrapes = options.thresholds.fewest_scrapes
-        finder = PhaseFinder(observed, loaded.info.window, measure, loaded.reasons, make_case, min_scrapes)
-        incidents = [found if is_fixed.get(found.since) else finder.add_phases(found) for found in incidents]
+    make_case = _prepare_cases(observed, window, options)
+    if measure is not None and (earlier or incidents):
+        add_phases = _prepare_phases(loaded, measure, make_case, options)
+        earlier = [found if is_fixed.get(found.since) else add_phases(found) for found in earlier]
+        incidents = [found if is_fixed.get(found.since) else add_phases(found) for found in incidents]
     cases, tail = _make_cases(observed, make_case, incidents, options)
     diagnoses, verdict, present = diagnose_observation(
         cases,
@@ -82,6 +82,35 @@ def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[Kno
     return Diagnosed(measure, diagnoses, verdict, decisive, present, (*earlier, *explained), diagnose_window)
 
 
+def _prepare_phases(
+    loaded: LoadedInput, measure: Measure, make_case: Callable[[Episode], Case], options: Options
+) -> Callable[[Incident], Incident]:
+    """Return a function that gives an incident its phases.
+
+    A service analyses only the time since the last rollout, and usually the phases before it are in its record. If the
+    service was down at that time, they are not. They are then judged by the samples from before the rollout.
+    """
+    from advisor.analysis.phase_finding import PhaseFinder  # most reports have no incident, and are faster without
+
+    observed, window = loaded.observed, loaded.info.window
+    assert not isinstance(observed, FactsObservation)
+    finder = PhaseFinder(observed, window, measure, loaded.reasons, make_case, options.thresholds.fewest_scrapes)
+    uncut = observed.with_earlier_time()
+    whole = uncut.whole() or window
+
+    def add_phases(incident: Incident) -> Incident:
+        judged_until = incident.phases[-1].until if incident.phases else incident.since
+        if uncut.scrapes == observed.scrapes or judged_until >= window.start:
+            return finder.add_phases(incident)
+        make_earlier_case = _prepare_cases(uncut, whole, options)
+        earlier = dataclasses.replace(
+            finder, observed=uncut, whole=whole, make_case=make_earlier_case, has_episodes=False
+        )
+        return earlier.add_phases(incident)
+
+    return add_phases
+
+
 def _measure(observed: Observation, options: Options) -> Measure | None:
     if isinstance(observed, FactsObservation):
         return None
@@ -97,22 +126,26 @@ def _add_outlook(incident: Incident, measure: Measure | None) -> Incident:
 
 
 def _divide_incidents(
-    measure: Measure | None, recorded: Sequence[KnownIncident], whole: Window
+    measure: Measure | None, recorded: Sequence[KnownIncident], whole: Window, first_scrape: float
 ) -> tuple[list[Incident], list[Incident]]:
     """Return the incidents that have just ended before the observation, and those whose cause its samples can show.
 
-    The first are from before a rollout. A service that has announced one needs its end.
+    The first are from before a rollout. A service that has announced one needs its end, and one that has recorded it
+    needs its cause. ``first_scrape`` is the Unix time of the first sample, which may lie before that rollout.
     """
     earlier, sampled = list[Incident](), list[Incident]()
     known = {entry.incident for entry in recorded}
+    unexplained = {entry.incident for entry in recorded if not entry.is_fixed}
     for incident in add_unrecorded(recorded, () if measure is None else measure.find_incidents()):
         sampled_seconds = incident.last_late - whole.start
         needed_seconds = min(_MIN_SAMPLED_SECONDS, (incident.last_late - incident.since) / 2.0)
         is_waiting = incident.waiting_count > 0 or incident.last_late >= whole.end
         goes_on = incident.until is None and (incident in known or is_waiting or sampled_seconds >= CALM_SECONDS)
+        has_just_ended = whole.end - incident.last_late < _MIN_SAMPLED_SECONDS
+        can_be_explained = incident in unexplained and incident.last_late > first_scrape
         if goes_on or sampled_seconds >= needed_seconds:
             sampled.append(incident)
-        elif whole.end - incident.last_late < _MIN_SAMPLED_SECONDS or (incident in known and sampled_seconds > 0.0):
+        elif has_just_ended or can_be_explained or (incident in known and sampled_seconds > 0.0):
             earlier.append(msgspec.structs.replace(incident, until=incident.last_late).with_phases(incident.phases))
     return earlier, sampled
 

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from advisor.delay.measure import Measure
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.causes.api_server import list_suspect_parts
 from advisor.diagnosis.engine import Diagnosis
 from advisor.diagnosis.incidents import diagnose_with_reasons, explain_time
 from advisor.diagnosis.part_reasons import can_stop_requests, select_reasons
@@ -44,7 +45,11 @@ class _Part(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class PhaseFinder:
-    """Finds the phases of the incidents in one observation; ``whole`` is the time of its samples."""
+    """Finds the phases of the incidents in one observation; ``whole`` is the time of its samples.
+
+    ``has_episodes`` means that the report diagnoses the episodes of all that time. An incident with a single cause
+    is then left to its episode.
+    """
 
     observed: "Observations"
     whole: Window
@@ -52,6 +57,7 @@ class PhaseFinder:
     reasons: Sequence[Reason]
     make_case: Callable[[Episode], Case]
     min_scrapes: int
+    has_episodes: bool = True
 
     def add_phases(self, incident: Incident) -> Incident:
         """Return an incident with its phases up to now. A new one that cannot be divided is left to its episode."""
@@ -62,13 +68,14 @@ class PhaseFinder:
         start = min((start, *rollouts))
         parts = list(self._cut(Window(start, max(start, incident.last_late)), incident))
         calm_rollouts = [time for time in rollouts if incident.until is None and time >= incident.last_late]
-        if is_new and len(parts) <= 1 and not calm_rollouts:
+        may_be_left = is_new and self.has_episodes
+        if may_be_left and len(parts) <= 1 and not calm_rollouts:
             return replace(incident, phases=())
         judged = (
             self._judge(part, incident) for part in parts if part.is_rollout or part.window.end > self.whole.start
         )
         phases = join_parts((*past, present), add_up(judged, self._lasting_seconds))
-        if is_new and len(phases) == 1 and phases[0].kind is PhaseKind.QUEUE and incident.until is not None:
+        if may_be_left and len(phases) == 1 and phases[0].kind is PhaseKind.QUEUE and incident.until is not None:
             return replace(incident, phases=())
         phases[-1] = replace(phases[-1], until=max(phases[-1].since, incident.last_late))
         for time in calm_rollouts:
@@ -88,10 +95,11 @@ class PhaseFinder:
         seconds = counted.waiting_seconds + math.copysign(added_seconds, phase.until - counted.until)
         has_ended = incident.until is not None or phase.until < incident.last_late
         if has_ended and phase.kind is PhaseKind.QUEUE and phase.cause and phase.until > self.whole.start:
-            found = self._judge(_Part(Window(phase.since, phase.until)), incident).phase
-            if found.cause is phase.cause:
+            judged = self._judge(_Part(Window(phase.since, phase.until)), incident)
+            found = judged.phase
+            if found.cause is phase.cause and not judged.loses_slow_part(phase):
                 phase = replace(found, is_rollout=phase.is_rollout, next_step=phase.next_step, command=phase.command)
-        elif has_ended and known is not None and known.reason and known.has_cause_of(phase):
+        elif has_ended and known is not None and known.is_stated and known.has_cause_of(phase):
             phase = replace(known, until=phase.until)
         return replace(phase, waiting_seconds=round(max(0.0, seconds), 3))
 
@@ -151,12 +159,15 @@ class PhaseFinder:
         gaps = self.observed.find_outages([incident.window])
         is_down = any(2.0 * gap.overlap(window.start, window.end) > window.seconds for gap in gaps)
         sampled = Window(max(window.start, self.whole.start), max(window.end, self.whole.start))
+        if not sampled.seconds:  # a rollout before the first sample still begins a phase
+            return JudgedPart(IncidentPhase(since=window.start, until=window.end, is_rollout=part.is_rollout), False)
         case = self.make_case(Episode(EpisodeKind.LOAD, sampled, "a part of an incident", is_outage=is_down))
         diagnosis = diagnose_with_reasons(case, self.reasons)
         if not (is_down or covers_most(self.measure.downtimes, window)):  # the seconds before an exit, or a handover
             diagnosis = _drop_finding(diagnosis, FindingCode.NOT_LEADER)
         is_first, do_writes_fail = window.start <= incident.since, self.observed.do_writes_fail(sampled)
         reasons = select_reasons(self.reasons, window, case, is_first=is_first, do_writes_fail=do_writes_fail)
+        reasons = [reason for reason in reasons if not self._is_minor_back_off(reason, window)]
         narrowed, before = self.measure.narrow(incident, window), self._make_case_before(incident)
         phase, _, _ = explain_time(narrowed, diagnosis, before, reasons, self.measure)
         is_sampled = len(select_scrapes(self.observed.scrapes, sampled)) >= self.min_scrapes
@@ -164,13 +175,26 @@ class PhaseFinder:
         is_too_short = phase.kind is PhaseKind.QUEUE and not (is_sampled and sampled.seconds >= LASTING_SECONDS / 2.0)
         # Metrics assume that failures last until a write succeeds; that continues a phase, but begins none.
         is_failing = phase.kind is PhaseKind.FAILING_WRITES
-        if is_too_short or (is_failing and not phase.reason and not self.observed.count_failed_writes(sampled)):
+        if is_too_short or (is_failing and not phase.is_stated and not self.observed.count_failed_writes(sampled)):
             phase = IncidentPhase(since=window.start, until=window.end)
         return JudgedPart(
             replace(phase, is_rollout=part.is_rollout),
             has_lasted=is_sampled and sampled.seconds >= self._lasting_seconds - 1.0,
             shown=frozenset(finding.code for finding in diagnosis.findings),
+            suspect_parts=list_suspect_parts(case),
         )
+
+    def _is_minor_back_off(self, reason: Reason, window: Window) -> bool:
+        """Whether the cause of a reason is gone, and most of the waiting in a window is that of later requests.
+
+        A request that began to wait after the writes had resumed has never failed, so it is in no back-off.
+        """
+        if reason.resumed_at is None:
+            return False
+        resumed_at = datetime.fromisoformat(reason.resumed_at).timestamp()
+        later = (wait for wait in self.measure.late if wait.request is not None and wait.since > resumed_at)
+        later_seconds = sum(wait.weight * window.overlap(wait.since, wait.until) for wait in later)
+        return 2.0 * later_seconds > self.measure.sum_waiting(window)
 
     def _make_case_before(self, incident: Incident) -> Case | None:
         """Return the calm time before an incident, with which its writes are compared."""

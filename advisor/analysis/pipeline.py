@@ -114,14 +114,16 @@ def _add_changes(
     report: Report, inputs: AdviceInputs, loaded: LoadedInput, options: Options, past: Past | None
 ) -> tuple[Report, AdviceInputs]:
     """Add what changes of the settings did; one with which the ongoing problem began leads the report."""
-    if past is None and not any(part.episode.is_rollout for part in report.episodes):
+    has_rollout = any(part.episode.is_rollout for part in report.episodes)
+    if past is None and not has_rollout and report.ongoing_incident is None:
         return report, inputs
     # Imported here: most reports have no change, and are faster without.
     from advisor.analysis.comparing.change_history import ChangeHistory, find_harm
-    from advisor.analysis.inputs.rollouts import get_last_rollout, name_last_rollout
+    from advisor.analysis.inputs.rollouts import get_last_rollout, name_change_of_phase, name_last_rollout
 
     history = ChangeHistory() if past is None else past.changes
     report = name_last_rollout(report, loaded, options.comparison)
+    report = name_change_of_phase(report, loaded)
     report, harmful = find_harm(report, history, get_last_rollout(loaded))
     return report, dataclasses.replace(inputs, harmful=harmful, changes=history.measured)
 

@@ -9,9 +9,10 @@ import msgspec
 from advisor.delay.measure import CALM_SECONDS, LateWait, Measure
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes import find_slow_part
+from advisor.diagnosis.causes.cpu import SIGNS_OF_SLOWNESS, is_starved_of_cpu
 from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop, name_driver
 from advisor.diagnosis.engine import Diagnosis, diagnose, is_cause, rule_for
-from advisor.diagnosis.findings import error_retries, insufficient_data, not_leader, operator_fails, resync_load
+from advisor.diagnosis.findings import cpu_limited, insufficient_data, not_leader, operator_fails, resync_load
 from advisor.diagnosis.holders import list_holders
 from advisor.diagnosis.waits import CIRCUMSTANCES, WaitCause, covers_most, explain_wait
 from advisor.knowledge.logs import is_server_error
@@ -76,7 +77,7 @@ def _recall(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequenc
     """Return an incident with what this observation has of its leading phase."""
     phase = incident.leading_phase
     diagnosis = _choose_diagnosis(Window(phase.since, phase.until), diagnoses)
-    reason = next((reason for reason in reasons if _is_stated_in(reason, phase)), None)
+    reason = _find_reason(phase, reasons)
     finding = phase.finding or next((found for found in diagnosis.findings if found.code is phase.cause), None)
     if reason is not None:
         finding = make_stated_finding(reason, finding)
@@ -87,10 +88,23 @@ def _recall(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequenc
     return Explained(incident, finding, diagnosis, reason)
 
 
-def _is_stated_in(reason: Reason, phase: IncidentPhase) -> bool:
-    if phase.reason_kind is not reason.kind or get_finding_code(reason) is not phase.cause:
-        return False
-    return reason.meaning == phase.reason or (reason.message == phase.quote and reason.retry_by is None)
+def _find_reason(phase: IncidentPhase, reasons: Sequence[Reason]) -> Reason | None:
+    """Return the reason that a phase was explained by, if this observation still has it.
+
+    A reason quotes its first object, which may be another one by now. So if no reason has the phase's quote, the only
+    reason of the phase's kind is taken. A reason whose objects just await their retry explains only a back-off.
+    """
+    alike = [
+        reason
+        for reason in reasons
+        if reason.kind is phase.reason_kind
+        and get_finding_code(reason) is phase.cause
+        and (reason.retry_by is None or phase.kind is PhaseKind.BACK_OFF)
+    ]
+    quoted = [reason for reason in alike if reason.message == phase.quote]
+    if quoted:
+        return quoted[0]
+    return alike[0] if len(alike) == 1 else None
 
 
 def diagnose_with_reasons(case: Case, reasons: Sequence[Reason]) -> Diagnosis:
@@ -181,7 +195,12 @@ def explain_time(
     reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
     reason = _choose_reason(incident, case, reasons, wait, is_down=is_down)
     words = "" if reason is None else reason.meaning
-    if _has_lost_lease(incident, case, causes, is_down=is_down) and (reason is None or reason.kind not in _OWN_EXITS):
+    has_lost_lease = _has_lost_lease(incident, case, causes, is_down=is_down)
+    may_be_slow = reason is None or reason.kind in SIGNS_OF_SLOWNESS
+    is_starved = (is_down or has_lost_lease) and may_be_slow and is_starved_of_cpu(case)
+    if is_starved:
+        finding, reason, words, wait = cpu_limited.describe_starvation(case), None, "", WaitCause(None)
+    elif has_lost_lease and (reason is None or reason.kind not in _OWN_EXITS):
         finding, reason, words, wait = not_leader.describe_loss(case), None, not_leader.LOST_LEASE, WaitCause(None)
     elif reason is not None:
         code, wait = get_finding_code(reason), WaitCause(None, worker_time=wait.worker_time if reason.loops else None)
@@ -199,7 +218,7 @@ def explain_time(
     phase = IncidentPhase(
         since=window.start,
         until=window.end,
-        kind=_find_kind(finding, reason, wait),
+        kind=PhaseKind.DOWN if is_starved else _find_kind(finding, reason, wait),
         waiting_seconds=0.0 if measure is None else round(measure.sum_waiting(window), 3),
         cause=None if is_open else finding.code,
         reason=words,
@@ -245,7 +264,7 @@ def _find_kind(finding: Finding, reason: Reason | None, wait: WaitCause) -> Phas
         return PhaseKind.DOWN
     if reason is not None and not reason.loops:
         return PhaseKind.BACK_OFF if reason.retry_by else PhaseKind.FAILING_WRITES
-    return PhaseKind.FAILING_WRITES if wait.account == error_retries.FAILING_WRITES else PhaseKind.QUEUE
+    return PhaseKind.FAILING_WRITES if wait.is_for_failing_writes else PhaseKind.QUEUE
 
 
 def _choose_diagnosis(window: Window, diagnoses: Sequence[Diagnosis]) -> Diagnosis:

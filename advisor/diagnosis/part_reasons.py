@@ -30,7 +30,7 @@ def select_reasons(
 
     def applies(reason: Reason) -> bool:
         if reason.is_operator:
-            return is_first or not _is_exit_before(reason, window, case)
+            return is_first or not _is_failure_before(reason, window, case)
         # Objects that were woken still state their last failure while they queue. Those in back-off are in no queue.
         is_in_back_off = reason.object_count > 2.0 * case.waiting_peak
         return bool(reason.loops) or is_in_back_off or (do_writes_fail and reason.retry_by is None)
@@ -39,12 +39,18 @@ def select_reasons(
     return list(filter(applies, then))
 
 
-def _is_exit_before(reason: Reason, window: Window, case: Case) -> bool:
-    """Whether one process has run throughout a part; its Pod goes on showing the last exit for minutes."""
+def _is_failure_before(reason: Reason, window: Window, case: Case) -> bool:
+    """Whether one process has run throughout a part, and a failure of the operator is from before it.
+
+    The operator's Pod goes on showing its last exit for minutes, and with it the last error of its log. A kill or crash
+    is over once the new process is ready. An error is over if the operator reconciles and has not repeated that error.
+    """
     started_at = get_process_start(case)
-    if reason.kind not in EXITS or started_at is None or started_at > window.start + _SKEW_SECONDS:
+    if started_at is None or started_at > window.start + _SKEW_SECONDS:
         return False
-    return reason.last_seen <= format_instant(started_at + RECOVERY_SECONDS)
+    if reason.kind in EXITS:
+        return reason.last_seen <= format_instant(started_at + RECOVERY_SECONDS)
+    return reason.last_seen <= format_instant(window.start) and case.reconciles > 0.0
 
 
 def _restate(reason: Reason) -> Reason:

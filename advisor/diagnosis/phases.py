@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from advisor.diagnosis.causes.cpu import SIGNS_OF_SLOWNESS
 from advisor.model.finding import FindingCode
 from advisor.model.phase import IncidentPhase, PhaseKind
 from advisor.reasons.holds import BACKOFF_SECONDS
@@ -27,6 +28,13 @@ class JudgedPart(NamedTuple):
     phase: IncidentPhase
     has_lasted: bool = True  # it is long enough to show a queue's cause
     shown: frozenset[FindingCode] = frozenset()  # all its findings, whatever their severity
+    suspect_parts: frozenset[str] | None = None  # of the API server, those that it does not clear; None means all
+
+    def loses_slow_part(self, known: IncidentPhase) -> bool:
+        """Whether it omits the webhook or priority level that a phase names, without any figure that clears it."""
+        if not known.slow_part or self.phase.slow_part:
+            return False
+        return self.suspect_parts is None or known.slow_part in self.suspect_parts
 
 
 def add_up(parts: Iterable[JudgedPart], lasting_seconds: float) -> Iterator[JudgedPart]:
@@ -49,14 +57,16 @@ def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> 
     Only that phase can change; the others are past.
     """
     joined = list(phases)
+    reported = {(phase.since, phase.cause) for phase in phases if phase.cause is not None}
     for part in parts:
         present, found = joined[-1], part.phase
+        was_reported = (present.since, present.cause) in reported
         if not _begins_phase(present, part):
-            joined[-1] = _continue(present, found)
-        elif found.since <= present.since or _is_lead_in(present, found):
+            joined[-1] = _continue(present, part)
+        elif found.since <= present.since or (_is_lead_in(present, found) and not was_reported):
             joined[-1] = replace(found, since=present.since, is_rollout=present.is_rollout or found.is_rollout)
         elif len(joined) > 1 and _is_pause(joined[-2], present, found):
-            joined[-2:] = [_continue(joined[-2], found)]
+            joined[-2:] = [_continue(joined[-2], part)]
         else:
             joined[-1:] = [replace(present, until=found.since), found]
     return joined
@@ -86,21 +96,42 @@ def _has_other_cause(present: IncidentPhase, part: JudgedPart) -> bool:
     return new not in BACKLOG_CAUSES and (old in BACKLOG_CAUSES or new not in present.findings)
 
 
-def _continue(present: IncidentPhase, found: IncidentPhase) -> IncidentPhase:
+def _continue(present: IncidentPhase, part: JudgedPart) -> IncidentPhase:
     """Return a phase up to the end of a part. It takes the newer evidence for its cause, unless that says less."""
-    if found.kind is not present.kind or found.cause is None or (present.reason and not found.reason):
-        return replace(present, until=found.until)
-    is_named_better = present.kind is PhaseKind.DOWN and (found.reason or present.cause is FindingCode.OPERATOR_FAILS)
-    if present.cause not in (None, found.cause) and not is_named_better:
+    found = part.phase
+    if not _has_better_evidence(present, part):
         return replace(present, until=found.until)
     step = (present.next_step, present.command) if present.cause is found.cause else ("", "")
     return replace(found, since=present.since, is_rollout=present.is_rollout, next_step=step[0], command=step[1])
 
 
+def _has_better_evidence(present: IncidentPhase, part: JudgedPart) -> bool:
+    """Whether a part that continues a phase explains that phase at least as well as the phase does itself."""
+    found = part.phase
+    if found.kind is not present.kind or found.cause is None:
+        return False
+    if present.kind is PhaseKind.DOWN:
+        return _rank_downtime(found) >= _rank_downtime(present)
+    has_lost_detail = (present.is_stated and not found.is_stated) or part.loses_slow_part(present)
+    return present.cause in (None, found.cause) and not has_lost_detail
+
+
+def _rank_downtime(phase: IncidentPhase) -> int:
+    """Return how much a phase says about why the operator is down; a higher number says more.
+
+    An operator that is starved of CPU first falls silent, then loses its lease and exits. Each of these is true of some
+    part of that time, but only the CPU limit tells the reader what to change.
+    """
+    if phase.reason_kind is not None and phase.reason_kind not in SIGNS_OF_SLOWNESS:
+        return 3
+    if phase.cause is FindingCode.CPU_LIMITED:
+        return 2
+    return 1 if phase.is_stated else 0
+
+
 def _is_lead_in(present: IncidentPhase, found: IncidentPhase) -> bool:
-    """Whether a phase was only the time until the next one showed: it is short, and nothing was said about it."""
-    is_short = found.since - present.since < LASTING_SECONDS
-    return is_short and present.kind is PhaseKind.QUEUE and (present.cause is None or not present.next_step)
+    """Whether a phase is so short a queue that it may only have been the time until the next phase showed."""
+    return present.kind is PhaseKind.QUEUE and found.since - present.since < LASTING_SECONDS
 
 
 def _is_pause(before: IncidentPhase, present: IncidentPhase, found: IncidentPhase) -> bool:

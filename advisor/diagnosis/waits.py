@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.causes import are_workers_held, find_slow_part, write_seconds
+from advisor.diagnosis.causes import are_workers_held, find_slow_part, server_sheds_load, write_seconds
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.findings import error_retries, workers_saturated
 from advisor.diagnosis.holders import describe_work, find_holders
@@ -50,6 +50,7 @@ class WaitCause(NamedTuple):
     finding: Finding | None
     account: str = ""
     worker_time: WorkerTime | None = None
+    is_for_failing_writes: bool = False
 
 
 def covers_most(parts: Sequence[Window], whole: Window) -> bool:
@@ -65,7 +66,8 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     retries = next((found for found in causes if found.code is FindingCode.ERROR_RETRIES), None)
     do_retries_lead = retries is not None and retries is first
     if covers_most(case.signals.failing_writes, incident.window) and (do_retries_lead or not is_mostly_queued):
-        return WaitCause(retries or error_retries.describe_failing_writes(case), error_retries.FAILING_WRITES)
+        failures = retries or error_retries.describe_failing_writes(case)
+        return WaitCause(failures, error_retries.FAILING_WRITES, is_for_failing_writes=True)
     if late is None or case.episode.is_outage or (time := account_for(late, case.signals)) is None:
         return WaitCause(first)
     if _bound_seconds(late) < _MIN_QUEUE_SHARE * incident.delay_seconds:
@@ -76,7 +78,9 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     finding = _choose_for_queue(time, during, before, causes)
     if finding is not None and finding.code is FindingCode.WORKERS_SATURATED and finding.subject != late.controller:
         finding = workers_saturated.describe_shortage(case, late) if case.has_backlog(late) else None
-    account = describe_polls(time.polls) if time.polls and _do_polls_fill(time, case) else describe_time(time)
+    is_server_slow = finding is not None and finding.code is FindingCode.API_SERVER_SLOW
+    are_polls_the_load = _do_polls_fill(time, case) and not is_server_slow
+    account = describe_polls(time.polls) if time.polls and are_polls_the_load else describe_time(time)
     if (part := find_slow_part(case)) is not None and time.get("api_server").high >= _MOST:
         account = f"{account} API requests were held up by {part.subject}.".lstrip()
     if finding is not None and rule_for(finding.code).is_about_waits:
@@ -127,11 +131,19 @@ def _choose_for_queue(
         if found.code in _PURPOSES and time.get(_PURPOSES[found.code]).low >= _MOST:
             return found
     possible = [found for found in causes if _is_possible(found, time, case)]
+    # Suppose that a script scales one RayCluster up and down, and a webhook makes each of its Pods slow. Most of the
+    # time is then spent in API requests, but the other objects wait because that one RayCluster holds the worker.
+    shortage = next((found for found in possible if found.code is FindingCode.WORKERS_SATURATED), None)
+    is_held_by_hot_key = shortage is not None and time.get(Purpose.HOT_KEY).low >= _MOST
+    if is_held_by_hot_key and not server_sheds_load(case):
+        possible = [found for found in possible if found.code is not FindingCode.API_SERVER_SLOW]
     # Without a shortage of workers among them, a rule has refuted that with evidence of its own, such as 429.
     chosen = min(
         possible, key=lambda found: (found.code in CIRCUMSTANCES, not _is_shown(found, time, case)), default=None
     )
     if chosen is None or chosen.code is not FindingCode.WORKERS_SATURATED or _do_polls_fill(time, case):
+        return chosen
+    if is_held_by_hot_key:
         return chosen
     server = next((found for found in during.findings if found.code is FindingCode.API_SERVER_SLOW), None)
     if server is None or before is None or not _is_possible(server, time, case):
@@ -154,7 +166,9 @@ def _is_possible(finding: Finding, time: WorkerTime, case: Case) -> bool:
 def _is_shown(finding: Finding, time: WorkerTime, case: Case) -> bool:
     """Whether the account leaves no other reading than a possible finding."""
     if finding.code is FindingCode.API_SERVER_SLOW:
-        return time.get("external").high < _MOST and not _do_polls_fill(time, case)
+        # Polls that write a status also fill the workers when writes are slow. The slow writes are the cause then.
+        is_measured = time.get("api_server").low >= _MOST
+        return time.get("external").high < _MOST and (is_measured or not _do_polls_fill(time, case))
     if finding.code is FindingCode.EXTERNAL_CALL_SLOW and time.polls is not None and _do_polls_fill(time, case):
         # Quick polls are spent in the dashboards too. Their number is the cause then, unless a few of them hang.
         return time.polls.poll_seconds >= case.thresholds.slow_write_seconds or _do_some_hang(time, case)

@@ -20,7 +20,7 @@ class PhaseKind(enum.StrEnum):
     QUEUE = "queue"
     FAILING_WRITES = "failing-writes"
     BACK_OFF = "back-off"  # writes succeed again, but those that failed await their retry
-    DOWN = "down"  # the operator does not run, or does not lead
+    DOWN = "down"  # the operator does not run, does not lead, or gets too little CPU to answer
 
 
 class IncidentPhase(msgspec.Struct, frozen=True, kw_only=True):
@@ -48,6 +48,11 @@ class IncidentPhase(msgspec.Struct, frozen=True, kw_only=True):
     def is_new_rollout(self) -> bool:
         """Whether it began with a rollout, too recently to have a cause."""
         return self.is_rollout and self.cause is None and self.until - self.since < _MEASURING_SECONDS
+
+    @property
+    def is_stated(self) -> bool:
+        """Whether its cause is a failure that Kubernetes or the operator has stated, or the loss of the lease."""
+        return self.reason_kind is not None or self.cause is FindingCode.NOT_LEADER
 
     def has_cause_of(self, other: "IncidentPhase") -> bool:
         """Whether both call for the same action. A stated reason and its effect on the figures do."""

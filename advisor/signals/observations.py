@@ -9,6 +9,7 @@ from itertools import pairwise, starmap
 import msgspec
 
 from advisor.delay.measure import CALM_SECONDS
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
 from advisor.model.incident import Request
 from advisor.model.inputs.change import Rollout, list_changed_values
@@ -34,7 +35,7 @@ from advisor.signals.metrics.time_budget import inferred_write_seconds, time_bud
 from advisor.signals.metrics.timeline import make_timeline
 from advisor.signals.objects.log_signals import LogDigest, log_signals, missing_external_signals
 from advisor.signals.objects.object_timeline import ObjectTimeline
-from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.operator_signals import CpuResize, OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
 from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries
@@ -63,6 +64,8 @@ from advisor.signals.work.history import KeyTotals, namespace_loads, sum_totals
 _MAX_STARTS = 20
 _MAX_KEYS = 20
 _LOOP_SHARE_SECONDS = 300.0
+_STEADY_CPU_SECONDS = 300.0
+"""For how long the operator is assumed to need about as much CPU as it did in the same time before."""
 
 
 class Observations:
@@ -214,6 +217,36 @@ class Observations:
             recent.starts = [time for time in self.starts if time >= start]
         return recent
 
+    def with_earlier_time(self) -> "Observations":
+        """Return the observations with the time that `since_rollout` has cut off."""
+        whole = copy(self)
+        whole.scrapes = self.all_scrapes
+        whole.rollouts = self.all_rollouts
+        whole.starts = self._instances.starts()
+        return whole
+
+    @cached_property
+    def resizes(self) -> list[Rollout]:
+        """The changes of the CPU or memory limit that the operator's process has lived through, in order."""
+
+        def has_restarted(time: float) -> bool:
+            return any(abs(rollout.time - time) <= USUAL_HANDOVER_SECONDS for rollout in self.sampled_rollouts)
+
+        changes = list(self.pod_settings.list_limit_changes()) or self._process.list_limit_changes()
+        return sorted((change for change in changes if not has_restarted(change.time)), key=lambda change: change.time)
+
+    def _find_cpu_resize(self, window: Window) -> CpuResize | None:
+        """Return the change of the CPU limit that holds in most of a window, if the window begins soon after it."""
+        middle = (window.start + window.end) / 2.0
+        earlier = [resize for resize in self.resizes if resize.time <= middle]
+        last = next((resize for resize in reversed(earlier) if resize.settings[0].setting == "cpu_cores"), None)
+        if last is None or window.start > last.time + _STEADY_CPU_SECONDS:
+            return None
+        used_cores = self._process.measure_cpu_cores(Window(last.time - _STEADY_CPU_SECONDS, last.time))
+        if used_cores is None:
+            return None
+        return CpuResize(limit_cores=float(last.settings[0].after), used_cores=used_cores)
+
     def _find_rollouts(self) -> list[Rollout]:
         """Return the process starts before and after which the metrics show different settings."""
         whole = self.whole()
@@ -319,6 +352,8 @@ class Observations:
             lacking_workers=self._objects.find_lacking_workers(window.end),
             failing_writes=self.failing_writes,
             lost_leases=self._lost_leases,
+            throttled_time_share=self._process.measure_throttled_share(window),
+            cpu_resize=self._find_cpu_resize(window),
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_signals(measured, self.stated)

@@ -35,6 +35,13 @@ class LackingWorkers(msgspec.Struct, frozen=True):
     wanted_count: int
 
 
+class CpuResize(msgspec.Struct, frozen=True, kw_only=True):
+    """A change of the running operator's CPU limit: the new limit, and what the operator used before."""
+
+    limit_cores: float
+    used_cores: float
+
+
 class SavedMetrics(msgspec.Struct, frozen=True, kw_only=True):
     """What saved scrapes show besides their facts. People filter them, so a share may lack its total."""
 
@@ -65,6 +72,8 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     logged_throttling: LoggedThrottling | None = None
     profile: Profile = KUBERAY
     restart_times: tuple[float, ...] = ()  # without rollouts
+    throttled_time_share: float | None = None  # of the window, the CFS periods in which the CPU quota was used up
+    cpu_resize: CpuResize | None = None  # if the window begins in the minutes after one
     work: dict[str, ControllerWork] = msgspec.field(default_factory=dict)
     failing_writes: tuple[Window, ...] = ()  # times of the whole observation in which many got 5xx or no answer
     # By namespace and name, at the window's end.

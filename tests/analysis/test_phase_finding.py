@@ -8,22 +8,27 @@ from msgspec.structs import replace
 from advisor import Options
 from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
+from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
+from advisor.analysis.pipeline import make_report
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.inputs.source_data import Setup
+from advisor.model.phase import IncidentPhase
 from advisor.model.reason import ReasonKind
 from advisor.model.report import SourceInfo
+from advisor.report.summary import make_summary
 from tests.diagnosis.test_incidents import stated
 from tests.diagnosis.test_phases import BUSY
 from tests.signals.builders import observations, series
 from tests.signals.test_estimated_outages import drop, failed_scrapes, writes
 from tests.signals.test_operator_delay import TIMES, during, queue
+from tests.support import UNSIMULATED
 
 LAST = len(TIMES) - 1
 BACKLOG = queue("raycluster", depth=during(5, LAST, 60))
 
 
-def follow(found, *, until=LAST, known=None, reasons=()):
-    """The incident in the samples up to a scrape."""
+def load(found, *, until=LAST, reasons=()):
+    """The samples up to a scrape."""
     cut = [
         series(one.name, one.labels, samples)
         for one in found
@@ -31,7 +36,12 @@ def follow(found, *, until=LAST, known=None, reasons=()):
     ]
     observed = observations(cut, setup=Setup(end=TIMES[until]))
     info = SourceInfo(kind="recording", samples=1, log_lines=0, object_changes=0, window=observed.whole())
-    loaded = LoadedInput("operator", observed, (), info, reasons=reasons)
+    return LoadedInput("operator", observed, (), info, reasons=reasons)
+
+
+def follow(found, *, until=LAST, known=None, reasons=()):
+    """The incident in the samples up to a scrape."""
+    loaded = load(found, until=until, reasons=reasons)
     (incident,) = diagnose_input(loaded, Options()).incidents
     if known is not None:
         recorded = KnownIncident(incident.with_phases(known.phases))
@@ -138,3 +148,61 @@ def test_failure_that_queued_objects_still_state_is_over_when_writes_pass(failin
     creations = (writes("POST", "500", during(18, failing_until, 50)), writes("POST", "201", [40] * len(TIMES)))
     reason = stated(ReasonKind.WEBHOOK_UNREACHABLE, since=TIMES[18], object_count=object_count)
     assert list_kinds(follow((*BACKLOG, *creations), reasons=(reason,))) == kinds
+
+
+@pytest.mark.parametrize("late_until", [19, 20, LAST], ids=["ends before", "ends with the rollout", "goes on"])
+def test_phases_before_a_rollout_are_found_although_no_analysis_ran_before_it(late_until):
+    backlog = queue("raycluster", depth=during(2, late_until, 60))
+    whole = load(roll_out((*drop(backlog, 10, 15), failed_scrapes(10, 15))))
+    (single,) = diagnose_input(whole, Options()).incidents
+    recorded = KnownIncident(single.with_phases([IncidentPhase(since=single.since, until=single.since)]))
+    recent = start_at_last_rollout(whole, NO_HISTORY, min_scrapes=5)
+    assert recent.info.window.start >= 590
+    (incident,) = diagnose_input(recent, Options(), [recorded]).incidents
+    assert list_kinds(incident)[:2] == ["queue", "down"]
+    assert incident.phases[1].cause == "operator-fails"
+
+
+def resize(limit_cores, *, used_cores=0.2):
+    """A CPU limit that changes from 0.5 cores at the last scrape before the operator stops answering."""
+    limits = dict(zip(TIMES, during(19, LAST, limit_cores, usual=0.5), strict=True))
+    return (
+        series("kube_pod_container_resource_limits", {"container": "kuberay-operator", "resource": "cpu"}, limits),
+        series("process_cpu_seconds_total", {}, {time: used_cores * time for time in TIMES[:20]}),
+    )
+
+
+def throttle(periods_per_scrape):
+    totals = dict(zip(TIMES, accumulate(during(20, LAST, periods_per_scrape)), strict=True))
+    return series("container_cpu_cfs_throttled_periods_total", {"container": "kuberay-operator"}, totals)
+
+
+SILENT = (*drop(BACKLOG, 20, LAST), failed_scrapes(20, LAST))
+
+
+@pytest.mark.parametrize(
+    ("evidence", "cause"),
+    [
+        pytest.param((throttle(300),), "cpu-limited", id="it is throttled all the time"),
+        pytest.param(resize(0.015), "cpu-limited", id="its limit was cut far below its use"),
+        pytest.param(resize(0.3), "operator-fails", id="its new limit is above its use"),
+        pytest.param((*resize(0.015), throttle(0)), "operator-fails", id="the kubelet shows that it does not run"),
+    ],
+)
+def test_operator_that_does_not_answer_may_be_starved_of_cpu(evidence, cause):
+    assert follow((*SILENT, *evidence), until=26).cause == cause
+
+
+@pytest.mark.parametrize(("limit_cores", "is_blamed"), [(0.015, True), (0.3, False)])
+def test_change_with_which_the_present_phase_began_leads_the_report(limit_cores, is_blamed):
+    summary = make_summary(make_report(load((*SILENT, *resize(limit_cores)), until=26), UNSIMULATED))
+    assert summary.headline.startswith("The CPU limit changed from 0.5 cores to ") is is_blamed
+    assert ("during this incident" in summary.headline) is is_blamed
+    assert summary.next_step.startswith("Go back") is is_blamed
+
+
+def test_restart_after_a_resize_is_no_rollout():
+    starts = series("process_start_time_seconds", {}, {time: 800.0 if time > 800 else -999.0 for time in TIMES})
+    history = SettingsHistory({"cpu_cores": 0.015}, changed_at=TIMES[20])
+    recent = start_at_last_rollout(load((*BACKLOG, *resize(0.015), starts)), history, min_scrapes=5)
+    assert not recent.observed.rollouts

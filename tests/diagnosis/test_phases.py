@@ -149,3 +149,26 @@ def test_phases_follow_each_other_without_a_gap_and_keep_all_waiting(drawn):
     assert phases[-1] == joined[-1]
     assert sum(found.waiting_seconds for found in phases) == time
     assert len(phases) <= 30
+
+
+@pytest.mark.parametrize(
+    ("suspect_parts", "is_named"),
+    [
+        pytest.param(frozenset({"the webhook"}), True, id="it is as slow as before"),
+        pytest.param(None, True, id="the API server was not read"),
+        pytest.param(frozenset(), False, id="it is quick now"),
+    ],
+)
+def test_webhook_stays_named_until_its_own_time_clears_it(suspect_parts, is_named):
+    later = part(300, 400, SLOW)._replace(suspect_parts=suspect_parts)
+    (joined,) = join_parts([phase(0, 300, SLOW, slow_part="the webhook")], [later])
+    assert (joined.until, joined.slow_part) == (400, "the webhook" if is_named else "")
+
+
+def test_cpu_limit_stays_the_cause_of_a_downtime_when_the_lease_is_lost_but_not_after_a_kill():
+    starved = phase(0, 200, CPU, kind=PhaseKind.DOWN)
+    assert join(phase(0, 60, FAILS), part(60, 200, CPU, kind=PhaseKind.DOWN)) == [(0, CPU)]
+    assert join(starved, part(200, 260, FindingCode.NOT_LEADER, kind=PhaseKind.DOWN), part(260, 300, FAILS)) == [
+        (0, CPU)
+    ]
+    assert join(starved, part(200, 260, MEMORY, **KILLED)) == [(0, MEMORY)]

@@ -133,3 +133,15 @@ def test_room_is_given_in_running_jobs_once_polls_matter(workers, ending):
     room = describe_room([replace(load, workers=workers)])
     assert room.endswith(ending)
     assert bool(room) == bool(ending)
+
+
+@pytest.mark.parametrize(
+    ("purpose", "cause"), [(Purpose.HOT_KEY, "workers-saturated"), (Purpose.CHANGES, "api-server-slow")]
+)
+def test_slow_writes_are_not_the_cause_if_one_object_takes_most_of_the_time(purpose, cause):
+    slow = builders.loaded_client(write_api_seconds_mean=0.5, write_requests_per_second=2.0)
+    usual = builders.client(write_api_seconds_mean=0.02, write_requests_per_second=2.0)
+    clusters = builders.saturated("raycluster", window=DURING, workers=1.0)
+    work = ControllerWork(seconds={purpose: 84.0}, reconciles=100.0)
+    case = with_signals(builders.case(clusters, slow, window=DURING), work={"raycluster": work})
+    assert explain(calm(BEFORE, usual), case).cause == cause

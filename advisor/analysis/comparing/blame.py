@@ -9,6 +9,7 @@ from advisor.advice.changes import advise_going_back
 from advisor.advice.patches import Target
 from advisor.advice.values import get_present_values, list_numbers, rank_value
 from advisor.diagnosis.engine import is_cause
+from advisor.diagnosis.phases import BACKLOG_CAUSES, LASTING_SECONDS
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, KUBERAY, get_profile
 from advisor.model.advice import Patch
@@ -36,6 +37,9 @@ _AFTER_RAISING: Final = dict.fromkeys(
 """The findings that raising a setting can cause, because the operator then does more at the same time."""
 _NEVER_BY_CHANGE: Final = frozenset({Code.BOTTLENECK_ELSEWHERE, Code.RESYNC_LOAD})
 """Never blamed on a change: causes outside the operator, and the resync that follows every restart."""
+_MAX_ONSET_SECONDS: Final = 300.0
+"""How soon after a change a phase has to begin. Assumed: during an incident the operator is under load, so a setting
+that is too low shows as soon as the new process has taken over and a cause can be judged."""
 
 
 class Installation(NamedTuple):
@@ -86,6 +90,38 @@ def find_caused(
         if finding.code in possible and is_new and not is_cleared_by_delay:
             return finding
     return None
+
+
+def find_phase_cause(report: Report, change: CausingChange) -> Finding | None:
+    """Return the cause of the ongoing incident's present phase, if that began after a change which lowered a setting.
+
+    During an incident the operator's state cannot get more severe, and no loads can be compared. The evidence is the
+    new cause instead: the CPU limit is cut, and from then on the CPU limit throttles the operator. A mere backlog is
+    no such evidence, since any earlier phase leaves one. A raised setting is judged by its trial.
+    """
+    if (incident := report.ongoing_incident) is None:
+        return None
+    phases = incident.list_phases()
+    # A phase begins with the whole part of the time in which its cause first showed, so maybe before the change.
+    before = [phase for phase in phases if phase.since < change.time - LASTING_SECONDS]
+    cause = phases[-1].cause
+    if cause is None or cause in BACKLOG_CAUSES or cause not in _list_possible(change, ran_well=True):
+        return None
+    is_new = not any(cause in (phase.cause, *phase.findings) for phase in before[-1:])
+    begins = [phase.since for phase in phases[len(before) :] if phase.cause is cause]
+    has_followed = bool(begins) and begins[0] <= change.time + _MAX_ONSET_SECONDS
+    return report.findings[0] if is_new and has_followed and report.findings[0].code is cause else None
+
+
+def can_fix(settings: Sequence[ChangedSetting], code: Code) -> bool:
+    """Whether a change can fix a finding: that is so if the opposite change can cause it, or a release ends a crash."""
+    if code in _CRASHES and any(changed.setting == RELEASE for changed in settings):
+        return True
+    for name, before, after in list_numbers(settings):
+        fixed = _AFTER_LOWERING if rank_value(after) > rank_value(before) else _AFTER_RAISING
+        if code in fixed.get(name, ()):
+            return True
+    return False
 
 
 def _list_possible(change: CausingChange, *, ran_well: bool) -> set[Code]:

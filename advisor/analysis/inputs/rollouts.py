@@ -10,11 +10,12 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from advisor.analysis.comparing.blame import find_caused, get_own_severity, lead_with_change
+from advisor.analysis.comparing.blame import find_caused, find_phase_cause, get_own_severity, lead_with_change
 from advisor.analysis.comparing.delays import has_always_risen
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import is_other_release
+from advisor.model.finding import Severity
 from advisor.model.inputs.change import CausingChange, list_changed_values
 from advisor.model.report import Report
 from advisor.model.signal import Window
@@ -72,6 +73,35 @@ def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRule
     return report if finding is None else lead_with_change(report, finding, change)
 
 
+def name_change_of_phase(report: Report, loaded: LoadedInput) -> Report:
+    """Return a report that leads with the last change in its data, if its incident's present phase began with that.
+
+    A rollout with which a whole incident began is left to `name_last_rollout`, which compares the loads around it.
+    """
+    observed, incident = loaded.observed, report.ongoing_incident
+    if not isinstance(observed, Observations) or incident is None or report.change is not None:
+        return report
+    last = max((*observed.sampled_rollouts, *observed.resizes), key=lambda change: change.time, default=None)
+    if last is None:
+        return report
+    slack_seconds = LONGEST_PAUSE * observed.usual_pause_seconds
+    is_in_incident = incident.since < last.time - slack_seconds
+    if not is_in_incident and last not in observed.resizes:
+        return report
+    severity = Severity.CRITICAL if is_in_incident else _get_severity_before(report, last.time + slack_seconds)
+    if severity is None:
+        return report
+    change = CausingChange(time=last.time, settings=last.settings, severity_before=severity)
+    finding = find_phase_cause(report, change)
+    return report if finding is None else lead_with_change(report, finding, change)
+
+
+def _get_severity_before(report: Report, time: float) -> Severity | None:
+    """Return the severity of the operator's own problems in the last episode that ended by a time, if that is known."""
+    earlier = [part for part in report.episodes if part.episode.window.end <= time]
+    return get_own_severity(msgspec.structs.replace(report, findings=earlier[-1].findings)) if earlier else None
+
+
 def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scrapes: int) -> LoadedInput:
     """Return the input without the time before the last rollout that `min_scrapes` scrapes have followed.
 
@@ -84,9 +114,11 @@ def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scr
     has_changed |= bool(history.version and settings.version and is_other_release(history.version, settings.version))
     rollouts = set(observed.rollouts)
     for seen in filter(None, (history.changed_at, whole.end if has_changed else None)):
-        distances = {start: abs(start - seen) for start in observed.starts}
-        near = [start for start, distance in distances.items() if distance <= _MAX_DISTANCE_SECONDS]
-        rollouts.update(sorted(near, key=distances.__getitem__)[:1])
+        # A Pod that was resized has got its new limit without a start, so a crash after that is no rollout.
+        distances = {time: abs(time - seen) for time in (*observed.starts, *(size.time for size in observed.resizes))}
+        nearest = min(distances, key=distances.__getitem__, default=None)
+        if nearest in observed.starts and distances[nearest] <= _MAX_DISTANCE_SECONDS:
+            rollouts.add(nearest)
     if not rollouts:
         return loaded
     recent = observed

@@ -34,6 +34,7 @@ class SlowPart(NamedTuple):
     sentence: str
     next_steps: tuple[str, ...]
     is_webhook: bool
+    seconds: float = 0.0  # the mean time that it adds to one API request which passes through it
 
 
 def find_slow_part(case: Case) -> SlowPart | None:
@@ -42,6 +43,21 @@ def find_slow_part(case: Case) -> SlowPart | None:
     server = case.signals.api_server if case.signals.client.write_api_seconds_mean.known else case.holding_server
     parts = () if server is None else _list_slow_parts(server, case.thresholds.usual_write_seconds)
     return max((part for part in parts if part.share >= _MIN_PART_SHARE), default=None)
+
+
+def list_suspect_parts(case: Case) -> frozenset[str] | None:
+    """Return the parts of the API server that the figures do not clear; None if the figures can clear no part.
+
+    To name a part, `find_slow_part` estimates its share of the operator's own requests. That estimate drops when other
+    clients call the same webhook, although the webhook is as slow as before. So a part is cleared only by its measured
+    time: it is quick, or it takes a small part of the time of a write.
+    """
+    server = case.signals.api_server
+    if server is None or not (server.webhook_seconds_mean.known or server.fairness_wait_seconds_mean.known):
+        return None
+    min_seconds = _MIN_PART_SHARE * (write_seconds(case) or 0.0)
+    parts = _list_slow_parts(server, case.thresholds.usual_write_seconds)
+    return frozenset(part.subject for part in parts if part.seconds >= min_seconds)
 
 
 def _list_slow_parts(server: ApiServerSignals, usual_seconds: float) -> Iterator[SlowPart]:
@@ -56,7 +72,8 @@ def _list_slow_parts(server: ApiServerSignals, usual_seconds: float) -> Iterator
             f"about {webhook_share:.0%} of the time of the operator's API requests."
         )
         step = f"ask the owner of {subject} to make it faster, or to exclude Ray's objects if it need not see them"
-        yield SlowPart(webhook_share, subject, sentence, (step,), is_webhook=True)
+        seconds = server.webhook_seconds_mean.or_else(0.0)
+        yield SlowPart(webhook_share, subject, sentence, (step,), is_webhook=True, seconds=seconds)
     if server.fairness_wait_seconds_mean.at_least(usual_seconds):
         name, share = server.priority_level, server.fairness_share.or_else(0.0)
         sentence = (
@@ -67,7 +84,8 @@ def _list_slow_parts(server: ApiServerSignals, usual_seconds: float) -> Iterator
             f"give the API server's priority level {name} more seats (nominalConcurrencyShares), "
             "or give the operator its own level with a FlowSchema"
         )
-        yield SlowPart(share, f"the priority level {name}", sentence, (step,), is_webhook=False)
+        seconds = server.fairness_wait_seconds_mean.or_else(0.0)
+        yield SlowPart(share, f"the priority level {name}", sentence, (step,), is_webhook=False, seconds=seconds)
 
 
 def _describe_webhooks(webhooks: Sequence[Webhook], share: float) -> SlowPart:
@@ -83,7 +101,9 @@ def _describe_webhooks(webhooks: Sequence[Webhook], share: float) -> SlowPart:
     if sum(webhook.is_mutating is False for webhook in webhooks) > 1:
         sentence += " Validating webhooks run at the same time, so removing one leaves the time of the next."
     step = f"find which of {subject} see Pods or Ray's objects, and ask their owners to make all of those faster"
-    return SlowPart(share, f"some or all of {subject}", sentence, (step, SHOW_WEBHOOK_RULES), is_webhook=True)
+    seconds = sum(webhook.seconds_mean for webhook in webhooks)
+    steps = (step, SHOW_WEBHOOK_RULES)
+    return SlowPart(share, f"some or all of {subject}", sentence, steps, is_webhook=True, seconds=seconds)
 
 
 def api_slow(case: Case) -> bool | None:

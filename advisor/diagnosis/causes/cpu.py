@@ -1,9 +1,13 @@
 """Whether the CPU limit of its container holds the operator back."""
 
 from advisor.diagnosis.case import Case
+from advisor.model.reason import ReasonKind
 
+SIGNS_OF_SLOWNESS = (ReasonKind.LEASE_LOST, ReasonKind.API_UNREACHABLE)
+"""What an operator states when it gets too little CPU to finish its API requests before their deadlines."""
 _SMALLEST_LIMIT_CORES = 0.1
 """The CPU limit in KubeRay's chart. It is assumed that nobody sets a smaller one."""
+_MOST = 0.5
 
 
 def cpu_bound(case: Case) -> bool | None:
@@ -27,6 +31,21 @@ def cpu_bound(case: Case) -> bool | None:
 
     fits_any_limit = process.cpu_cores.below(thresholds.cpu_used_ratio * _SMALLEST_LIMIT_CORES)
     return False if fits_any_limit else None
+
+
+def is_starved_of_cpu(case: Case) -> bool:
+    """Whether the CPU limit stops an operator that seems to be down in most of the time.
+
+    A process with too little CPU may be too slow to answer a scrape or to renew its lease. But a process that is really
+    down uses no CPU, so the kubelet counts no throttled period. A watcher does not read the kubelet. It knows the CPU
+    use only when the operator answers again, and until then only whether the limit was just cut far below that use.
+    """
+    share = case.signals.throttled_time_share
+    if share is not None:
+        return share > _MOST
+    resize = case.signals.cpu_resize
+    was_cut_below_use = resize is not None and 0.0 < resize.limit_cores < _MOST * resize.used_cores
+    return was_cut_below_use or cpu_bound(case) is True
 
 
 def cpu_share(case: Case) -> float:

@@ -13,6 +13,8 @@ from advisor.diagnosis.candidates import (
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.formatting import format_value
+from advisor.model.signal import Unit
 from advisor.model.steps import AdvisedStep
 
 _PAGE = Page(
@@ -24,7 +26,11 @@ _PAGE = Page(
         "the same time, so the operator measures slow reconciles and slow requests. KubeRay's chart limits the "
         "operator to 0.1 cores."
     ),
-    condition="CPU used is close to the limit and CFS throttled the container in many periods.",
+    condition=(
+        "CPU used is close to the limit and CFS throttled the container in many periods. Or the operator answers no "
+        "scrape or loses its lease, while it is throttled in most of that time, uses its whole limit, or has just "
+        "had its limit cut to less than half of what it used."
+    ),
     refuted_by="CPU well below the limit, or few throttled periods.",
     what_to_do="Raise or remove the CPU limit, with room for the workers that the load needs.",
     what_not_to_do=(
@@ -70,6 +76,26 @@ def _examine(case: Case) -> Finding | None:
         ),
         next_steps=(AdvisedStep.RAISE_CPU.value,),
         lost_seconds=causes.cpu_share(case) * case.worker_bound_seconds,
+    )
+
+
+def describe_starvation(case: Case) -> Finding:
+    """Return the finding for an operator that seems to be down, because its CPU limit hardly lets it run."""
+    process = case.signals.process
+    summary = "The operator gets too little CPU to answer scrapes or to renew its lease in time."
+    if (resize := case.signals.cpu_resize) is not None:
+        summary += f" Before its limit was changed, it used {format_value(resize.used_cores, Unit.CORES)}."
+    return finding(
+        case,
+        _PAGE,
+        confidence=Confidence.HIGH if process.cpu_throttled_ratio.known else Confidence.MEDIUM,
+        summary=summary,
+        shown=(
+            evidence("CPU limit", process.cpu_limit_cores),
+            evidence("CFS periods throttled", process.cpu_throttled_ratio),
+        ),
+        next_steps=("raise the operator's CPU limit",),
+        lost_seconds=case.lost_seconds,
     )
 
 

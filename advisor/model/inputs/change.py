@@ -1,6 +1,7 @@
 """A change of an operator's settings, limits or release."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import pairwise
 from typing import Final
 
 import msgspec
@@ -44,14 +45,21 @@ def format_changed(settings: Iterable[ChangedSetting]) -> str:
 
 
 class Rollout(msgspec.Struct, frozen=True):
-    """A start of the operator with other settings, at a Unix time."""
+    """A start of the operator with other settings, or a resize of its running Pod, at a Unix time."""
 
     time: float
     settings: tuple[ChangedSetting, ...]
 
 
+def list_value_changes(setting: str, times: Iterable[float], values: Iterable[float]) -> Iterator[Rollout]:
+    """Yield the changes between the samples of one setting, each with the time of the first sample that shows it."""
+    for (_, before), (time, after) in pairwise(zip(times, values, strict=True)):
+        if after != before:
+            yield Rollout(time, (ChangedSetting(setting, before, after),))
+
+
 class CausingChange(msgspec.Struct, frozen=True, kw_only=True):
-    """The change that a report's first finding began with; ``time`` is the Unix time of its rollout."""
+    """The change that a report's first finding began with; ``time`` is the Unix time at which it took effect."""
 
     time: float
     settings: tuple[ChangedSetting, ...]

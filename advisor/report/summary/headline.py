@@ -38,6 +38,8 @@ def make_headline(report: Report) -> str:
         return _describe_problem(report)
     what = capitalise(" and ".join(setting.describe() for setting in change.settings))
     clock = format_clock(format_instant(change.time), report.source.window.end)
+    if change.severity_before is Severity.CRITICAL:
+        return f"{what} around {clock}, during this incident. {_describe_problem(report)}"
     was = "was OK" if change.severity_before is Severity.INFO else f"had only a {change.severity_before.value}"
     return f"{what} around {clock}; before that the operator {was}. {_describe_problem(report)}"
 

@@ -5,16 +5,18 @@ chosen by the name of the Pod that reconciles, not by their time: all of them th
 """
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple, TypeVar
 
 from advisor.knowledge.versions import parse_release
+from advisor.model.inputs.change import Rollout, list_value_changes
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Window
 from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_POD_LABEL, OPERATOR_SETTING
 
 _WORKERS: Final = "controller_runtime_max_concurrent_reconciles"
 """A series that only the leader has."""
+_LIMITS: Final = ("cpu_cores", "memory_bytes")
 _T = TypeVar("_T")
 
 
@@ -41,6 +43,12 @@ class PodSettings:
         shared = {name: _get_shared(pod.values.get(name) for pod in pods) for name in pods[0].values}
         known = {name: value for name, value in shared.items() if value is not None}
         return PodValues(_get_shared(pod.version for pod in pods), known)
+
+    def list_limit_changes(self) -> Iterator[Rollout]:
+        """Yield each change of a limit within one Pod, with the time of the first sample that shows it."""
+        for series in self._settings:
+            if (setting := series.labels.get("setting", "")) in _LIMITS:
+                yield from list_value_changes(setting, series.times, series.values)
 
     def _find_pods(self, window: Window) -> set[str]:
         """Return the Pod that last reconciled in a window, or else all that existed at its end."""

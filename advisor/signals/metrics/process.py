@@ -1,7 +1,8 @@
 """Signals of the operator's process and container: CPU, throttling, memory, restarts, leadership."""
 
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Iterator
 
+from advisor.model.inputs.change import Rollout, list_value_changes
 from advisor.model.inputs.settings import Setting
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Signal, Unit, Window, divide
@@ -15,6 +16,9 @@ _LIMITS = "kube_pod_container_resource_limits"
 _PERIODS = "container_cpu_cfs_periods_total"
 _THROTTLED = "container_cpu_cfs_throttled_periods_total"
 _THROTTLED_SECONDS = "container_cpu_cfs_throttled_seconds_total"
+_PERIOD_SECONDS = 0.1
+"""The kubelet's default for `cpuCFSQuotaPeriod`."""
+_LIMIT_SETTINGS = {"cpu": "cpu_cores", "memory": "memory_bytes"}
 
 
 def _operator_only(series: tuple[Series, ...]) -> list[Series]:
@@ -55,7 +59,7 @@ class ProcessSeries:
         limits = container(_LIMITS)
         self._limits = {
             resource: _sum_by_pod(limit for limit in limits if limit.labels.get("resource") == resource)
-            for resource in ("cpu", "memory")
+            for resource in _LIMIT_SETTINGS
         }
 
     def limit(self, resource: str, window: Window) -> float | None:
@@ -63,6 +67,24 @@ class ProcessSeries:
         inside = [last for gauge in self._limits[resource] if (last := gauge.last(window)) is not None]
         before = [last for gauge in self._limits[resource] if (last := gauge.get(window.end)) is not None]
         return min(inside or before, default=None)
+
+    def list_limit_changes(self) -> Iterator[Rollout]:
+        """Yield each change of a limit within one Pod, with the time of the first sample that shows it."""
+        for resource, setting in _LIMIT_SETTINGS.items():
+            for gauge in self._limits[resource]:
+                yield from list_value_changes(setting, gauge.times, gauge.values)
+
+    def measure_cpu_cores(self, window: Window) -> float | None:
+        """Return the mean CPU use in a window."""
+        return divide(increase(self._cpu, window), window.seconds)
+
+    def measure_throttled_share(self, window: Window) -> float | None:
+        """Return the share of a window's time that lies in CFS periods in which the container used up its quota.
+
+        The kubelet counts these periods, so they are known also while the operator answers no scrape.
+        """
+        periods = increase(self._throttled, window)
+        return None if periods is None else divide(periods * _PERIOD_SECONDS, window.seconds)
 
     def signals(
         self, window: Window, cpu_limit: Setting, memory_limit: Setting, rollouts: Container[float] = ()
