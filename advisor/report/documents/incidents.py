@@ -7,7 +7,7 @@ from advisor.model.formatting import format_age, format_instant
 from advisor.model.incident import Incident
 from advisor.report.document_model import Row, Span, Table
 from advisor.report.report_wording import format_utc
-from advisor.report.summary.incident_wording import describe_cause, format_delay, name_holders, name_late_kinds
+from advisor.report.summary.incident_wording import describe_main_causes, format_delay, name_holders, name_late_kinds
 
 _HEADS: Final = ("begin", "length", "late requests", "usual delay", "longest", "cause")
 
@@ -18,7 +18,7 @@ def make_incident_table(incidents: Iterable[Incident]) -> Table:
 
 
 def _make_row(incident: Incident) -> Row:
-    cause = describe_cause(incident) + (f": {name_holders(incident)}" if incident.holders else "")
+    cause = describe_main_causes(incident) + (f": {name_holders(incident)}" if incident.holders else "")
     is_exact = incident.high_seconds is None and not incident.is_lower_bound
     return (
         Span(f"{format_utc(incident.since)} UTC", instant=format_instant(incident.since)),

@@ -4,6 +4,7 @@ from typing import Final
 
 from advisor.model.formatting import format_age, format_clock, format_instant, format_value
 from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Incident, Objective, RequestKind
+from advisor.model.phase import IncidentPhase
 from advisor.model.signal import Unit
 from advisor.report.summary.phase_wording import describe_phase_cause
 
@@ -15,6 +16,8 @@ _NOUNS: Final = {
     RequestKind.DELETION: "deletion",
 }
 _MAX_NAMED: Final = 3
+_MIN_MAIN_SHARE: Final = 0.25
+"""A cause is a main one if it has this share of an incident's length, or of the time that its requests waited."""
 
 
 def describe_incident(incident: Incident, now: float) -> str:
@@ -57,6 +60,31 @@ def describe_cause(incident: Incident) -> str:
     """Return its cause as a part of a sentence; in the past tense once the operator serves requests again."""
     is_over = incident.until is not None or incident.has_resumed
     return describe_phase_cause(incident.leading_phase, is_over=is_over)
+
+
+def describe_main_causes(incident: Incident) -> str:
+    """Name each main cause of an incident that is over, in order of time; while it lasts, only the present one.
+
+    The leading cause is the one under which requests waited most. It may be a backlog that an outage has left behind,
+    and a title without the outage would then mislead.
+    """
+    if incident.until is None:
+        return describe_cause(incident)
+    leading, phases = incident.leading_phase, incident.list_phases()
+    timed = list(zip(phases, incident.list_phase_windows(), strict=True))
+    all_waiting_seconds = sum(phase.waiting_seconds for phase in phases)
+    main: list[IncidentPhase] = []
+    for phase in phases:
+        if phase.cause is None or any(phase.has_cause_of(named) for named in main):
+            continue
+        alike = [(other, window) for other, window in timed if other.has_cause_of(phase)]
+        is_long = sum(window.seconds for _, window in alike) > _MIN_MAIN_SHARE * incident.window.seconds
+        is_costly = sum(other.waiting_seconds for other, _ in alike) > _MIN_MAIN_SHARE * all_waiting_seconds
+        if phase.has_cause_of(leading):
+            main.append(leading)
+        elif is_long or is_costly:
+            main.append(phase)
+    return "; then ".join(describe_phase_cause(phase, is_over=True) for phase in main or [leading])
 
 
 def describe_cost(incident: Incident) -> str:

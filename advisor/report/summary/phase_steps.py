@@ -16,9 +16,13 @@ def add_steps(report: Report) -> Report:
 
 
 def _add_to_incident(incident: Incident, report: Report) -> Incident:
+    # An incident stays open for a calm time after its last late request. The report may then be about the fixed
+    # operator, and its step must not replace the one that was shown while requests waited.
+    is_waiting = incident.waiting_count > 0 or incident.last_late >= report.source.window.end
+
     def add_step(phase: IncidentPhase) -> IncidentPhase:
         is_present = phase is incident.leading_phase and incident.until is None
-        if phase.next_step and not is_present:
+        if phase.next_step and not (is_present and is_waiting):
             return phase
         is_leading = phase is incident.leading_phase and incident is get_leading_incident(report)
         step = make_next_step(report) if is_present or is_leading else _get_own_step(phase)

@@ -38,7 +38,8 @@ _REFINING: Final = "The recommendation is being checked against the whole load. 
 def describe_turn(recorded: RecordedIncident, time: float, report: Report | None = None) -> Notice:
     """Return the notice of an incident's begin or end; a report of that time can add to it."""
     incident, explanation = recorded.incident, recorded.explanation
-    code, headline = recorded.announced_as or incident.cause or FindingCode.INSUFFICIENT_DATA, _describe(recorded, time)
+    code = recorded.announced_as or incident.cause or FindingCode.INSUFFICIENT_DATA
+    headline = describe_recorded(recorded, time)
     notice = Notice(
         operator=recorded.operator,
         kind=NoticeKind.NEW if incident.until is None else NoticeKind.RESOLVED,
@@ -149,7 +150,8 @@ def _get_seconds(recorded: RecordedIncident) -> float:
     return recorded.incident.last_late - recorded.incident.since
 
 
-def _describe(recorded: RecordedIncident, time: float) -> str:
+def describe_recorded(recorded: RecordedIncident, time: float) -> str:
+    """Describe an incident as `describe_incident` does, but claim no end that was not observed."""
     incident = recorded.incident
     if recorded.is_end_observed:
         return describe_incident(incident, time)

@@ -11,6 +11,7 @@ from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident, RequestCount, RequestKind
 from advisor.model.reason import Owner, State
 from advisor.model.report import Timeline, TimelineSeries
+from advisor.model.signal import Window
 from advisor.report.summary.headline import make_headline
 from advisor.report.summary.phase_steps import add_steps
 from advisor.service.mcp.tools import call_tool
@@ -120,16 +121,19 @@ def test_state_is_ok_after_an_incident_whose_cause_stays_open():
 def test_present_phase_follows_the_advice_and_keeps_it_when_it_is_over():
     watched, no_change = Watched(), {"advice": keep_settings({"concurrency": 10.0}, ""), "recommendation": None}
 
-    def advise(found, **changed):
+    def advise(found, waiting_count=5, **changed):
         known = watched.world.store.record.get_incident(1)
-        watched.analyse(make_report(replace(found, phases=known.incident.phases if known else ()), **changed))
+        phases = known.incident.phases if known else ()
+        watched.analyse(make_report(replace(found, phases=phases, waiting_count=waiting_count), **changed))
         return watched.world.store.record.get_incident(1).explanation.next_step
 
     first = advise(incident())
     assert "--reconcile-concurrency from" in first
     assert "--reconcile-concurrency from" not in advise(incident(last=80), **no_change)
     assert advise(incident(last=140)) == first
-    assert advise(incident(last=140, is_over=True), **no_change) == first
+    calm = replace(example().source, window=Window(BEGIN, BEGIN + 170))
+    assert advise(incident(last=145), waiting_count=0, source=calm, **no_change) == first
+    assert advise(incident(last=145, is_over=True), waiting_count=0, **no_change) == first
 
 
 def test_incident_that_is_over_and_explained_is_fixed():

@@ -3,6 +3,7 @@
 import json
 import re
 from itertools import accumulate
+from unittest import mock
 
 import pytest
 from msgspec.structs import replace
@@ -10,6 +11,7 @@ from msgspec.structs import replace
 from advisor.model.advice import Status, Upgrade, raise_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Blame, Category, Incident, Objective, Request, RequestKind
+from advisor.model.phase import IncidentPhase
 from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.signal import Window
 from advisor.model.worker_time import TimeShare, WorkerTime
@@ -213,7 +215,9 @@ class TestIncidents:
 
     def test_changes_before_and_after_it_and_its_notices_are_named(self) -> None:
         world = make_world(PAST)
-        explain_incidents(world.store, "one", quote="")
+        (recorded,) = explain_incidents(world.store, "one", quote="")
+        throttled = replace(recorded.incident, cause=FindingCode.CLIENT_THROTTLED, reason="", phases=())
+        world.store.record.put_incident(replace(recorded, incident=throttled))
         world.store.add_change("one", PAST.start - 300.0, "qps", 100.0, 5.0)
         world.store.add_change("one", PAST.end + 300.0, "qps", 5.0, 50.0)
         for kind in ("new", "resolved"):
@@ -221,6 +225,46 @@ class TestIncidents:
         world.store.outbox.finish([1], PAST.end, DeliveryState.DELIVERED)
         text = page(world, "/incidents/1").text
         assert text == Mentions("1 pending, 1 delivered ... next change was QPS 5 ... 5 min earlier, was QPS 100")
+
+    def test_later_change_that_cannot_fix_the_cause_is_not_under_what_to_do(self) -> None:
+        world = make_world(PAST)
+        explain_incidents(world.store, "one", quote="")
+        world.store.add_change("one", PAST.end + 1000.0, "qps", 5.0, 50.0)
+        assert "QPS 5" not in page(world, "/incidents/1").text
+
+    def test_title_and_row_name_each_main_cause(self) -> None:
+        world = make_world(PAST)
+        recorded = world.store.record.get_incident(1)
+        since, until = recorded.incident.since, recorded.incident.last_late
+        phases = (
+            IncidentPhase(since=since, until=since + 20, cause=FindingCode.CPU_LIMITED, waiting_seconds=10),
+            IncidentPhase(since=since + 20, until=since + 200, cause=FindingCode.API_SERVER_SLOW, waiting_seconds=900),
+            IncidentPhase(since=since + 200, until=until, cause=FindingCode.OPERATOR_FAILS, waiting_seconds=90),
+        )
+        world.store.record.put_incident(recorded.with_incident(recorded.incident.with_phases(phases)))
+        causes = "the API server was slow or shed load; then the operator was down"
+        assert f"Incident 1: {causes}" in page(world, "/incidents/1").text
+        assert page(world, "/incidents").rows[1][3].lower() == causes.lower()
+
+    def test_export_begins_with_a_summary_and_has_the_changes_and_only_the_longest_waits(self) -> None:
+        world = make_world(PAST)
+        world.store.add_change("one", PAST.start - 120.0, "qps", 100.0, 5.0)
+        text = world.client().get("/incidents/1?export=markdown").text
+        assert text.partition("\n## ")[0] == Mentions("for 10 min ... 60 RayJobs waited ... The longest wait was")
+        assert "QPS 100" in text.partition("## Timeline")[2].partition("\n## ")[0]
+        assert "These are the 10 longest waits of 60" in text
+
+    @pytest.mark.parametrize(("is_cancelled", "ending"), [(False, "was served"), (True, "was given up")])
+    def test_request_that_was_deleted_before_it_was_served_was_given_up(self, is_cancelled: bool, ending: str) -> None:
+        world = make_world(PAST)
+        details = world.store.record.get_details(1)
+        requests = tuple(replace(late, is_cancelled=is_cancelled) for late in details.requests)
+        with mock.patch.object(
+            type(world.store.record), "get_details", return_value=replace(details, requests=requests)
+        ):
+            text = page(world, "/incidents/1").text
+        assert f"The last late request {ending}" in text
+        assert ("given up after" in text) is is_cancelled
 
     def test_incident_from_metrics_has_a_range_and_says_that_its_end_was_not_observed(self) -> None:
         world = make_world()
@@ -248,10 +292,11 @@ class TestIncidents:
         page(World(), path, 404)
 
     @pytest.mark.parametrize("form", ["html", "markdown", "json"])
-    def test_export_has_the_quote_and_every_request_and_no_script(self, form: str) -> None:
+    def test_export_has_the_quote_and_the_longest_waits_and_no_script(self, form: str) -> None:
         text = export_page(make_world(PAST).client(), "/incidents/1", form)
         assert "connection refused" in text
-        assert len(set(re.findall(r"job\\?-(\d+)", text))) == 60
+        kept_count = 60 if form == "json" else 10
+        assert set(re.findall(r"job\\?-(\d+)", text)) == {str(120 + place) for place in range(kept_count)}
         assert "<script" not in text
 
     @pytest.mark.parametrize("text", HOSTILE)

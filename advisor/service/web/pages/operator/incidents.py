@@ -9,6 +9,7 @@ from urllib.parse import urlencode
 
 from flask import abort, request, url_for
 
+from advisor.analysis.comparing.blame import can_fix
 from advisor.model.formatting import capitalise, format_age
 from advisor.model.incident import Incident, Request
 from advisor.model.report import Timeline
@@ -32,12 +33,13 @@ from advisor.report.report_wording import select_evidence
 from advisor.report.summary import incident_wording as wording
 from advisor.report.summary.entries import make_step_blocks
 from advisor.report.summary.next_step import NextStep
-from advisor.report.summary.phase_wording import describe_outlook
+from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
 from advisor.service.record.values import Delivery, DeliveryState, Ending, IncidentDetails, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
+from advisor.service.state.incident_notices import describe_recorded
 from advisor.service.state.service_state import Service
 from advisor.service.web.json_values import make_incident_values
-from advisor.service.web.page_layout import View, make_export_menu, make_minute_span, make_time_span
+from advisor.service.web.page_layout import View, is_export, make_export_menu, make_minute_span, make_time_span
 from advisor.service.web.pages.changes import summarise_change
 from advisor.service.web.pages.components import (
     has_values,
@@ -120,7 +122,7 @@ def make_incident_list(incidents: Iterable[RecordedIncident], *, has_operators: 
             Span(f"{recorded.id}", href=address),
             make_minute_span(incident.since),
             Span(_format_length(recorded), "word", _TONES[recorded.ending]),
-            Span(capitalise(wording.describe_cause(incident)), href=address),
+            Span(capitalise(wording.describe_main_causes(incident)), href=address),
             f"{late} {_name_teams(recorded)}".strip() or wording.format_delay(incident),
             Span(recorded.operator, "name"),
         )
@@ -164,7 +166,7 @@ def make_view(service: Service, number: int) -> View:
         *_list_tiles(recorded, deliveries),
         Section("Over time", [_draw(service, recorded, details, changes)], "charts", "two-thirds plots stacked"),
         Section("Cause", cause, "cause", "third"),
-        Section("Timeline", [make_timeline(recorded, changes, deliveries)], "timeline"),
+        Section("Timeline", [make_timeline(recorded, details.requests, changes, deliveries)], "timeline"),
         *list_time_sections(incident.worker_time),
         Section(
             "Who waited", list(_list_requests(recorded, details.requests)), "requests", "two-thirds" if teams else ""
@@ -172,8 +174,10 @@ def make_view(service: Service, number: int) -> View:
         Section("Teams", [Table("Teams", ("namespace", "late requests"), teams[:_MAX_TEAMS], (1,))], "teams", "third"),
         Section("Before it", list(_describe_before(service, recorded, changes)), "before"),
     ]
-    text = f"Incident {number}: {wording.describe_cause(incident)}"
+    text = f"Incident {number}: {wording.describe_main_causes(incident)}"
     blocks = [make_export_menu(), Paragraph(describe_outlook(incident.outlook))]
+    if is_export():
+        blocks.insert(0, Paragraph(_summarise(recorded, now)))
     return View(
         title=f"Incident {number} of {name}",
         headline=Headline(text, _TONES[recorded.ending], recorded.ending.value, [name], blocks=blocks),
@@ -188,6 +192,12 @@ def make_view(service: Service, number: int) -> View:
         },
         operator=name,
     )
+
+
+def _summarise(recorded: RecordedIncident, now: float) -> str:
+    """Say when it was, who waited, why, and what it cost: what the reader of a postmortem needs first."""
+    phases = join_phases(list_past_phases(recorded.incident, now))
+    return f"{describe_recorded(recorded, now)} {wording.describe_cost(recorded.incident)} {phases}".rstrip()
 
 
 def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> Iterator[Section]:
@@ -283,9 +293,8 @@ def _advise(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[B
     """Yield the next step. Once the settings have changed, the values that it names may no longer hold."""
     explanation, name = recorded.explanation, recorded.operator
     step = make_step_blocks(NextStep(explanation.next_step, explanation.command)) if explanation.next_step else []
-    later = [change for change in changes if change.since > recorded.incident.since]
-    # A cause with a quote is a stated failure, which no setting mends.
-    if later and recorded.ending is not Ending.ONGOING and not explanation.quote:
+    later = [change for change in changes if _may_answer(change, recorded.incident)]
+    if later and recorded.ending is not Ending.ONGOING:
         yield Paragraph(("The next change was ", *_describe_change(later[-1], name)))
         yield Fold("The advice at that time", step)
     else:
@@ -293,6 +302,19 @@ def _advise(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[B
         yield Paragraph("The advice at that time was:" if is_past else "", is_note=True)
         yield from step
     yield Paragraph((Span("Advisory", href=url_for("pages.advisory", name=name)), " has the current recommendation."))
+
+
+def _may_answer(change: Change, incident: Incident) -> bool:
+    """Whether a change came after the begin of an incident's leading phase, and can fix what was found in that phase.
+
+    More QPS answers an incident in which the client limiter delayed requests, but not one of a dead webhook.
+    """
+    phase = incident.leading_phase
+    if phase.cause is None or change.since <= phase.since:
+        return False
+    # A stated failure leaves a backlog too, but more workers do not end that failure.
+    codes = (phase.cause,) if phase.is_stated else (phase.cause, *phase.findings)
+    return any(can_fix(change.changed, code) for code in codes)
 
 
 def _describe_change(change: Change, operator: str) -> tuple[str | Span, ...]:
@@ -317,7 +339,8 @@ def _list_requests(recorded: RecordedIncident, requests: Sequence[Request]) -> I
     if not requests:
         yield Bullets(incident.objects)
         return
-    rows = make_request_rows(recorded, requests)
+    # A file cannot fold the others away.
+    rows = make_request_rows(recorded, requests[:_OPEN_REQUESTS] if is_export() else requests)
     yield Table("Late requests", REQUEST_HEADS, rows[:_OPEN_REQUESTS], (4,))
     if others := rows[_OPEN_REQUESTS:]:
         yield Fold(f"{len(others):,} more", [Table("More late requests", REQUEST_HEADS, others, (4,))])
@@ -335,10 +358,12 @@ def _make_request_row(late: Request, incident: Incident, search_address: str) ->
     kind, _, key = late.subject.partition(" ")
     since = min((start for start, _ in late.list_turns(incident.last_late)), default=incident.since)
     delay = format_age(late.get_delay_seconds(incident.last_late))
+    if late.is_lower_bound or late.waiting_since is not None:
+        delay = f"at least {delay}"
     return (
         Span(key, "name", href=f"{search_address}&{urlencode({'q': key})}"),
         kind,
         f"{late.category}{f' of {late.pod_count:,} Pods' if late.pod_count > 1 else ''}",
         make_time_span(since),
-        f"at least {delay}" if late.is_lower_bound or late.waiting_since is not None else delay,
+        f"given up after {delay}" if late.is_cancelled else delay,
     )

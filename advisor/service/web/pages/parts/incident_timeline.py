@@ -7,7 +7,7 @@ from typing import Final
 from flask import url_for
 
 from advisor.model.formatting import capitalise, format_age
-from advisor.model.incident import Incident
+from advisor.model.incident import Incident, Request
 from advisor.model.phase import IncidentPhase
 from advisor.model.signal import Window
 from advisor.report.charts import Mark
@@ -20,8 +20,12 @@ from advisor.service.web.pages.components import use_arrows
 
 _HEADS: Final = ("time", "event", "what happened", "advice at that time")
 _NOTICES: Final = {"new": "The begin", "worse": "A further action", "resolved": "The end", "past": "The incident"}
+_SAME_TIME_SECONDS: Final = 0.01
+"""Stored times are rounded."""
 _SIGHTING_SECONDS: Final = 900.0
 """A change of settings may be dated by the report that first showed it."""
+_AROUND_SECONDS: Final = 300.0
+"""A change so shortly before an incident may have caused it, and one so shortly after it may have ended it."""
 
 
 def mark_phases(incident: Incident) -> list[Mark]:
@@ -32,18 +36,32 @@ def mark_phases(incident: Incident) -> list[Mark]:
     ]
 
 
-def make_timeline(recorded: RecordedIncident, changes: Sequence[Change], deliveries: Sequence[Delivery]) -> Table:
-    """Build a row for each event."""
+def make_timeline(
+    recorded: RecordedIncident, requests: Sequence[Request], changes: Sequence[Change], deliveries: Sequence[Delivery]
+) -> Table:
+    """Build a row for each event; ``requests`` are the late ones that the record has kept."""
     incident = recorded.incident
     events = [*_list_rollouts(recorded, changes), *_list_phases(incident)]
     for sent in deliveries:
         text = f"{_NOTICES.get(sent.kind, sent.kind)}, to {sent.receiver}: {sent.state.value}."
         events.append((sent.time, ("Notice", text, "")))
     if incident.until is not None:
-        text = "The last late request was served." if recorded.ending is Ending.OVER else "The end was not observed."
-        events.append((incident.until, ("End", text, "")))
+        events.append((incident.until, ("End", _describe_end(recorded, requests), "")))
     rows = [(make_time_span(time), *cells) for time, cells in sorted(events, key=itemgetter(0))]
     return Table("Timeline", _HEADS, rows)
+
+
+def _describe_end(recorded: RecordedIncident, requests: Sequence[Request]) -> str:
+    """Say how an incident ended. The record keeps only the longest waits, which need not include the last one."""
+    if recorded.ending is not Ending.OVER:
+        return "The end was not observed."
+    end = recorded.incident.last_late
+    last = [late for late in requests if late.turns and late.turns[-1][1] >= end - _SAME_TIME_SECONDS]
+    if not last:
+        return "No request was late any more."
+    if all(late.is_cancelled for late in last):
+        return "The last late request was given up: its object was deleted or changed before the operator served it."
+    return "The last late request was served."
 
 
 def _list_phases(incident: Incident) -> Iterator[tuple[float, Row]]:
@@ -67,13 +85,13 @@ def _describe(phase: IncidentPhase, window: Window, *, is_present: bool) -> str:
 
 
 def _list_rollouts(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[tuple[float, Row]]:
-    """Yield the changes of settings in the incident; one that began a phase has the time of that."""
+    """Yield the changes of settings in and around the incident; one that began a phase has the time of that."""
     incident, address = recorded.incident, url_for("pages.changes", name=recorded.operator)
     begins = [phase.since for phase in incident.phases if phase.is_rollout]
     for change in sorted(changes, key=lambda change: change.since):
         near = (time for time in begins if abs(change.since - time) <= _SIGHTING_SECONDS)
         time = min(near, key=lambda begin: abs(change.since - begin), default=change.since)
-        if incident.since <= time <= incident.last_late:
+        if incident.since - _AROUND_SECONDS <= time <= incident.last_late + _AROUND_SECONDS:
             begins = [begin for begin in begins if begin != time]
             yield time, ("Rollout", Span(use_arrows(change.description), href=address), "")
     yield from ((time, ("Rollout", "The operator started with other settings.", "")) for time in begins)
