@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from advisor.diagnosis.causes.cpu import SIGNS_OF_SLOWNESS
 from advisor.model.finding import FindingCode
 from advisor.model.phase import IncidentPhase, PhaseKind
+from advisor.model.reason import ReasonKind
 from advisor.reasons.holds import BACKOFF_SECONDS
 
 LASTING_SECONDS: Final = 90.0
@@ -122,7 +123,8 @@ def _rank_downtime(phase: IncidentPhase) -> int:
     An operator that is starved of CPU first falls silent, then loses its lease and exits. Each of these is true of some
     part of that time, but only the CPU limit tells the reader what to change.
     """
-    if phase.reason_kind is not None and phase.reason_kind not in SIGNS_OF_SLOWNESS:
+    may_follow_from_other_cause = phase.reason_kind in (*SIGNS_OF_SLOWNESS, ReasonKind.OPERATOR_CRASHES)
+    if phase.reason_kind is not None and not may_follow_from_other_cause:
         return 3
     if phase.cause is FindingCode.CPU_LIMITED:
         return 2

@@ -172,3 +172,8 @@ def test_cpu_limit_stays_the_cause_of_a_downtime_when_the_lease_is_lost_but_not_
         (0, CPU)
     ]
     assert join(starved, part(200, 260, MEMORY, **KILLED)) == [(0, MEMORY)]
+
+
+def test_lost_lease_explains_an_exit_that_was_only_known_as_a_crash():
+    crash = phase(0, 60, FAILS, reason="it crashes", reason_kind=ReasonKind.OPERATOR_CRASHES)
+    assert join(crash, part(60, 120, FindingCode.NOT_LEADER, kind=PhaseKind.DOWN)) == [(0, FindingCode.NOT_LEADER)]
