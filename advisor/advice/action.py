@@ -87,7 +87,7 @@ def _can_settings_help(report: Report) -> bool:
         return True
     if first.is_stated or rule.is_about_stuck_objects:
         return False
-    if recommendation is not None and recommendation.is_provisional:
+    if recommendation is not None and (recommendation.is_provisional or recommendation.has_backlog):
         return True
     if recommendation is not None and recommendation.needed:
         is_no_problem = first.severity is Severity.INFO or not is_cause(first)

@@ -19,49 +19,22 @@ from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog, Demand
+from advisor.advice.loads.server_capacity import CLEAR_FACTOR
 from advisor.advice.search import choose_at_least
-from advisor.delay.work import ACTING_SECONDS
 
-_CLEARING_SECONDS: Final = 120.0
-"""The time within which new settings should serve what waits. Objects wait longer than that for the rollout itself, so
-further workers would hardly shorten their waits."""
-_SOON_SECONDS: Final = ACTING_SECONDS + _CLEARING_SECONDS
 _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
 """The numbers of workers to advise: 4, 6, 8, 12, 16, 24 and so on. Small changes of the work then change no advice."""
-
-
-def count_needed_workers(demand: Demand, inputs: AdviceInputs) -> float:
-    """Return the workers that one controller needs, if the client limiter and the CPU limit do not hold them up."""
-    work = demand.work
-    lasting_workers = max(work.arriving_workers, work.polling_workers) / inputs.policy.target_utilisation
-    # The queue of polled objects is no extra work: it is gone as soon as there are enough workers for the polls.
-    clearing_workers = 0.0 if work.is_filled_by_polls else work.count_clearing_workers(_CLEARING_SECONDS)
-    return (lasting_workers + clearing_workers) * demand.working_share
-
-
-def find_largest_demand(backlog: Backlog, inputs: AdviceInputs) -> Demand:
-    """Return the work of the controller that needs most workers: one flag serves all controllers."""
-    return max(backlog.demands, key=lambda demand: count_needed_workers(demand, inputs))
-
-
-def awaits_effect(backlog: Backlog) -> bool:
-    """Whether the present settings get time to show what they do with a backlog that they did not cause.
-
-    They get two minutes in any case. Then they stay if the backlog will be gone before another rollout could help.
-    """
-    clears_soon = backlog.clearing_seconds is not None and backlog.clearing_seconds <= _SOON_SECONDS
-    return backlog.is_inherited and (clears_soon or not backlog.is_measured)
 
 
 def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
     """Return the settings that have to rise for the present backlog, with their values."""
     backlog = inputs.backlog
-    if backlog is None or awaits_effect(backlog):
+    if backlog is None or backlog.awaits_effect:
         return {}
     current, rulings = inputs.current, backlog.load.rulings
     allowed = list_allowed([LoadModel(backlog.load, inputs)], ceilings, inputs)
-    demand = find_largest_demand(backlog, inputs)
-    needed_workers = count_needed_workers(demand, inputs)
+    demand = backlog.find_largest_demand(inputs.policy)
+    needed_workers = demand.count_needed_workers(inputs.policy)
 
     workers = current.concurrency
     if rulings.concurrency.may_help or rulings.concurrency.is_untried:
@@ -87,8 +60,9 @@ def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInput
     """Return the workers for a backlog, before the bounds of one step."""
     workers, least_workers = inputs.current.concurrency, inputs.policy.first_step_workers
     if needed_workers > workers:
-        # Idle workers cost almost nothing, but a step that is too small costs a second restart.
-        return max(least_workers, choose_at_least(_WORKERS, needed_workers))
+        # Idle workers cost almost nothing, but a step that is too small costs a second restart, and its trial
+        # could not tell its effect from chance.
+        return max(least_workers, choose_at_least(_WORKERS, max(needed_workers, CLEAR_FACTOR * workers)))
     # The first seconds of a backlog do not show how much will arrive. But that it arose shows that workers lack.
     return workers if backlog.is_inherited else max(least_workers, workers)
 

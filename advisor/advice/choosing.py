@@ -23,7 +23,7 @@ from hashlib import sha256
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.backlog import awaits_effect, size_for_backlog
+from advisor.advice.backlog import size_for_backlog
 from advisor.advice.bounds import list_forbidden, raise_to, search_within, select_allowed, step_within
 from advisor.advice.changes import Ceiling, find_ceilings
 from advisor.advice.inputs import AdviceInputs
@@ -129,7 +129,7 @@ def _find_values(
     chosen = raise_to(for_loads, _size_unless_simulated(deciding, ceilings, inputs))
     if chosen != for_loads:
         return Method.FIRST_STEP, chosen
-    if chosen == inputs.current and inputs.backlog is not None and awaits_effect(inputs.backlog):
+    if chosen == inputs.current and inputs.backlog is not None and inputs.backlog.awaits_effect:
         return Method.WAIT, chosen
     return method, chosen
 

@@ -11,7 +11,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from advisor.advice.backlog import awaits_effect
 from advisor.advice.bounds import list_forbidden, select_allowed
 from advisor.advice.changes import HarmfulChange, advise_going_back, get_old_values
 from advisor.advice.choosing import choose_values
@@ -87,9 +86,20 @@ def _add_needed(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInpu
     unapplied = select_open(list_needed(last), inputs.present)
     reached = ((name, value) for name, value in last.needed.items() if name not in unapplied)
     applied = {name: value for name, value in reached if is_at_least(inputs.present, {name: value})}
+    applied = _list_raised(unapplied, inputs) | applied
     # The advice to go back stands only while the harm does.
     has_lapsed = get_state(last) is State.GOING_BACK
     return dataclasses.replace(inputs, applied=applied, unapplied={} if has_lapsed else unapplied)
+
+
+def _list_raised(unapplied: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:
+    """Return the present values that an earlier step has brought, of the settings that are to rise further.
+
+    If the further step is withdrawn, the loads that were late with less still need these values.
+    """
+    late = [seen.settings for known in inputs.loads for seen in known.load.trials if seen.is_late]
+    rising = {name: value for name, value in inputs.present.items() if value < unapplied.get(name, value)}
+    return {name: value for name, value in rising.items() if any(old.get(name, value) < value for old in late)}
 
 
 def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
@@ -107,7 +117,7 @@ def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, 
     is_in_time, has_values = inputs.is_in_time, bool(list_moves(advice))
     needed = inputs.applied | ({} if is_in_time else get_values(list_moves(choice.advice)))
     is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
-    is_being_tried = inputs.backlog is not None and awaits_effect(inputs.backlog)
+    is_being_tried = inputs.backlog is not None and inputs.backlog.awaits_effect
     found = {
         Evidence.OVERLOAD: choice.method is Method.CAPACITY and lowers_workers(advice),
         Evidence.HARM: inputs.harmful is not None and _must_undo(inputs.harmful, advice, needed, last, inputs),

@@ -66,8 +66,11 @@ def _measure_late(
     backlog = _measure(Window(start, now), observed, diagnosed, options)
     if backlog is None or not any(demand.work.waiting_count for demand in backlog.demands):
         return None
+    # A backlog that begins right after a rollout may be the harm of that change, whose verdict is then to go back.
+    follows_rollout = any(now - time < TRIAL_SECONDS for time in observed.all_rollouts)
+    is_inherited = since > incident.since or follows_rollout
     backlog = replace(
-        backlog, since=incident.since, is_inherited=since > incident.since, is_measured=now - since >= TRIAL_SECONDS
+        backlog, since=incident.since, is_inherited=is_inherited, is_measured=now - since >= TRIAL_SECONDS
     )
     if not backlog.is_inherited and now - since < _YOUNG_SECONDS:
         backlog = _drop_arrivals(backlog)

@@ -66,6 +66,8 @@ def _find_trend(measure: Measure, present: IncidentPhase, work: Work) -> Backlog
         return BacklogTrend.AWAITS_RETRIES
     if measure.now - present.since < _MIN_RATE_SECONDS:
         return None
+    if not any(wait.is_waiting for wait in measure.late):
+        return None  # some request always has its turn, which is no backlog
     if work.clearing_seconds is not None:
         return BacklogTrend.DRAINS
     is_growing = work.arriving_workers - work.serving_workers > work.chance_workers

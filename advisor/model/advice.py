@@ -423,6 +423,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     assumes: tuple[str, ...] = ()  # the unknown settings that the predictions take to be no limit: qps, cpu_cores
     condition: str = ""  # on which the loads are expected to meet the objective, where that is unproven
     is_provisional: bool = False  # whether it is a step for the present backlog, which may need a further one
+    has_backlog: bool = False  # whether late requests wait for full workers now
     awaits_backlog: bool = False  # whether the settings get time to show their effect on a backlog that they inherited
     trial: RolloutTrial | None = None  # of the last rollout that met a backlog
     capacity: Capacity | None = None  # that a backlog has met; bursts keep theirs in ``loads``

@@ -123,7 +123,7 @@ def test_value_that_is_not_applied_yet_is_lowered_only_by_a_trial():
 def test_lasting_work_gets_values_before_it_is_late_only_if_it_is_rising():
     level = make_backlog(10, arriving=8.0, is_late=False)
     early = recommend(10, make_backlog(10, arriving=8.0, is_late=False, is_rising=True))
-    assert (list_advised(recommend(10, level)), early.needed) == ({}, {"concurrency": 12})
+    assert (list_advised(recommend(10, level)), early.needed) == ({}, {"concurrency": 16})
     assert early.advice.timing == ""
     assert recommend(10, level, early).needed == early.needed
     assert recommend(10, None, early).needed == {}

@@ -2,7 +2,6 @@
 
 from typing import Final
 
-from advisor.advice.backlog import awaits_effect, count_needed_workers, find_largest_demand
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.backlog import Backlog, Demand
 from advisor.advice.search import Sizing
@@ -11,19 +10,19 @@ from advisor.model.formatting import format_age, format_clock, format_instant, f
 _RESTART_SECONDS: Final = 30.0
 """A new Pod starts, waits up to 17 s for the old one's lease, and fills its cache."""
 _STARVATION: Final = (
-    "The restart puts the waiting objects behind all new ones, where they get no turn while new ones fill the workers."
+    "The restart puts the waiting objects behind all new ones, where they get no turn while new ones keep coming."
 )
 
 
 def explain_needed_workers(backlog: Backlog, chosen: Sizing, inputs: AdviceInputs) -> str:
     """Return the calculation for the workers that a backlog needs, and why the chosen number differs."""
-    demand = find_largest_demand(backlog, inputs)
-    needed_workers = count_needed_workers(demand, inputs)
+    demand = backlog.find_largest_demand(inputs.policy)
+    needed_workers = demand.count_needed_workers(inputs.policy)
     text = _explain_demand(demand, _format_number(needed_workers), is_late=backlog.is_late)
     if round(needed_workers) > chosen.concurrency:
         return f"{text} This step goes only to {chosen.concurrency:g}."
     if 2.0 * needed_workers < chosen.concurrency:
-        return f"{text} Idle workers cost almost nothing, and save a restart if the work grows."
+        return f"{text} Idle reconcile workers cost almost nothing, and save a restart if the work grows."
     return text
 
 
@@ -45,7 +44,7 @@ def _explain_demand(demand: Demand, needed: str, *, is_late: bool) -> str:
 
 def explain_staying(backlog: Backlog) -> str:
     """Say why the settings stay during a backlog that they have inherited; "" if they do not wait for their effect."""
-    if not awaits_effect(backlog):
+    if not backlog.awaits_effect:
         return ""
     if backlog.is_measured:
         return "the backlog will be gone before another rollout could help"
@@ -57,7 +56,7 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     backlog, current = inputs.backlog, inputs.current
     if backlog is None or not backlog.is_late or chosen == current:
         return ""
-    demand = find_largest_demand(backlog, inputs)
+    demand = backlog.find_largest_demand(inputs.policy)
     work = demand.work
     # A limit that makes the workers wait rises with them, so the new workers count in full.
     new_workers = chosen.concurrency / demand.working_share
@@ -79,6 +78,8 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     saved_seconds = 0.0
     if spare_workers > 0.0:
         saved_seconds = backlog.clearing_seconds - _RESTART_SECONDS - left_seconds / spare_workers
+    if saved_seconds < _RESTART_SECONDS and not backlog.is_measured:
+        return ""  # a stream also begins with a short queue, and waiting would not end it
     if saved_seconds < _RESTART_SECONDS:
         return f"{lead} waiting is about as quick as a restart, unless more work arrives."
     return f"{lead} a restart is quicker than waiting, by about {format_age(saved_seconds)} if writes get no slower."

@@ -5,7 +5,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.backlog import awaits_effect
 from advisor.advice.changes import (
     HarmfulChange,
 )
@@ -67,7 +66,8 @@ def make_recommendation(
         days=inputs.days,
         condition=conditions[0] if conditions and all(conditions) else "",
         is_provisional=state is State.FIRST_STEP,
-        awaits_backlog=inputs.backlog is not None and awaits_effect(inputs.backlog),
+        has_backlog=inputs.backlog is not None and inputs.backlog.is_late,
+        awaits_backlog=inputs.backlog is not None and inputs.backlog.awaits_effect,
         trial=inputs.trial,
         capacity=inputs.backlog_capacity,
         curve=choice.curve and add_measured(choice.curve, loads[choice.curve.load]),

@@ -24,7 +24,6 @@ from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS
 from advisor.diagnosis import causes
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.incidents import explain_incidents
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.advice import HardLoad, LoadKind, Writes
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
@@ -264,7 +263,7 @@ class LoadFinder:
         # The first and the last requests of a burst may be in time.
         for burst in [burst for burst in self._bursts.windows if burst.overlap(first, last)]:
             first, last = min(first, burst.start), max(last, burst.end)
-        inherited_after = max(first, run.since) + USUAL_HANDOVER_SECONDS
+        inherited_after = max(first, run.since) + _HANDOVER_SECONDS
         rollouts = (time for time in self._observed.all_rollouts if inherited_after < time <= last)
         last = min(rollouts, default=last)
         restarts = (start for start in self._observed.starts if first < start <= last)

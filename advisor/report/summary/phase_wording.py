@@ -70,8 +70,8 @@ def _describe_starved(outlook: Outlook) -> str:
     since = format_clock(format_instant(outlook.starved_since), outlook.time)
     return (
         f"{outlook.starved_count:,} of them {'has' if outlook.starved_count == 1 else 'have'} had no turn since the "
-        f"restart at {since}, which gave all waiting objects the lowest priority. They get one when the workers serve "
-        "more than arrives, or when you change an annotation of their RayCluster."
+        f"restart at {since}, which gave all waiting objects the lowest priority. They get one when the operator "
+        "serves more than arrives, or when you change an annotation of their RayCluster."
     )
 
 
