@@ -31,8 +31,8 @@ def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
         loads.append(inputs.backlog.load)
     elif not any(_supersedes(known, inputs.findings.episode) for known in inputs.loads):
         loads.append(inputs.findings.episode)
+    of_try = find_try_ceiling(inputs)
     # During a backlog, the rollout's trial shows within minutes whether slow writes queue.
-    of_try = find_try_ceiling(inputs) if inputs.backlog is None else None
     may_try = of_try is not None or inputs.backlog is not None
     workers = of_try or find_capacity_ceiling(inputs)
     ceilings = {} if workers is None else {"concurrency": workers}

@@ -27,6 +27,8 @@ from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 
+_SLOW_WRITES_FACTOR: Final = 2.0
+_CAUTIOUS_WRITE_SECONDS: Final = 1.0
 _NOISE_FACTOR: Final = 1.15
 """Keeps a figure just below a coarse value from halving the step."""
 _POD_SHARE: Final = 0.5
@@ -59,16 +61,22 @@ def _get_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
     smallest = float(math.ceil(CLEAR_FACTOR * widest.parallel_writes))  # whose effect can be measured
     if widest.has_slowed_down:
         return smallest
-    most = policy.largest_step * _NOISE_FACTOR * widest.parallel_writes
+    write_seconds = policy.max_write_seconds or (_CAUTIOUS_WRITE_SECONDS if policy.cautious else None)
+    # A step that turns out too large for a present backlog is undone within minutes. For a kept load it does harm for
+    # that whole load, so the step is smaller if its writes could run into the shortest timeout of a webhook.
+    safe_workers = _count_bearable_writes(widest, MIN_WEBHOOK_TIMEOUT_SECONDS)
+    factor = policy.largest_step
+    if write_seconds is None and widest.kept is not None and factor * widest.parallel_writes > safe_workers:
+        factor = min(factor, _SLOW_WRITES_FACTOR)
+    most = factor * _NOISE_FACTOR * widest.parallel_writes
     most = most // 1.0 if policy.cautious else round_down("concurrency", most)
     # Loads that are known to be in time are no reason for a leap.
     if not all(model.is_known_in_time for model in models):
         most = max(most, policy.first_step_workers)
-    polling_workers, write_seconds = _count_polling_workers(models), policy.step_write_seconds
+    polling_workers = _count_polling_workers(models)
     if write_seconds is None:
-        # The polls of a burst come with its writes, so their workers must not drive a webhook into its timeout.
-        safe_workers = _count_bearable_writes(widest, MIN_WEBHOOK_TIMEOUT_SECONDS)
-        return max(most, round_down("concurrency", min(polling_workers, safe_workers)))
+        # The polls of a burst come with its writes, so the same timeout bounds their workers.
+        return max(most, smallest, round_down("concurrency", min(polling_workers, safe_workers)))
     most = max(most, polling_workers)
     bearable = _count_bearable_writes(widest, write_seconds)
     if most <= bearable:
@@ -123,8 +131,11 @@ def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
 def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     """Return the workers of a try behind slow writes that already seem to queue; None without such a try."""
     models = (LoadModel(known.model, inputs, known) for known in inputs.loads)
-    rulings = (model.load.rulings.concurrency for model in models if model.deserves_try)
-    if (ruling := next((ruling for ruling in rulings if ruling.effect is Effect.HARMFUL), None)) is None:
+    rulings = [model.load.rulings.concurrency for model in models if model.deserves_try]
+    if inputs.backlog is not None and inputs.capacity is None:  # its findings are newer than those of the loads
+        rulings = [inputs.backlog.load.rulings.concurrency]
+    ruling = next((ruling for ruling in rulings if ruling.is_untried and ruling.effect is Effect.HARMFUL), None)
+    if ruling is None:
         return None
     return Ceiling(float(math.ceil(CLEAR_FACTOR * inputs.current.concurrency)), ruling.reason)
 

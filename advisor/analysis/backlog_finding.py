@@ -12,12 +12,14 @@ from typing import Final
 from msgspec.structs import replace
 
 from advisor.advice.loads.backlog import Backlog, Demand
+from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.load import Load, make_load
 from advisor.advice.loads.rulings import allow_workers_for_backlog
 from advisor.analysis.diagnosing import Diagnosed
 from advisor.analysis.options import Options
 from advisor.analysis.pod_rates import find_working_since, measure_pods
 from advisor.delay.work import POD_CONTROLLER, TRIAL_SECONDS, Work
+from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.model.advice import Writes
 from advisor.model.incident import DelayOrigin, Incident
@@ -30,6 +32,7 @@ from advisor.signals.work.account import account_for
 _RECENT_SECONDS: Final = 30.0
 """A backlog is there now if a request was late within this time."""
 _YOUNG_SECONDS: Final = 60.0
+"""A script needs up to half a minute to submit a burst, which looks like a stream for another half minute."""
 _RISE_PARTS: Final = 3
 _RISE_FACTOR: Final = 1.15
 """Work is rising if it has grown by this factor from the first to the last of three parts of two minutes."""
@@ -63,7 +66,7 @@ def _measure_late(
     outage_ends = (phase.until for phase in incident.phases if phase.kind is not PhaseKind.QUEUE)
     since = max((incident.since, working_since, *outage_ends))
     start = max(since, now - TRIAL_SECONDS)
-    backlog = _measure(Window(start, now), observed, diagnosed, options)
+    backlog = _measure(Window(start, now), observed, diagnosed, options, is_late=True)
     if backlog is None or not any(demand.work.waiting_count for demand in backlog.demands):
         return None
     # A backlog that begins right after a rollout may be the harm of that change, whose verdict is then to go back.
@@ -100,13 +103,17 @@ def _find_nearly_full(
         full_seconds = options.policy.target_utilisation * TRIAL_SECONDS * (controller.concurrency(parts[-1]) or 0.0)
         is_nearly_full = busy_seconds[-1] >= full_seconds > 0.0
         is_lasting = min(busy_seconds) >= _LASTING_SHARE * busy_seconds[-1]
-        if is_nearly_full and is_lasting and (backlog := _measure(parts[-1], observed, diagnosed, options)):
+        if not (is_nearly_full and is_lasting):
+            continue
+        if (backlog := _measure(parts[-1], observed, diagnosed, options, is_late=False)) is not None:
             is_rising = busy_seconds == sorted(busy_seconds) and busy_seconds[-1] >= _RISE_FACTOR * busy_seconds[0]
-            return replace(backlog, since=bounds[0], is_late=False, is_rising=is_rising)
+            return replace(backlog, since=bounds[0], is_rising=is_rising)
     return None
 
 
-def _measure(window: Window, observed: Observations, diagnosed: Diagnosed, options: Options) -> Backlog | None:
+def _measure(
+    window: Window, observed: Observations, diagnosed: Diagnosed, options: Options, *, is_late: bool
+) -> Backlog | None:
     """Return the backlog of a window that ends now; None if no controller's workers were full in it."""
     scrapes = observed.answered_scrapes
     # A young backlog may have only one scrape of its own, and an interval has two ends.
@@ -115,11 +122,7 @@ def _measure(window: Window, observed: Observations, diagnosed: Diagnosed, optio
     diagnosis = diagnosed.diagnose(window)
     case, writes = diagnosis.case, measure_pods(observed, diagnosis)
     load = make_load(diagnosis, options.policy, is_late=True, has_new_objects=writes is not None)
-    # Workers that are nearly always busy are short, even if no key has had to wait for long yet.
-    full_ratio = options.thresholds.target_utilisation
-    queues = (
-        replace(queue, is_short=queue.is_short or (queue.utilisation or 0.0) >= full_ratio) for queue in load.queues
-    )
+    queues = (replace(queue, is_short=_lacks_workers(queue, case, is_late=is_late)) for queue in load.queues)
     rulings = allow_workers_for_backlog(load.rulings, diagnosis)
     load = replace(load, has_just_begun=True, queues=tuple(queues), rulings=rulings)
     demands = tuple(_list_demands(load, writes, case, observed, diagnosed))
@@ -128,6 +131,7 @@ def _measure(window: Window, observed: Observations, diagnosed: Diagnosed, optio
     usage = load.queues[0].usage
     return Backlog(
         since=window.start,
+        is_late=is_late,
         load=load,
         demands=demands,
         writes=writes,
@@ -135,6 +139,20 @@ def _measure(window: Window, observed: Observations, diagnosed: Diagnosed, optio
         used_cores=usage["cpu_cores"] or 0.0,
         has_priorities=case.signals.queue == "priority",
     )
+
+
+def _lacks_workers(queue: Queue, case: Case, *, is_late: bool) -> bool:
+    """Whether the setting would give a controller workers that it can use.
+
+    A late request shows that only if keys queued: one large scale-up is late with any number of workers. Before
+    anything is late, it is enough that the workers are nearly always busy.
+    """
+    controller = case.signals.controller(queue.controller)
+    if controller is None or not causes.flag_reaches(case.signals, queue.controller):
+        return False
+    if is_late:
+        return case.has_backlog(controller)
+    return controller.utilisation.at_least(case.thresholds.target_utilisation)
 
 
 def _list_demands(

@@ -102,8 +102,10 @@ def override(options: Options, assignments: tuple[str, ...]) -> Options:
             number = msgspec.convert(value.strip(), known[name].type, strict=False)
         except msgspec.ValidationError as error:
             raise UnknownNameError(str(error), where=f"--set {text}", hint=_VALUE_HINT) from error
-        if math.isnan(number):
-            raise UnknownNameError("Expected a number, got NaN", where=f"--set {text}", hint=_VALUE_HINT)
+        if number is None or math.isnan(number):
+            raise UnknownNameError(
+                f"Expected a number, got {'null' if number is None else 'NaN'}", where=f"--set {text}", hint=_VALUE_HINT
+            )
         options = with_setting(options, section_name, known[name].name, number)
     return options
 

@@ -57,7 +57,7 @@ def test_more_work_never_gets_fewer_workers(workers, arriving, more, waiting_sec
         pytest.param(Ruling(Effect.USELESS, "retries"), None, id="failing retries"),
         pytest.param(Ruling(Effect.HARMFUL, "429"), None, id="a server that sheds load"),
         pytest.param(Ruling(Effect.USELESS, "slow", is_untried=True), 10, id="slow writes"),
-        pytest.param(Ruling(Effect.HARMFUL, "slow", is_untried=True), 10, id="slow writes that may queue"),
+        pytest.param(Ruling(Effect.HARMFUL, "slow", is_untried=True), 3, id="slow writes that seem to queue"),
     ],
 )
 def test_findings_of_the_last_minutes_say_whether_workers_can_help(ruling, advised):
@@ -145,7 +145,7 @@ def test_calculation_from_metrics_has_a_range_and_says_where_the_step_ends():
         pytest.param({"waiting_seconds": 400.0, "clearing_seconds": 400.0}, "a restart is quicker", id="long"),
         pytest.param({"waiting_seconds": 50.0, "clearing_seconds": 50.0}, "waiting is about as quick", id="short"),
         pytest.param({"arriving": 2.0}, "Restart now", id="it grows"),
-        pytest.param({"work": {"polling_workers": 5.0}}, "polling goes on", id="polls"),
+        pytest.param({"work": {"polling_workers": 5.0}}, "the polls of running objects", id="polls"),
     ],
 )
 def test_restart_is_advised_only_if_the_backlog_outlasts_it(backlog, words):

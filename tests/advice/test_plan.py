@@ -179,7 +179,7 @@ def test_risk_has_the_values_to_go_back_to():
 def test_api_server_latency_without_queueing_raises_concurrency():
     advice, _, findings = plan(slow_server(0.0))
     assert findings[0].code is FindingCode.API_SERVER_SLOW
-    assert get_changes(advice)["concurrency"] == 32
+    assert get_changes(advice)["concurrency"] == 16
 
 
 @pytest.mark.parametrize(

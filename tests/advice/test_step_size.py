@@ -79,7 +79,7 @@ def test_step_has_the_workers_for_polls(write_seconds, polls, workers):
         pytest.param(0.3, poll(20.0, load={}), 10, id="its slow writes might time out"),
     ],
 )
-def test_time_of_a_write_bounds_only_the_polls_of_a_burst_by_default(write_seconds, polls, workers):
+def test_slow_writes_get_a_whole_first_step_by_default(write_seconds, polls, workers):
     assert get_step_workers(make_kept(occur(1, write_seconds)), polls, policy=Policy()) == workers
 
 
@@ -118,7 +118,8 @@ def test_try_has_the_qps_and_cpu_that_its_workers_need(known, chosen):
         pytest.param([occur(1, 0.02), occur(8, 0.024, 1)], Policy(), 32, id="within the noise"),
         pytest.param([occur(8, 0.25)], ONE_SECOND, 16, id="Pods may take a second"),
         pytest.param([occur(8, 0.25)], Policy(cautious=True), 16, id="as for a cautious step"),
-        pytest.param([occur(8, 0.25)], Policy(), 32, id="or any time by default"),
+        pytest.param([occur(8, 0.25)], Policy(), 16, id="by default slow writes may double"),
+        pytest.param([occur(8, 2.0)], Policy(), 16, id="however slow they are"),
         pytest.param([occur(8, 0.25)], Policy(max_write_seconds=2.0), 32, id="or as long as the policy allows"),
         pytest.param([occur(8, 2.0, delay_seconds=4.0)], ONE_SECOND, 2, id="a load in time gets no slower writes"),
         pytest.param([occur(8, 2.0)], ONE_SECOND, 12, id="a late load may always try half as many again"),

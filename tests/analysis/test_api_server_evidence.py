@@ -69,10 +69,9 @@ def test_fairness_queue_is_named_and_gets_no_more_workers(tmp_path):
     ids=["times of objects", "request times of the server"],
 )
 def test_one_kind_of_evidence_distinguishes_latency_from_congestion(missing, tmp_path):
-    """A queue that the server does not report itself proves no capacity, so it gets the smallest step."""
+    """A queue that the server does not report itself proves no capacity. It gets the first step, but no forecast."""
     latency, congestion = (analyse_recording(run, tmp_path / run, **missing) for run, _ in DIRECTIONS)
-    assert latency.advice.concurrency.value > 1.5 * latency.advice.concurrency.current
-    assert congestion.advice.concurrency.value == 1.5 * congestion.advice.concurrency.current
+    assert latency.advice.concurrency.value == congestion.advice.concurrency.value == 10
     assert (bool(latency.predictions), bool(congestion.predictions)) == (True, False)
 
 

@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import advisor.model
+from advisor.model.action import Action, ActionKind, Situation
 from advisor.model.advice import (
     Advice,
     Capacity,
@@ -423,6 +424,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         is_simulated=True,
         headroom=2.0,
     ),
+    Action(kind=ActionKind.WAIT, situation=Situation.BACKLOG_DRAINS),
     Recommendation(
         status=Status.CHANGE,
         advice=ADVICE,

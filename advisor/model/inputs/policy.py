@@ -11,7 +11,6 @@ Factor = Annotated[float, msgspec.Meta(ge=0.001, le=1000.0)]
 MIN_FULL_WRITES_PER_SECOND: Final = 20.0
 """An API server that fewer writes slow down is not full, but has a problem of its own: the lab's, on two shared cores,
 handles more than 150."""
-_CAUTIOUS_WRITE_SECONDS: Final = 1.0
 
 
 class Policy(msgspec.Struct, frozen=True, kw_only=True):
@@ -80,8 +79,3 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     most_simulated_pods: float = 10_000.0
     """Largest number of Pods, existing ones included, for which an analysis simulates the advice: ``whatif`` also runs
     more. With 0 every effect is calculated instead."""
-
-    @property
-    def step_write_seconds(self) -> float | None:
-        """The value of `max_write_seconds` that is in effect."""
-        return self.max_write_seconds or (_CAUTIOUS_WRITE_SECONDS if self.cautious else None)

@@ -106,10 +106,10 @@ def option_parser(kind: object) -> Parser:
 
     def read(given: object) -> float:
         try:
-            value: float = msgspec.convert(given, kind, strict=not isinstance(given, str))
+            value: float | None = msgspec.convert(given, kind, strict=not isinstance(given, str))
         except msgspec.ValidationError as error:
             raise ValueError(f"what `kuberay-advisor docs settings` describes ({error})") from None
-        if math.isnan(value):
+        if value is None or math.isnan(value):
             raise ValueError("a number")
         return value
 

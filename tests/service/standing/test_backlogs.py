@@ -112,3 +112,12 @@ def test_rising_work_that_nearly_fills_the_workers_gets_values_before_it_is_late
         assert not platform.report.incidents
         assert bool(made.needed) is is_advised
         assert [notice.kind for notice in platform.watcher.notices] == [NoticeKind.RECOMMENDATION] * is_advised
+
+
+def test_one_large_cluster_that_is_late_by_itself_gets_no_workers():
+    webhook = AdmissionQueue(Webhook(seats=64, seconds=1.0, timeout_seconds=10.0))
+    with open_behind(webhook, workers=4) as platform:
+        platform.watcher.options = UNSIMULATED
+        platform.run(5.25, arrivals=(Arrival(30.0, "team-c/large", 400),))
+        assert platform.report.ongoing_incident is not None
+        assert not any(report.advice.changes_settings for report in platform.watcher.list_reports())
