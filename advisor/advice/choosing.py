@@ -165,10 +165,19 @@ def _find_for_loads(
     standing = _list_standing(deciding, ceilings, inputs)
     needed = raise_to(current, standing)
     chosen = needed if inputs.is_quick else raise_to(_search(whole, ceilings, needed, inputs), standing)
+    if chosen == current and (burst := _find_unsized_burst(sized, inputs)):
+        return Method.FIRST_STEP, step_within(burst, ceilings, inputs)
     if chosen == current and (late := next((model for model in deciding if model.deserves_try), None)):
         return Method.TRY, step_within(late, ceilings, inputs)
     is_for_backlog = whole != sized or (inputs.backlog is not None and not whole)
     return Method.FIRST_STEP if is_for_backlog else Method.SEARCH, chosen
+
+
+def _find_unsized_burst(sized: Sequence[LoadModel], inputs: AdviceInputs) -> LoadModel | None:
+    """Return a late load whose backlog was gone before any analysis saw it, and which is not simulated yet."""
+    if inputs.backlog is not None or inputs.applied:
+        return None
+    return next((model for model in sized if model.is_unfinished and model.is_late_now), None)
 
 
 def _list_standing(

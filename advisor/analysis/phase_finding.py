@@ -197,9 +197,14 @@ class PhaseFinder:
         return 2.0 * later_seconds > self.measure.sum_waiting(window)
 
     def _make_case_before(self, incident: Incident) -> Case | None:
-        """Return the calm time before an incident, with which its writes are compared."""
+        """Return the calm time before an incident, with which its writes are compared.
+
+        That time leaves the data while an incident lasts. Its last seconds must not overturn what all of it has shown.
+        """
         window = Window(min(incident.since, max(self.whole.start, incident.since - _BEFORE_SECONDS)), incident.since)
-        return self.make_case(Episode(EpisodeKind.LOAD, window, "before an incident")) if window.seconds else None
+        if not window.seconds or (incident.phases and window.seconds < LASTING_SECONDS):
+            return None
+        return self.make_case(Episode(EpisodeKind.LOAD, window, "before an incident"))
 
 
 def _drop_finding(diagnosis: Diagnosis, code: FindingCode) -> Diagnosis:

@@ -24,6 +24,8 @@ from advisor.signals.work.account import account_for
 CIRCUMSTANCES: Final = (FindingCode.RESYNC_LOAD, FindingCode.SETTING_NOT_APPLIED, FindingCode.PRIORITY_STARVATION)
 """Findings that are the cause only if there is no other. The first two come with any rollout. Starvation follows from
 any long backlog, and holds up a request only if it was made while the operator was down."""
+_MIN_SLOWDOWN_FACTOR: Final = 1.5
+"""Writes that take about as long as before have not become slower, even if the load has fallen."""
 _MOST: Final = 0.5
 _MIN_QUEUE_SHARE: Final = 0.25
 """A queue whose longest waits give less of the delay did not cause it. Not a half, since scrapes miss peaks."""
@@ -198,7 +200,8 @@ def _has_server_slowed(controller: str, new: Case, old: Case) -> bool:
     expected_seconds = _price_writes(new, old, usual_seconds) or usual_seconds
     now, then = (case.signals.work.get(controller) for case in (new, old))
     running_growth = divide(now.running_peak, then.running_peak) if now and then else None
-    return seconds / expected_seconds > max(growth * expected_seconds / usual_seconds, running_growth or 0.0)
+    load_growth = max(growth * expected_seconds / usual_seconds, running_growth or 0.0)
+    return seconds / expected_seconds > max(load_growth, _MIN_SLOWDOWN_FACTOR)
 
 
 def _price_writes(new: Case, old: Case, usual_seconds: float) -> float | None:

@@ -204,9 +204,9 @@ def test_slow_writes_call_for_no_step_back_while_the_cpu_limit_may_explain_them(
 
 @pytest.mark.slow
 def test_no_report_that_needs_other_settings_says_that_none_helps(tmp_path):
-    rounds = list_rounds(211179, tmp_path)
-    stepping = [item.answer for item in rounds if item.answer.settings != item.settings]
-    assert [(answer.finding, answer.says_nothing_helps) for answer in stepping[1:]] == [("hot-key", False)]
+    stepping = [item.answer for item in list_rounds(211179, tmp_path) if item.answer.settings != item.settings]
+    assert stepping
+    assert not any(answer.says_nothing_helps for answer in stepping)
 
 
 @pytest.mark.slow

@@ -146,7 +146,16 @@ def list_checks(plan: Plan, outcome: Outcome) -> Iterator[tuple[str, bool]]:
     yield "no begin without its incident", all(_list_same(about, outcome.incidents) for _, about in notices)
     # An analysis needs the time before the load too, and sizes it some minutes after its end.
     if not any(gap.start < expected.incidents[0].until + 300 for gap in unseen):
-        yield "the same recommendation", outcome.advice == expected.advice
+        yield "the same recommendation", _is_same_advice(outcome, expected)
+
+
+def _is_same_advice(outcome: Outcome, expected: Outcome) -> bool:
+    """A service that has forgotten the step for a backlog advises only the workers that the load itself needs."""
+    status, (workers, *others), causes = outcome.advice
+    expected_status, (expected_workers, *expected_others), expected_causes = expected.advice
+    has_only_needed = bool(outcome.forgotten) and workers is not None and 1 < workers < expected_workers
+    is_rest_same = (status, others, causes) == (expected_status, expected_others, expected_causes)
+    return is_rest_same and (workers == expected_workers or has_only_needed)
 
 
 def _list_unseen(plan: Plan, outcome: Outcome) -> list[Window]:

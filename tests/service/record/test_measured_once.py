@@ -60,8 +60,13 @@ def run_burst(seed: int, ring_share: float) -> Outcome:
 
 
 def drop_evidence(incidents: list[Incident]) -> list[Incident]:
-    """The findings of phases also quote figures from raw lines, which small rings have dropped."""
-    return [one.with_phases([replace(phase, finding=None) for phase in one.phases]) for one in incidents]
+    """The findings of phases and the time of a Pod are figures from raw lines, which small rings have dropped."""
+
+    def drop_from(phase):
+        worker_time = replace(phase.worker_time, pod_seconds=None, update_seconds=None)
+        return replace(phase, finding=None, worker_time=worker_time)
+
+    return [one.with_phases([drop_from(phase) for phase in one.phases]) for one in incidents]
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -145,8 +145,10 @@ def test_missed_incidents_are_recorded_with_one_summary(night, has_history, kind
 
 
 def test_wiped_history_gets_its_recommendation_back(night, tmp_path):
+    """Only the service that has seen the backlog keeps the ten workers of its first step. The load needs eight."""
     night.watch("backlog", [28, 35, 45, 50])
     needed = night.recommendation.needed
     (tmp_path / "history.db").unlink()
     night.watch("backlog", [900, 901])
-    assert night.recommendation.needed == needed != {}, night.incidents
+    assert needed["concurrency"] == 10
+    assert night.recommendation.needed == needed | {"concurrency": 8}, night.incidents

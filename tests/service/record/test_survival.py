@@ -170,7 +170,7 @@ def test_open_cause_is_looked_for_again_each_time_that_the_incident_has_doubled(
     for seconds in range(0, 600, 30):
         process.clock.now = BEGIN + seconds
         process.recorder.read(target, GOING)
-    assert asked == [30, 60, 120, 240, 480]
+    assert asked == [30, 60, 120, 240, 360, 480]  # a backlog that does not drain is also sized every two minutes
 
 
 def test_incident_closes_when_its_operator_is_removed(process):
