@@ -8,7 +8,7 @@ from unittest import mock
 import pytest
 from msgspec.structs import replace
 
-from advisor.model.advice import Status, Upgrade, raise_setting
+from advisor.model.advice import Status, Upgrade, keep_setting, raise_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Blame, Category, Incident, Objective, Request, RequestKind
 from advisor.model.phase import IncidentPhase
@@ -336,6 +336,16 @@ class TestAdvisory:
     @pytest.mark.parametrize(("current", "cost"), [(0.1, "+0.4 cores"), (None, "Up to 0.5 cores")])
     def test_cost_is_the_added_cpu(self, current: float | None, cost: str) -> None:
         assert cost in self.show(advice=replace(report().advice, cpu_cores=raise_setting(current, 0.5, ""))).text
+
+    @pytest.mark.parametrize("has_backlog", [False, True])
+    def test_earlier_loads_do_not_deny_the_cause_of_a_present_incident(self, has_backlog: bool) -> None:
+        advice = replace(report().advice, cpu_cores=keep_setting(0.1, "CPU is not the limit"))
+        world = World()
+        add_recommendation(world, "one", advice=advice, has_backlog=has_backlog)
+        assert advice.cpu_cores.reason in page(world, "/advisory/one").text
+        add_requests(world.store, "one", Window(NOW - 600.0, NOW), [ONGOING])
+        text = page(world, "/advisory/one").text
+        assert (advice.cpu_cores.reason in text) is has_backlog
 
     def test_values_that_no_load_needs_are_optional(self) -> None:
         assert "optional You may set concurrency to 4" in self.show(meets_objective=True).text

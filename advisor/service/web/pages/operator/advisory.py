@@ -84,10 +84,12 @@ def make_view(service: Service, name: str) -> View:
     known = (*recommendation.days, *service.store.record.list_days(name, service.clock()))
     days = sorted({day.day: day for day in known}.values(), key=lambda day: day.day)
     standing = Paragraph(load_wording.describe_standing(recommendation), is_note=True)
+    is_about_earlier_loads = name in service.store.record.get_ongoing(name) and not recommendation.has_backlog
+    settings = _list_settings(name, recommendation.advice, is_about_earlier_loads=is_about_earlier_loads)
     sections = [
         *_list_tiles(recommendation),
         Section("Why", list(_explain(recommendation)), document.SECTION, "two-thirds"),
-        Section("Settings", list(_list_settings(name, recommendation.advice)), "settings", "third"),
+        Section("Settings", list(settings), "settings", "third"),
         Section("What earlier changes did", [_list_changes(service, name)], "earlier"),
         Section("The loads behind it", [*document.list_load_blocks(recommendation), standing], "loads"),
         Section("The objective, day by day", list(_list_days(service, name, days, recommendation)), "days"),
@@ -171,7 +173,8 @@ def _explain(recommendation: Recommendation) -> Iterator[Block]:
         yield Paragraph("There is no chart, since no delay was predicted for other values.", style="empty")
 
 
-def _list_settings(name: str, advice: Advice) -> Iterator[Block]:
+def _list_settings(name: str, advice: Advice, *, is_about_earlier_loads: bool) -> Iterator[Block]:
+    """Yield the values and their reasons. An earlier reason to keep a value is left out: it may deny the cause now."""
     shown = [(setting, knob) for setting, knob in advice.knobs() if knob.current is not None or knob.should_change]
     rows: list[Row] = [
         (
@@ -185,8 +188,9 @@ def _list_settings(name: str, advice: Advice) -> Iterator[Block]:
     yield from document.list_patch_blocks(advice)
     if advice.risk is not None:
         yield Paragraph(f"Afterwards, watch {advice.risk.watch}.", is_note=True)
-    reasons = [f"{capitalise(get_setting_name(setting))}: {knob.reason}" for setting, knob in shown]
-    yield Fold("The reason for each value", [Bullets(reasons), Paragraph(advice.next_limit)])
+    explained = [(setting, knob) for setting, knob in shown if knob.should_change or not is_about_earlier_loads]
+    if reasons := [f"{capitalise(get_setting_name(setting))}: {knob.reason}" for setting, knob in explained]:
+        yield Fold("The reason for each value", [Bullets(reasons), Paragraph(advice.next_limit)])
     others = Span("Other forms of the patch", href=url_for("pages.latest_report", name=name, _anchor="settings"))
     more = (" \N{MIDDLE DOT} ", others) if advice.patches else ()
     yield Paragraph((Span("Try other values", href=url_for("pages.whatif", name=name)), *more))
