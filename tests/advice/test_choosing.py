@@ -204,10 +204,10 @@ def test_part_of_a_burst_counts_only_if_no_whole_load_says_more(harder, seen, is
     assert ("cpu_cores" in list_changed([harder, part], 2, cores=0.25)) is counts
 
 
-@pytest.mark.parametrize("workers", [1, 4])
-def test_unfinished_load_gets_no_values_of_its_own_not_even_served_ones(workers):
+@pytest.mark.parametrize(("workers", "advised"), [(1, 10), (4, None)])
+def test_unfinished_load_gets_a_first_step_if_it_is_late_now_and_never_served_values(workers, advised):
     backlog = make_kept(occur(1), occur(6, delay_seconds=4.0, parallel=1.0), has_just_begun=True)
-    assert choose([backlog], workers) == (Method.FIRST_STEP, None)
+    assert choose([backlog], workers) == (Method.FIRST_STEP, advised)
 
 
 def test_served_values_are_not_advised_if_the_present_ones_are_expected_to_suffice():
