@@ -90,6 +90,7 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     waits_for_calls: bool = False  # whether calls to other services take its time
     poll_seconds: float | None = None  # the pause between two polls of an object
     polled_count: float | None = None  # the objects that are polled, by Little's law
+    left_seconds: float | None = None  # the time that the keys need which wait at the end of the data
     is_held: bool = False  # whether its keys wait behind single reconciles with many writes
 
     def list_speedups(self, sizing: Sizing) -> dict[str, float]:
@@ -204,6 +205,8 @@ def _measure_queue(case: Case, controller: ControllerSignals, workers: float, po
         cycle_seconds = timer + work_seconds + controller.queue_wait_seconds_mean.or_else(0.0)
         max_rate_factor = cycle_seconds / (timer + work_seconds / stretch)
         polled_count = cycle_seconds * controller.reconciles_per_second.or_else(0.0)
+    is_last = case.scrapes is not None and case.episode.window.end >= case.whole.window.end
+    left_keys = controller.depth_end.or_else(0.0)
     objects = case.signals.demand.objects.get(controller.controller)
     is_held = causes.are_workers_held(case, controller)  # the mean time of a reconcile then says nothing of the wait
     return Queue(
@@ -220,6 +223,8 @@ def _measure_queue(case: Case, controller: ControllerSignals, workers: float, po
         waits_for_calls=controller in case.external_controllers and bool(causes.external_bound(case)),
         poll_seconds=timer,
         polled_count=polled_count,
+        # No advice reads it, but it is a released key of exported histories.
+        left_seconds=left_keys * work_seconds / workers if is_last and left_keys > workers and not is_held else None,
         is_held=is_held,
     )
 
