@@ -109,7 +109,10 @@ def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
     full, so that it does not come and go with each analysis.
     """
     backlog = inputs.backlog
-    return backlog if backlog is not None and (backlog.is_late or backlog.is_rising or inputs.unapplied) else None
+    if backlog is None:
+        return None
+    calls_for_advice = backlog.is_late or backlog.is_rising or bool(inputs.unapplied)
+    return backlog if calls_for_advice else None
 
 
 def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Evidence]:

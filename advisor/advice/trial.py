@@ -72,7 +72,7 @@ def _measure_saturation(trial: RolloutTrial, inputs: AdviceInputs) -> Capacity |
     has_gained = served_count >= SAME_FACTOR * before.parallel
     if has_gained and CLEAR_FACTOR * served_count > after.parallel:
         return None
-    # More parallel writes never lower the rate by much. If it has halved, the server has a problem of its own.
+    # More parallel writes never lower the rate by much. If it has halved, the load is not the reason.
     if FULL_SLOWDOWN * served_count < before.parallel:
         return None
     workers = round(CLEAR_FACTOR * served_count) if has_gained else trial.workers_before

@@ -116,7 +116,7 @@ def _measure(
 ) -> Backlog | None:
     """Return the backlog of a window that ends now; None if no controller's workers were full in it."""
     scrapes = observed.answered_scrapes
-    # A young backlog may have only one scrape of its own, and an interval has two ends.
+    # A rate needs two scrapes. If only one lies within a young backlog, the scrape before it is the other.
     first = min(bisect_left(scrapes, window.start), len(scrapes) - 2)
     window = Window(scrapes[first], scrapes[-1])
     diagnosis = diagnosed.diagnose(window)
