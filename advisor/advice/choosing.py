@@ -29,7 +29,7 @@ from advisor.advice.changes import Ceiling, find_ceilings
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import is_late_with, is_minor, is_served_with, list_serving
-from advisor.advice.results.choice import Choice, Method, make_choice
+from advisor.advice.results.choice import Choice, SizingMethod, make_choice
 from advisor.advice.results.upgrade import find_workers_release, upgrade_for_workers
 from advisor.advice.search import SETTINGS, Sizing, size_burst
 from advisor.advice.step import find_step_to_capacity
@@ -68,15 +68,15 @@ def _choose(inputs: AdviceInputs) -> Choice:
     sized, ceilings = _drop_parts(deciding), list_forbidden(inputs)
     reaching, workers = find_step_to_capacity(models, inputs), inputs.current.concurrency
     if reaching is not None and reaching.concurrency <= max(workers, ceilings["concurrency"].value):
-        return make_choice(models, sized, reaching, ceilings, inputs, Method.CAPACITY)
+        return make_choice(models, sized, reaching, ceilings, inputs, SizingMethod.CAPACITY)
     method, chosen = _find_values(deciding, ceilings, inputs)
     changes = inputs.valid_changes
     while lower := _select_lower(find_ceilings(inputs.present, _list_wanted(chosen, inputs), changes), ceilings):
         ceilings |= lower
         method, chosen = _find_values(deciding, ceilings, inputs)
-    sized = deciding if method in (Method.MEASURED, Method.TRY) else sized
+    sized = deciding if method in (SizingMethod.MEASURED, SizingMethod.TRY) else sized
     choice = make_choice(models, sized, chosen, ceilings, inputs, method)
-    if method is Method.SEARCH and chosen != inputs.current and not _is_worth_restart(choice, sized, inputs):
+    if method is SizingMethod.SEARCH and chosen != inputs.current and not _is_worth_restart(choice, sized, inputs):
         least = raise_to(inputs.current, _list_standing(deciding, ceilings, inputs))
         least = raise_to(least, _size_unless_simulated(deciding, ceilings, inputs))
         choice = make_choice(models, sized, least, ceilings, inputs, method)
@@ -123,14 +123,14 @@ def _drop_parts(models: Sequence[LoadModel]) -> list[LoadModel]:
 
 def _find_values(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
-) -> tuple[Method, Sizing]:
+) -> tuple[SizingMethod, Sizing]:
     """Return the values, and how they were found."""
     method, for_loads = _find_for_loads(deciding, ceilings, inputs)
     chosen = raise_to(for_loads, _size_unless_simulated(deciding, ceilings, inputs))
     if chosen != for_loads:
-        return Method.FIRST_STEP, chosen
+        return SizingMethod.FIRST_STEP, chosen
     if chosen == inputs.current and inputs.backlog is not None and inputs.backlog.awaits_effect:
-        return Method.WAIT, chosen
+        return SizingMethod.WAIT, chosen
     return method, chosen
 
 
@@ -149,28 +149,28 @@ def _size_unless_simulated(
 
 def _find_for_loads(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
-) -> tuple[Method, Sizing]:
+) -> tuple[SizingMethod, Sizing]:
     """Return the values for the kept loads, and how they were found."""
     current, sized = inputs.current, _drop_parts(deciding)
     if (served := _find_served(deciding, ceilings, inputs)) is not None:
         # No trial shows an unknown limit, which is taken to have been applied with the other values.
         unknown = {name: value for name, value in inputs.unapplied.items() if name not in inputs.present}
-        return Method.MEASURED, raise_to(served, unknown)
+        return SizingMethod.MEASURED, raise_to(served, unknown)
     whole = [model for model in sized if not model.is_unfinished]
     # Without a load to size, one that has been late again is still the step's result.
     awaited = whole or [model for model in deciding if model.is_late_now]
     if _awaits_result(awaited, inputs) and not any(model.deserves_try for model in deciding):
-        return Method.WAIT, current
+        return SizingMethod.WAIT, current
 
     standing = _list_standing(deciding, ceilings, inputs)
     needed = raise_to(current, standing)
     chosen = needed if inputs.is_quick else raise_to(_search(whole, ceilings, needed, inputs), standing)
     if chosen == current and (burst := _find_unsized_burst(sized, inputs)):
-        return Method.FIRST_STEP, step_within(burst, ceilings, inputs)
+        return SizingMethod.FIRST_STEP, step_within(burst, ceilings, inputs)
     if chosen == current and (late := next((model for model in deciding if model.deserves_try), None)):
-        return Method.TRY, step_within(late, ceilings, inputs)
+        return SizingMethod.TRY, step_within(late, ceilings, inputs)
     is_for_backlog = whole != sized or (inputs.backlog is not None and not whole)
-    return Method.FIRST_STEP if is_for_backlog else Method.SEARCH, chosen
+    return SizingMethod.FIRST_STEP if is_for_backlog else SizingMethod.SEARCH, chosen
 
 
 def _find_unsized_burst(sized: Sequence[LoadModel], inputs: AdviceInputs) -> LoadModel | None:

@@ -18,14 +18,13 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.kept import is_late_with
-from advisor.advice.results.choice import Choice, Method, make_advice
+from advisor.advice.results.choice import Choice, SizingMethod, make_advice
 from advisor.advice.results.recommendation import make_recommendation, number_recommendation, recommend_going_back
 from advisor.advice.search import SETTINGS, Sizing
-from advisor.advice.states import Evidence, find_next_state
+from advisor.advice.states import Trigger, find_next_state
 from advisor.advice.trial import follow_trials
 from advisor.advice.values import get_values, is_at_least, list_moves, list_needed, lowers_workers, select_open
-from advisor.model.advice import Advice, Direction, Prediction, Recommendation
-from advisor.model.advice import RecommendationState as State
+from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
 
 
 class Decision(NamedTuple):
@@ -60,7 +59,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     choice = choose_values(inputs, previous.choice)
     advice = make_advice(choice, inputs)
     state = find_next_state(get_state(last), _find_evidence(choice, advice, last, inputs))
-    if state is State.GOING_BACK and (change := inputs.harmful) is not None:
+    if state is RecommendationState.GOING_BACK and (change := inputs.harmful) is not None:
         advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
         recommendation = recommend_going_back(advice, change, inputs)
         return Decision(number_recommendation(recommendation, last, inputs), (), {}, choice)
@@ -68,15 +67,15 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     return Decision(number_recommendation(recommendation, last, inputs), choice.predictions, choice.calibration, choice)
 
 
-def get_state(recommendation: Recommendation | None) -> State:
+def get_state(recommendation: Recommendation | None) -> RecommendationState:
     """Return the state of a recommendation; one of an earlier release has only its values."""
     if recommendation is None:
-        return State.STEADY
+        return RecommendationState.STEADY
     if recommendation.state is not None:
         return recommendation.state
     if recommendation.is_provisional:
-        return State.FIRST_STEP
-    return State.ADVISED if recommendation.needed else State.STEADY
+        return RecommendationState.FIRST_STEP
+    return RecommendationState.ADVISED if recommendation.needed else RecommendationState.STEADY
 
 
 def _add_needed(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInputs:
@@ -88,7 +87,7 @@ def _add_needed(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInpu
     applied = {name: value for name, value in reached if is_at_least(inputs.present, {name: value})}
     applied = _list_raised(unapplied, inputs) | applied
     # The advice to go back stands only while the harm does.
-    has_lapsed = get_state(last) is State.GOING_BACK
+    has_lapsed = get_state(last) is RecommendationState.GOING_BACK
     return dataclasses.replace(inputs, applied=applied, unapplied={} if has_lapsed else unapplied)
 
 
@@ -115,32 +114,32 @@ def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
     return backlog if calls_for_advice else None
 
 
-def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Evidence]:
+def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Trigger]:
     loads, present = [known.load for known in inputs.loads], inputs.present
     is_in_time, has_values = inputs.is_in_time, bool(list_moves(advice))
     needed = inputs.applied | ({} if is_in_time else get_values(list_moves(choice.advice)))
     is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
     is_being_tried = inputs.backlog is not None and inputs.backlog.awaits_effect
     found = {
-        Evidence.OVERLOAD: choice.method is Method.CAPACITY and lowers_workers(advice),
-        Evidence.HARM: inputs.harmful is not None and _must_undo(inputs.harmful, advice, needed, last, inputs),
-        Evidence.BLIND: "concurrency" not in present,
-        Evidence.FORBIDDEN: is_forbidden and not is_in_time and inputs.capacity is None,
-        Evidence.BACKLOG: has_values and choice.method is Method.FIRST_STEP,
-        Evidence.SHORTAGE: has_values and not is_in_time,
-        Evidence.GAIN: has_values,
-        Evidence.FULL: inputs.capacity is not None and not is_in_time,
-        Evidence.BEHIND: inputs.findings.is_behind and not is_being_tried,
-        Evidence.UNTRIED: choice.method is Method.WAIT and not is_in_time,
-        Evidence.LATE: any(is_late_with(load, present) for load in loads),
+        Trigger.OVERLOAD: choice.method is SizingMethod.CAPACITY and lowers_workers(advice),
+        Trigger.HARM: inputs.harmful is not None and _must_undo(inputs.harmful, advice, needed, last, inputs),
+        Trigger.BLIND: "concurrency" not in present,
+        Trigger.FORBIDDEN: is_forbidden and not is_in_time and inputs.capacity is None,
+        Trigger.BACKLOG: has_values and choice.method is SizingMethod.FIRST_STEP,
+        Trigger.SHORTAGE: has_values and not is_in_time,
+        Trigger.GAIN: has_values,
+        Trigger.FULL: inputs.capacity is not None and not is_in_time,
+        Trigger.BEHIND: inputs.findings.is_behind and not is_being_tried,
+        Trigger.UNTRIED: choice.method is SizingMethod.WAIT and not is_in_time,
+        Trigger.LATE: any(is_late_with(load, present) for load in loads),
     }
     return {evidence for evidence, is_found in found.items() if is_found}
 
 
-def _list_next_needed(state: State, advice: Advice, inputs: AdviceInputs) -> dict[str, float]:
+def _list_next_needed(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> dict[str, float]:
     """Return the needed values of a state. Those that are applied stay, so that the next load is their trial."""
-    advised = {} if state is State.OFFERED else get_values(list_moves(advice))
-    is_held = state is State.HELD or "concurrency" not in inputs.present
+    advised = {} if state is RecommendationState.OFFERED else get_values(list_moves(advice))
+    is_held = state is RecommendationState.HELD or "concurrency" not in inputs.present
     return {**inputs.applied, **(inputs.unapplied if is_held else {}), **advised}
 
 

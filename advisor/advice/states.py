@@ -1,6 +1,6 @@
 """The states of a recommendation, and what takes it from one to the next.
 
-Each analysis, quick or regular, finds some `Evidence`. The first row of `TRANSITIONS` that has the present state and
+Each analysis, quick or regular, finds some `Trigger`. The first row of `TRANSITIONS` that has the present state and
 some of that evidence gives the next state. docs/recommendation.md has the same table, and a test compares the two.
 """
 
@@ -8,10 +8,10 @@ import enum
 from collections.abc import Container
 from typing import Final, NamedTuple
 
-from advisor.model.advice import RecommendationState as State
+from advisor.model.advice import RecommendationState
 
 
-class Evidence(enum.StrEnum):
+class Trigger(enum.StrEnum):
     """What an analysis can find. The *needed* values are those of the last recommendation."""
 
     OVERLOAD = "overload"  # fewer workers reach the API server's capacity, and the present ones do harm
@@ -30,33 +30,33 @@ class Evidence(enum.StrEnum):
 class Transition(NamedTuple):
     """One row of the table."""
 
-    sources: tuple[State, ...]
-    evidence: Evidence
-    target: State | None  # None keeps the state
+    sources: tuple[RecommendationState, ...]
+    evidence: Trigger
+    target: RecommendationState | None  # None keeps the state
 
 
-_ANY: Final = tuple(State)
-_ASKING: Final = (State.FIRST_STEP, State.ADVISED, State.HELD)
+_ANY: Final = tuple(RecommendationState)
+_ASKING: Final = (RecommendationState.FIRST_STEP, RecommendationState.ADVISED, RecommendationState.HELD)
 
 TRANSITIONS: Final = (
-    Transition(_ANY, Evidence.OVERLOAD, State.STEPPING_BACK),
-    Transition(_ANY, Evidence.HARM, State.GOING_BACK),
-    Transition((*_ASKING, State.AWAITING, State.STEPPING_BACK), Evidence.BLIND, None),
-    Transition(_ASKING, Evidence.FORBIDDEN, State.HELD),
-    Transition(_ANY, Evidence.BACKLOG, State.FIRST_STEP),
-    Transition(_ANY, Evidence.SHORTAGE, State.ADVISED),
-    Transition(_ANY, Evidence.GAIN, State.OFFERED),
-    Transition(_ANY, Evidence.FULL, State.AT_CAPACITY),
-    Transition(_ANY, Evidence.BEHIND, State.LATE),
-    Transition(_ANY, Evidence.UNTRIED, State.AWAITING),
-    Transition(_ANY, Evidence.LATE, State.LATE),
+    Transition(_ANY, Trigger.OVERLOAD, RecommendationState.STEPPING_BACK),
+    Transition(_ANY, Trigger.HARM, RecommendationState.GOING_BACK),
+    Transition((*_ASKING, RecommendationState.AWAITING, RecommendationState.STEPPING_BACK), Trigger.BLIND, None),
+    Transition(_ASKING, Trigger.FORBIDDEN, RecommendationState.HELD),
+    Transition(_ANY, Trigger.BACKLOG, RecommendationState.FIRST_STEP),
+    Transition(_ANY, Trigger.SHORTAGE, RecommendationState.ADVISED),
+    Transition(_ANY, Trigger.GAIN, RecommendationState.OFFERED),
+    Transition(_ANY, Trigger.FULL, RecommendationState.AT_CAPACITY),
+    Transition(_ANY, Trigger.BEHIND, RecommendationState.LATE),
+    Transition(_ANY, Trigger.UNTRIED, RecommendationState.AWAITING),
+    Transition(_ANY, Trigger.LATE, RecommendationState.LATE),
 )
 """Without a row that applies, the next state is `STEADY`."""
 
 
-def find_next_state(state: State, evidence: Container[Evidence]) -> State:
+def find_next_state(state: RecommendationState, evidence: Container[Trigger]) -> RecommendationState:
     """Return the state of a recommendation after an analysis."""
     for row in TRANSITIONS:
         if state in row.sources and row.evidence in evidence:
             return row.target or state
-    return State.STEADY
+    return RecommendationState.STEADY

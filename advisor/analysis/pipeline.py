@@ -23,7 +23,7 @@ from advisor.model.report import EpisodeReport, ProfileUsed, Report
 from advisor.model.signals import Episode
 from advisor.report.figures import collect_figures
 from advisor.report.summary.headline import make_headline
-from advisor.report.summary.phase_steps import add_steps
+from advisor.report.summary.phase_actions import add_phase_actions
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.objects.bug_signs import find_report_bugs
 from advisor.signals.settings import get_known_values
@@ -245,7 +245,7 @@ def _conclude(report: Report, decision: Decision, loaded: LoadedInput) -> Report
         recommendation=decision.recommendation,
     )
     report = replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
-    return add_steps(replace(report, verdict=make_headline(report)))
+    return add_phase_actions(replace(report, verdict=make_headline(report)))
 
 
 def _list_load_delays(observed: Observation, episode: Episode, options: Options) -> tuple[LoadDelay, ...]:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from advisor.delay.health import SETTLE_SECONDS, Health
 from advisor.delay.reconcile_log import Reconcile, ReconcileLog
-from advisor.delay.steps import Owed, Step
+from advisor.delay.steps import OperatorStep, Owed
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Blame
 from advisor.model.inputs.source_data import Subject
@@ -60,7 +60,7 @@ class Wait:
     def may_be_charged(self) -> bool:
         """Whether it counts, or nothing yet shows that it is somebody else's."""
         if self.attribution is None:
-            return self.owed.is_certain and self.owed.step is not Step.WAIT
+            return self.owed.is_certain and self.owed.step is not OperatorStep.WAIT
         return self.is_charged or self.attribution.blame is Blame.UNEXPLAINED
 
 
@@ -71,7 +71,7 @@ class OperatorActivity:
     find_fault: FaultFinder
     log: ReconcileLog = field(default_factory=ReconcileLog)
     health: Health = field(default_factory=Health)
-    served_at: dict[Step, float] = field(default_factory=dict)
+    served_at: dict[OperatorStep, float] = field(default_factory=dict)
 
     def find_failure(self, wait: Wait, now: float) -> Attribution | None:
         """Return the attribution of the last failed attempt at a step, if it is known whose fault that was.
@@ -189,5 +189,5 @@ def _is_about(statement: Statement, wait: Wait) -> bool:
         is_recent = (statement.at or 0.0) >= math.floor(wait.changed_at - _SKEW_SECONDS)
         return is_recent and not statement.is_normal and not statement.subject
     if statement.about == "ReplicaFailure":
-        return "Create" not in statement.reason or wait.owed.step is Step.CREATE_PODS
+        return "Create" not in statement.reason or wait.owed.step is OperatorStep.CREATE_PODS
     return statement.reason == "ValidationFailed" or wait.owed.actor.state == "failed"

@@ -20,7 +20,7 @@ from advisor.delay.open_request import OpenRequest, begin_wait
 from advisor.delay.policies import PolicyOutages
 from advisor.delay.recent_namespaces import RecentNamespaces
 from advisor.delay.state import Family, is_ray_pod
-from advisor.delay.steps import Behaviour, Owed, Step, list_owed
+from advisor.delay.steps import Behaviour, OperatorStep, Owed, list_owed
 from advisor.delay.steps.owed import get_details, get_spec_time
 from advisor.delay.steps.raycluster import count_wanted_pods
 from advisor.delay.steps.rayjob import UNSUBMITTED_STATES
@@ -28,8 +28,8 @@ from advisor.model.incident import Blame, Category, Request, RequestKind
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, ObjectId
 
-_CREATIONS: Final = {"Pod": Step.CREATE_PODS, "RayCluster": Step.CREATE_CLUSTER}
-_REMOVALS: Final = (Step.DELETE_JOB, Step.CLEAN_UP_REDIS, Step.REMOVE_FINALIZER)
+_CREATIONS: Final = {"Pod": OperatorStep.CREATE_PODS, "RayCluster": OperatorStep.CREATE_CLUSTER}
+_REMOVALS: Final = (OperatorStep.DELETE_JOB, OperatorStep.CLEAN_UP_REDIS, OperatorStep.REMOVE_FINALIZER)
 """The steps by which the operator itself makes an object go."""
 
 _Slot = tuple[ObjectId, RequestKind, Category]
@@ -209,8 +209,8 @@ class Ledger:
         due = {} if family is None else self._select_due(family, requests, now)
         for slot, request in list(requests.items()):
             before = request.wait.owed
-            owed = due.get(slot) or before._replace(step=Step.WAIT, terminating_pod="", mistake="")
-            if before.step is not Step.WAIT:
+            owed = due.get(slot) or before._replace(step=OperatorStep.WAIT, terminating_pod="", mistake="")
+            if before.step is not OperatorStep.WAIT:
                 request.is_cancelled = slot not in due and _is_withdrawn(before, family)
             self._note_outcome(request, owed, now)
             if self._blind_since is not None:
@@ -265,7 +265,7 @@ class Ledger:
 
     def _open_request(self, top: ObjectId, owed: Owed, now: float, *, is_found: bool) -> OpenRequest:
         wait = begin_wait(owed, now)
-        if is_found and owed.step is not Step.WAIT:
+        if is_found and owed.step is not OperatorStep.WAIT:
             wait = Wait(owed, now, min(now, owed.due_at or now), attribution=None)
         return OpenRequest(self._make_key(top, owed, now), now, wait, is_found=is_found)
 
@@ -281,7 +281,7 @@ class Ledger:
 
     def _judge(self, top: ObjectId, request: OpenRequest, now: float) -> None:
         wait, activity = request.wait, self._activity
-        if wait.owed.step is Step.WAIT:
+        if wait.owed.step is OperatorStep.WAIT:
             return
         if wait.attribution == UNEXPLAINED and activity.has_missed_event(wait, now):
             # An idle operator's log shows that only with its next lines.
@@ -336,7 +336,7 @@ class Ledger:
 
 def _rank(owed: Owed) -> tuple[bool, ...]:
     """Order the operator's steps first, the certain ones before the others; of waits, the RayCluster's says most."""
-    is_wait = owed.step is Step.WAIT
+    is_wait = owed.step is OperatorStep.WAIT
     return is_wait, not owed.is_certain, is_wait and owed.actor.kind != "RayCluster"
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, Generic, NamedTuple, TypeVar
 
-from advisor.delay.steps.owed import Step
+from advisor.delay.steps.owed import OperatorStep
 from advisor.model.reason import Loop, ObjectId
 
 _SKEW_SECONDS: Final = 2.0
@@ -27,7 +27,7 @@ _Detail = TypeVar("_Detail")
 class Correction:
     """A corrective step as one kind of evidence shows it, and how much of it ordinary life does not have."""
 
-    step: Step
+    step: OperatorStep
     action: str  # completes "the operator ..."
     min_rounds: int
     max_pause_seconds: float  # a result that lasts longer was progress

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Attribution, Wait, blame_terminating_pod
-from advisor.delay.steps import Owed, Step
+from advisor.delay.steps import OperatorStep, Owed
 from advisor.model.incident import Blame, Request
 
 _MAX_TURNS: Final = 3
@@ -30,7 +30,7 @@ class OpenRequest:
     pod_count: int = 0
     turns: tuple[tuple[float, float], ...] = ()
     turn_since: float | None = None  # the earlier steps of the present turn began then
-    last_step: Step | None = None  # of the operator
+    last_step: OperatorStep | None = None  # of the operator
     failure: Attribution = NOT_TRIED  # the last one that was charged
     has_creation: bool = False  # whether the operator has created anything for it
     is_cancelled: bool = False
@@ -48,7 +48,9 @@ class OpenRequest:
         if self.passed_over is None or len(steps) == 1:
             return steps[0]
         known = _identify(self.passed_over)
-        return next((owed for owed in steps if owed.step is not Step.WAIT and _identify(owed) != known), steps[0])
+        return next(
+            (owed for owed in steps if owed.step is not OperatorStep.WAIT and _identify(owed) != known), steps[0]
+        )
 
     def move_on(self, owed: Owed, now: float) -> None:
         """Continue with what is owed now."""
@@ -58,7 +60,7 @@ class OpenRequest:
             # Progress confirms the time so far; later evidence can take back only what follows.
             if wait.is_charged and self.turn_since is None:
                 self.turn_since = wait.since
-            self.last_step = self.last_step if before.step is Step.WAIT else before.step
+            self.last_step = self.last_step if before.step is OperatorStep.WAIT else before.step
             self.wait = begin_wait(owed, now)
             if not self.wait.is_charged:
                 self._end_turn(now)
@@ -99,13 +101,15 @@ class OpenRequest:
         before = self.wait.owed
         if self.blind_creation_at is not None or _identify(owed) != _identify(before):
             self._end_wait(blind_since)
-            self.last_step = self.last_step if before.step is Step.WAIT else before.step
+            self.last_step = self.last_step if before.step is OperatorStep.WAIT else before.step
             self.wait, self.blind_creation_at = begin_wait(owed, now), None
 
     def freeze_blind(self, blind_since: float) -> Request:
         """Return it as a value during a blind time, without a present wait."""
         known = replace(self)
-        known.skip_blind_time(self.wait.owed._replace(step=Step.WAIT, terminating_pod="", mistake=""), blind_since, 0.0)
+        known.skip_blind_time(
+            self.wait.owed._replace(step=OperatorStep.WAIT, terminating_pod="", mistake=""), blind_since, 0.0
+        )
         return known.freeze()
 
     def _end_wait(self, blind_since: float) -> None:
@@ -125,7 +129,7 @@ class OpenRequest:
     def freeze(self) -> Request:
         """Return it as a value."""
         wait, owed = self.wait, self.wait.owed
-        is_operators_step = owed.step is not Step.WAIT
+        is_operators_step = owed.step is not OperatorStep.WAIT
         is_held = not wait.is_charged and (wait.attribution is not None or wait.may_be_charged)
         is_waiting = is_held or wait.is_charged
         quote = (wait.attribution or NOT_TRIED).quote if is_waiting else self.failure.quote
@@ -165,7 +169,7 @@ def begin_wait(owed: Owed, now: float) -> Wait:
     """Return the wait for a step that has just become due."""
     if owed.mistake:
         return Wait(owed, now, now, Attribution(Blame.TEAM, owed.mistake))
-    if owed.step is Step.WAIT:
+    if owed.step is OperatorStep.WAIT:
         return Wait(owed, now, now, blame_terminating_pod(owed) if owed.terminating_pod else None)
     return Wait(owed, now, now, NOT_TRIED if owed.is_certain else None)
 

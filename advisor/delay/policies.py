@@ -13,7 +13,7 @@ from advisor.delay.blame import Wait
 from advisor.delay.families import Families
 from advisor.delay.health import SETTLE_SECONDS
 from advisor.delay.state import Cluster, PodGroup
-from advisor.delay.steps.owed import Step, get_details, get_spec_time
+from advisor.delay.steps.owed import OperatorStep, get_details, get_spec_time
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup
 from advisor.model.inputs.source_data import ObjectChange
@@ -27,7 +27,7 @@ _MAX_TEMPLATES: Final = 4096
 class PolicyOutages:
     """Remembers which Pod templates were admitted; ``served_at`` has the last success of each step for any object."""
 
-    def __init__(self, families: Families, served_at: Mapping[Step, float]) -> None:
+    def __init__(self, families: Families, served_at: Mapping[OperatorStep, float]) -> None:
         self._families = families
         self._served_at = served_at
         self._admitted_at: dict[object, float] = {}  # by template, the least recently used first
@@ -51,7 +51,7 @@ class PolicyOutages:
 
     def select_stopped(self, waits: Iterable[Wait], now: float) -> set[Wait]:
         """Return the waits for a policy that stops the platform."""
-        groups: dict[tuple[Step, str], list[Wait]] = {}
+        groups: dict[tuple[OperatorStep, str], list[Wait]] = {}
         for wait in waits:
             for policy in () if wait.attribution is None else wait.attribution.policies:
                 groups.setdefault((wait.owed.step, policy), []).append(wait)
@@ -80,7 +80,7 @@ class PolicyOutages:
 
     def _was_admitted_before(self, wait: Wait) -> bool:
         """Whether the missing Pods were admitted before a wait, and since then neither they nor another team's."""
-        if wait.owed.step is not Step.CREATE_PODS:
+        if wait.owed.step is not OperatorStep.CREATE_PODS:
             return False
         actor = wait.owed.actor
         groups = _list_templates(actor, self._families.get_cluster(actor))

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Sequence
 from statistics import fmean, median_low
 from typing import Final, NamedTuple
 
-from advisor.delay.steps.owed import Step
+from advisor.delay.steps.owed import OperatorStep
 from advisor.model.incident import Category, Request, RequestKind
 from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
@@ -41,7 +41,7 @@ _DEVIATIONS: Final = 1.5
 """Chance exceeds this many standard deviations, in a given direction, in one case of fifteen."""
 _SUBMISSION_WRITES: Final = 3
 """Once its Pods have started, a RayJob needs its RayCluster's status, the Job that submits it, and its own status."""
-_STATUS_STEPS: Final = (Step.REPORT_READY, Step.SUBMIT_JOB)
+_STATUS_STEPS: Final = (OperatorStep.REPORT_READY, OperatorStep.SUBMIT_JOB)
 
 
 class Waiting(NamedTuple):

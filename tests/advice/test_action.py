@@ -16,7 +16,7 @@ from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
 from advisor.model.signals import KeyLoad
 from advisor.model.steps import AdvisedStep
 from advisor.report.summary import make_summary
-from advisor.report.summary.next_step import make_next_step
+from advisor.report.summary.action_wording import describe_action
 from advisor.service.web.pages.operator.advisory import summarise_recommendation
 from tests.analysis.report_examples import example
 from tests.support import ROOT
@@ -66,12 +66,12 @@ def test_manual_has_the_table():
 def test_cause_without_new_values_names_a_metric_and_no_reason_of_another_time(code, step, metric):
     report = make_report(code, step)
     assert decide_action(report).kind is ActionKind.FIND_OUT
-    assert metric in make_next_step(report).text
-    assert "stored load" not in make_next_step(report).text
+    assert metric in describe_action(report).text
+    assert "stored load" not in describe_action(report).text
 
 
 def test_step_to_raise_a_limit_is_not_followed_by_the_order_to_keep_it():
-    assert make_next_step(make_report(FindingCode.CPU_LIMITED, "raise the limit")).text == "Raise the limit."
+    assert describe_action(make_report(FindingCode.CPU_LIMITED, "raise the limit")).text == "Raise the limit."
 
 
 def test_action_is_to_wait_while_the_backlog_drains_or_new_settings_are_tried_or_nothing_is_late():
@@ -79,36 +79,36 @@ def test_action_is_to_wait_while_the_backlog_drains_or_new_settings_are_tried_or
     reports = (add_outlook(make_report(), BacklogTrend.DRAINS), make_report(awaits_backlog=True), calm)
     situations = [decide_action(report).situation for report in reports]
     assert situations == [Situation.BACKLOG_DRAINS, Situation.SETTINGS_ON_TRIAL, Situation.NO_LONGER_LATE]
-    assert all(make_next_step(report).text.startswith("Wait") for report in reports)
+    assert all(describe_action(report).text.startswith("Wait") for report in reports)
     assert decide_action(add_outlook(make_report(), BacklogTrend.GROWS)).kind is ActionKind.FIND_OUT
 
 
 def test_full_api_server_is_the_thing_to_fix():
     report = make_report(advice=replace(KEPT, next_limit="Give the server more capacity."), state=State.AT_CAPACITY)
-    assert make_next_step(report).text == "Give the server more capacity."
+    assert describe_action(report).text == "Give the server more capacity."
 
 
 def test_held_values_are_not_called_useless():
     report = make_report(state=State.HELD, needed={"concurrency": 8.0})
-    assert make_next_step(report).text.startswith("First fix what forbids raising --reconcile-concurrency: ")
+    assert describe_action(report).text.startswith("First fix what forbids raising --reconcile-concurrency: ")
     assert "forbids" in summarise_recommendation(report.recommendation)
 
 
 def test_operator_that_is_down_after_a_harmful_change_goes_back():
     report = make_report(FindingCode.OPERATOR_FAILS, "check its Pod", MORE_CPU, state=State.GOING_BACK, **ASKING)
-    assert make_next_step(report).text == "Go back: set the operator's CPU limit from 0.015 cores to 0.5 cores."
+    assert describe_action(report).text == "Go back: set the operator's CPU limit from 0.015 cores to 0.5 cores."
 
 
 def test_settings_for_an_earlier_load_are_called_so_beside_another_action():
     report = make_report(FindingCode.OPERATOR_FAILS, "check its Pod", MORE_WORKERS, state=State.ADVISED, **ASKING)
-    step = make_next_step(report)
+    step = describe_action(report)
     assert step.text.startswith("Check its Pod. The recommended settings follow from an earlier time")
     assert not step.changes_settings
 
 
 def test_settings_for_the_present_backlog_follow_the_fix_of_a_stated_cause():
     report = make_report(FindingCode.HOT_KEY, "stop the loop", MORE_WORKERS, is_provisional=True, **ASKING)
-    step = make_next_step(replace(report, findings=(replace(report.findings[0], is_stated=True),)))
+    step = describe_action(replace(report, findings=(replace(report.findings[0], is_stated=True),)))
     assert step.text == "Stop the loop. For the backlog, set --reconcile-concurrency from 2 to 10."
     assert step.changes_settings
 
@@ -127,7 +127,7 @@ def test_cluster_that_is_scaled_again_and_again_is_to_be_stopped_but_one_large_s
     counts = {"reconciles": reconciles, "hot_reconciles": reconciles, "errors": 0, "conflicts": 0, "pods_created": 209}
     key = KeyLoad(controller="raycluster", namespace="a", name="b", busy_seconds=250.0, busy_share=0.84, **counts)
     report = change_incident(make_report(advice=MORE_WORKERS, **ASKING), holders=("RayCluster a/b",))
-    text = make_next_step(replace(report, keys=(key,))).text
+    text = describe_action(replace(report, keys=(key,))).text
     assert ("stop it" in text) == says_stop
     assert "--reconcile-concurrency from 2 to 10" in text
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from advisor.advice.changes import Ceiling, MeasuredChange
 from advisor.advice.load_model import DELAY, QUEUE_WAIT, LoadModel
 from advisor.advice.loads.rulings import Ruling
-from advisor.advice.results.choice import Choice, Method, make_advice, make_choice
+from advisor.advice.results.choice import Choice, SizingMethod, make_advice, make_choice
 from advisor.model.advice import Direction, LoadKind, Risk
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.inputs.policy import Policy
@@ -51,7 +51,7 @@ FULL = keep("full", occur(2, day=6), hard={"capacity": build_capacity(8.0)})
 SLOW = keep("slow", occur(2, day=7), SHORT, {"concurrency": replace(USELESS, is_untried=True)})
 
 
-def choose(*loads, sized=None, ceilings=None, method=Method.SEARCH, given=None, **values):
+def choose(*loads, sized=None, ceilings=None, method=SizingMethod.SEARCH, given=None, **values):
     inputs = build_inputs(*loads, **given or {})
     models = [LoadModel(known.model, inputs, known) for known in loads]
     sized = [model for model in models if sized is None or model.kept in sized]
@@ -61,15 +61,15 @@ def choose(*loads, sized=None, ceilings=None, method=Method.SEARCH, given=None, 
 @pytest.mark.parametrize(
     ("loads", "sized", "method", "subject", "has_reasons"),
     [
-        pytest.param([LATE, SLOW], None, Method.TRY, "slow", True, id="the load of a try"),
-        pytest.param([LATE, SLOW], None, Method.SEARCH, "late", True, id="without a try"),
-        pytest.param([QUEUED, LATE], None, Method.SEARCH, "late", True, id="a late load"),
-        pytest.param([QUEUED, LATE], [], Method.SEARCH, "queued", True, id="unless nothing was sized for it"),
-        pytest.param([QUEUED, FULL], [], Method.SEARCH, "full", False, id="but a capacity explains that"),
-        pytest.param([CALM, ONCE_LATE], None, Method.SEARCH, "once late", True, id="one that was late"),
-        pytest.param([CALM, OTHER], [OTHER], Method.SEARCH, "other", True, id="one that was sized for"),
-        pytest.param([CALM, OTHER], [], Method.SEARCH, "calm", False, id="the hardest"),
-        pytest.param([], [], Method.SEARCH, "", False, id="none"),
+        pytest.param([LATE, SLOW], None, SizingMethod.TRY, "slow", True, id="the load of a try"),
+        pytest.param([LATE, SLOW], None, SizingMethod.SEARCH, "late", True, id="without a try"),
+        pytest.param([QUEUED, LATE], None, SizingMethod.SEARCH, "late", True, id="a late load"),
+        pytest.param([QUEUED, LATE], [], SizingMethod.SEARCH, "queued", True, id="unless nothing was sized for it"),
+        pytest.param([QUEUED, FULL], [], SizingMethod.SEARCH, "full", False, id="but a capacity explains that"),
+        pytest.param([CALM, ONCE_LATE], None, SizingMethod.SEARCH, "once late", True, id="one that was late"),
+        pytest.param([CALM, OTHER], [OTHER], SizingMethod.SEARCH, "other", True, id="one that was sized for"),
+        pytest.param([CALM, OTHER], [], SizingMethod.SEARCH, "calm", False, id="the hardest"),
+        pytest.param([], [], SizingMethod.SEARCH, "", False, id="none"),
     ],
 )
 def test_load_that_gives_the_reasons(loads, sized, method, subject, has_reasons):
@@ -129,7 +129,8 @@ def test_headroom_is_known_only_within_what_was_tried(loads, workers, headroom):
 def test_measured_values_give_their_trial_as_the_reason():
     values = {"concurrency": 8.0, "cpu_cores": 1.0}
     measured, searched = (
-        dict(choose(BURST, method=method, **values).advice.knobs()) for method in (Method.MEASURED, Method.SEARCH)
+        dict(choose(BURST, method=method, **values).advice.knobs())
+        for method in (SizingMethod.MEASURED, SizingMethod.SEARCH)
     )
     assert [name for name in measured if measured[name] != searched[name]] == ["concurrency"]
 

@@ -9,7 +9,7 @@ from advisor.advice.choosing import choose_values
 from advisor.advice.decision import advise
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
-from advisor.advice.results.choice import Method
+from advisor.advice.results.choice import SizingMethod
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import DAY_SECONDS, LoadKind
 from advisor.model.incident import Objective
@@ -38,7 +38,7 @@ SERVED = keep(occur(1), occur(16, day=1, delay_seconds=3.0), occur(6, day=2, del
 
 @pytest.mark.parametrize("is_quick", [False, True])
 def test_lowest_settings_that_have_served_the_load_come_before_the_model(is_quick):
-    assert choose(SERVED, 1, is_quick=is_quick) == (Method.MEASURED, 6)
+    assert choose(SERVED, 1, is_quick=is_quick) == (SizingMethod.MEASURED, 6)
     assert advise(make_inputs(SERVED, 1, is_quick=is_quick)).recommendation.meets_objective
     assert choose(SERVED, 6, is_quick=is_quick)[1] is None
 
@@ -62,16 +62,16 @@ def test_served_settings_lower_nothing():
 def test_late_burst_behind_slow_writes_gets_a_try_without_a_forecast():
     loads = keep(occur(3, 0.1), is_slow=True)
     decided = advise(make_inputs(loads, 3))
-    assert (decided.choice.method, decided.advice.concurrency.value, decided.predictions) == (Method.TRY, 10, ())
+    assert (decided.choice.method, decided.advice.concurrency.value, decided.predictions) == (SizingMethod.TRY, 10, ())
     assert choose(loads, 3, unapplied={"concurrency": 5.0}, is_quick=True)[1] == 5
-    assert choose(loads, 6, applied={"concurrency": 6.0}) == (Method.WAIT, None)
+    assert choose(loads, 6, applied={"concurrency": 6.0}) == (SizingMethod.WAIT, None)
 
 
 def test_try_is_smaller_if_writes_seem_to_queue_already():
     (known,) = keep(occur(4, 0.1), is_slow=True)
     rulings = known.model.rulings
     rulings = replace(rulings, concurrency=replace(rulings.concurrency, effect=Effect.HARMFUL))
-    assert choose([replace(known, model=replace(known.model, rulings=rulings))], 4) == (Method.TRY, 6)
+    assert choose([replace(known, model=replace(known.model, rulings=rulings))], 4) == (SizingMethod.TRY, 6)
 
 
 def change_load(loads, **fields):
@@ -115,8 +115,8 @@ def test_quick_analysis_keeps_a_choice_of_the_present_settings_unless_a_backlog_
     (known,) = keep(occur(6, day=3))
     begun = replace(known, model=replace(known.model, has_just_begun=True))
     assert choose_values(make_inputs([known], 6, is_quick=True), earlier).subject == "earlier"
-    assert choose([begun], 6, earlier, is_quick=True)[0] is Method.FIRST_STEP
-    assert choose([known], 6, earlier)[0] is Method.SEARCH
+    assert choose([begun], 6, earlier, is_quick=True)[0] is SizingMethod.FIRST_STEP
+    assert choose([known], 6, earlier)[0] is SizingMethod.SEARCH
     assert choose_values(make_inputs([known], 4, is_quick=True), earlier).subject != "earlier"
 
 
@@ -207,11 +207,11 @@ def test_part_of_a_burst_counts_only_if_no_whole_load_says_more(harder, seen, is
 @pytest.mark.parametrize(("workers", "advised"), [(1, 10), (4, None)])
 def test_unfinished_load_gets_a_first_step_if_it_is_late_now_and_never_served_values(workers, advised):
     backlog = make_kept(occur(1), occur(6, delay_seconds=4.0, parallel=1.0), has_just_begun=True)
-    assert choose([backlog], workers) == (Method.FIRST_STEP, advised)
+    assert choose([backlog], workers) == (SizingMethod.FIRST_STEP, advised)
 
 
 def test_served_values_are_not_advised_if_the_present_ones_are_expected_to_suffice():
-    assert choose([make_kept(occur(1), occur(16, delay_seconds=4.0))], 8) == (Method.SEARCH, None)
+    assert choose([make_kept(occur(1), occur(16, delay_seconds=4.0))], 8) == (SizingMethod.SEARCH, None)
 
 
 def test_quick_analysis_searches_nothing():
@@ -225,7 +225,7 @@ def test_try_is_explained_by_its_own_load():
         make_kept(occur(4), rulings=untried, subject="raycluster"),
     ]
     choice = choose_values(make_inputs(loads, 4), None)
-    assert (choice.method, choice.subject) == (Method.TRY, "raycluster")
+    assert (choice.method, choice.subject) == (SizingMethod.TRY, "raycluster")
 
 
 APPLIED = {"concurrency": 4.0}
@@ -245,7 +245,7 @@ APPLIED = {"concurrency": 4.0}
     ],
 )
 def test_applied_step_waits_for_its_result(seen, given, waits):
-    assert (choose([make_kept(seen)], 4, **given)[0] is Method.WAIT) is waits
+    assert (choose([make_kept(seen)], 4, **given)[0] is SizingMethod.WAIT) is waits
 
 
 @pytest.mark.parametrize(
@@ -275,7 +275,7 @@ def test_finding_forbids_going_up_to_a_capacity_but_not_coming_down_to_it(worker
     rulings = make_rulings(concurrency=Effect.HARMFUL)
     episode = forbidden_beyond and make_kept(occur(forbidden_beyond, day=2), rulings=rulings).model
     method, chosen = choose(keep(occur(1, 0.25), occur(32, 2.0, 1)), workers, episode=episode)
-    assert (method is Method.CAPACITY, chosen) == (then is not None, then)
+    assert (method is SizingMethod.CAPACITY, chosen) == (then is not None, then)
 
 
 def test_limit_that_binds_rises_even_if_the_laws_leave_the_load_as_late():

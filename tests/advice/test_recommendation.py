@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.changes import HarmfulChange
-from advisor.advice.results.choice import Choice, Method
+from advisor.advice.results.choice import Choice, SizingMethod
 from advisor.advice.results.recommendation import make_recommendation, number_recommendation, recommend_going_back
 from advisor.advice.values import get_values, list_moves
 from advisor.model.advice import DAY_SECONDS, DelayForecast, Status
@@ -45,7 +45,7 @@ DOUBTFUL = keep(replace(in_time(2, 3), is_doubtful=True))
 MENDED = keep(occur(2), in_time(8, 1))
 
 
-def recommend(advice, *loads, delays=(), state=State.STEADY, method=Method.SEARCH, needed=None, **given):
+def recommend(advice, *loads, delays=(), state=State.STEADY, method=SizingMethod.SEARCH, needed=None, **given):
     """Return the recommendation for some loads; ``delays`` are the forecasts of the first ones."""
     by_name = {known.name: delay for known, delay in zip(loads, delays, strict=False)}
     choice = Choice(advice=advice, predictions=(), delays=by_name, headroom=None, method=method)
@@ -69,9 +69,11 @@ def recommend(advice, *loads, delays=(), state=State.STEADY, method=Method.SEARC
         pytest.param(build_advice(qps=None), [LATE], {}, Status.PENDING, None, id="no value can be given"),
         pytest.param(EIGHT, [LATE], {"delays": [MEETS]}, Status.CHANGE, True, id="a forecast"),
         pytest.param(EIGHT, [LATE], {"delays": [UNPROVEN]}, Status.CHANGE, None, id="an unproven one"),
-        pytest.param(EIGHT, [MENDED], {"method": Method.MEASURED}, Status.CHANGE, True, id="values that have served"),
+        pytest.param(
+            EIGHT, [MENDED], {"method": SizingMethod.MEASURED}, Status.CHANGE, True, id="values that have served"
+        ),
         pytest.param(EIGHT, [MENDED], {}, Status.CHANGE, None, id="values from a search"),
-        pytest.param(FOUR, [MENDED], {"method": Method.MEASURED}, Status.CHANGE, None, id="lower values"),
+        pytest.param(FOUR, [MENDED], {"method": SizingMethod.MEASURED}, Status.CHANGE, None, id="lower values"),
         pytest.param(FEWER, [SERVED], {}, Status.CHANGE, None, id="no trial vouches for fewer workers"),
     ],
 )

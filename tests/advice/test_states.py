@@ -15,7 +15,7 @@ from advisor.advice.decision import Previous, advise, get_state
 from advisor.advice.loads.kept import KeptLoad, get_last_with
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.results.choice import Choice
-from advisor.advice.states import TRANSITIONS, Evidence, find_next_state
+from advisor.advice.states import TRANSITIONS, Trigger, find_next_state
 from advisor.model.advice import DAY_SECONDS, LoadKind, Recommendation, Status
 from advisor.model.advice import RecommendationState as State
 from advisor.model.incident import Objective
@@ -70,7 +70,7 @@ def begin(loads):
     ],
 )
 def test_first_row_that_applies_gives_the_next_state(state, evidence, then):
-    assert find_next_state(state, set(map(Evidence, evidence.split()))) is then
+    assert find_next_state(state, set(map(Trigger, evidence.split()))) is then
 
 
 def test_manual_has_the_table_and_each_state():

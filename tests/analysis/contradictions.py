@@ -8,7 +8,7 @@ from advisor.diagnosis.leading import has_own_figures
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signal import Quality
-from advisor.report.summary.next_step import make_next_step
+from advisor.report.summary.action_wording import describe_action
 
 ASCENDING = (
     ("queue_wait_seconds_mean", "oldest_wait_seconds_peak"),
@@ -150,7 +150,7 @@ def check_reasons(report):
 
 def check_predictions(report):
     """Check that each prediction starts from the measured value."""
-    if not (has_own_figures(report) and make_next_step(report).changes_settings):
+    if not (has_own_figures(report) and describe_action(report).changes_settings):
         return
     for prediction in report.predictions:
         part = f"controllers.{prediction.controller}" if prediction.controller else "demand"

@@ -11,7 +11,7 @@ from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.inputs.operating_points import list_points
 from advisor.model.advice import Direction
 from advisor.model.inputs.source_data import SeriesStore
-from advisor.report.summary.next_step import make_next_step
+from advisor.report.summary.action_wording import describe_action
 from advisor.simulator.fitting.reduced_load import ReducedLoad, list_sizes
 from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.simulation import simulate
@@ -122,7 +122,7 @@ def test_unknown_cpu_limit_gets_a_least_value_in_the_patch(tmp_path):
     report = analyse(observe(tmp_path, Workload(arrivals=clusters(80, 3)), SPARSE, throttled), Options())
     assert report.advice.cpu_cores.direction is Direction.RAISE
     assert report.advice.cpu_cores.value == report.advice.min_cpu_cores > 0.1
-    assert "CPU limit" in make_next_step(report).text
+    assert "CPU limit" in describe_action(report).text
     assert "cpu" in report.advice.patches[0].text
 
 

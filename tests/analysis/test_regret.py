@@ -11,7 +11,7 @@ from msgspec.structs import replace as replace_fields
 from advisor import Options, analyse
 from advisor.analysis.pipeline import follow_operator
 from advisor.model.results.comparison import Outcome as Verdict
-from advisor.report.summary.next_step import make_next_step
+from advisor.report.summary.action_wording import describe_action
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
 from benchmarks.regret.admission import PriorityLevel, Webhook
@@ -177,9 +177,9 @@ def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_pat
             folder = world.record_round(tmp_path, story.before.settings, number, keeps_lines=True)
             where = {"folder": str(folder), "level": story.level, "calm_until": world.get_begin(number)}
             report = follower.make_report(Question(settings=story.before.settings, **where))
-            steps.append(make_next_step(report).changes_settings)
+            steps.append(describe_action(report).changes_settings)
     assert (steps, report.incidents) == ([False, True], ())
-    assert "overload" in make_next_step(report).text
+    assert "overload" in describe_action(report).text
     assert report.advice.concurrency.value == pytest.approx(story.after.admission.seats, abs=1)
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Attribution, OperatorActivity, Wait
 from advisor.delay.health import Queue, Scrape
-from advisor.delay.steps.owed import Step, owe_start
+from advisor.delay.steps.owed import OperatorStep, owe_start
 from advisor.model.incident import Blame
 from advisor.model.inputs.source_data import Subject
 from advisor.model.reason import Statement, StatementSource
@@ -14,7 +14,7 @@ from tests.delay.changes import QUOTA, WEBHOOK, cluster, failure, reconcile
 TEAMS = Attribution(Blame.TEAM, QUOTA)
 
 
-def make_wait(*statements, step=Step.CREATE_PODS, seen_at=100.0, state=None, owed=None, **changed):
+def make_wait(*statements, step=OperatorStep.CREATE_PODS, seen_at=100.0, state=None, owed=None, **changed):
     actor = cluster(seen_at, statements=statements, state=state)
     return Wait(owe_start(step, actor.id, actor)._replace(**owed or {}), 100.0, **{"changed_at": 100.0} | changed)
 
@@ -49,7 +49,7 @@ def event(at, message=QUOTA, **changed):
         ({"attribution": TEAMS, "is_widespread": True}, True, True),
         ({"attribution": UNEXPLAINED}, False, True),
         ({"attribution": None}, False, True),
-        ({"attribution": None, "step": Step.WAIT}, False, False),
+        ({"attribution": None, "step": OperatorStep.WAIT}, False, False),
         ({"attribution": None, "owed": {"is_certain": False}}, False, False),
     ],
 )
@@ -73,7 +73,7 @@ def test_error_from_before_the_change_is_about_something_else(began, blame):
         (make_wait(event(150.0, is_normal=True)), False),
         (make_wait(event(150.0, subject="Pod/a-head")), False),
         (make_wait(failure(QUOTA)), True),
-        (make_wait(failure(QUOTA), step=Step.DELETE_PODS), False),
+        (make_wait(failure(QUOTA), step=OperatorStep.DELETE_PODS), False),
         (make_wait(Statement(source=StatementSource.STATUS, reason="Other", message=QUOTA)), False),
         (make_wait(Statement(source=StatementSource.STATUS, reason="Other", message=QUOTA), state="ready"), False),
         (make_wait(Statement(source=StatementSource.STATUS, reason="Other", message=QUOTA), state="failed"), True),
@@ -132,7 +132,7 @@ def test_failure_stands_until_log_and_metrics_show_that_its_retry_has_ended(
 @pytest.mark.parametrize(("served_at", "blame"), [(105.0, Blame.OPERATOR), (110.1, Blame.OPERATOR), (111, Blame.TEAM)])
 def test_earlier_refusal_holds_again_once_the_step_has_succeeded_for_another_object(served_at, blame):
     activity = make_activity(reconcile(110, WEBHOOK))
-    activity.served_at[Step.CREATE_PODS] = served_at
+    activity.served_at[OperatorStep.CREATE_PODS] = served_at
     assert activity.find_failure(make_wait(refusal=TEAMS), 200).blame is blame
     assert activity.find_failure(make_wait(), 200).blame is Blame.OPERATOR
     assert make_activity().find_failure(make_wait(refusal=TEAMS), 200) is None

@@ -8,14 +8,14 @@ import pytest
 from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import Scrape
 from advisor.delay.ledger import Ledger
-from advisor.delay.steps import Behaviour, Step, list_owed
+from advisor.delay.steps import Behaviour, OperatorStep, list_owed
 from advisor.delay.steps.owed import owe_start
 from advisor.model.incident import Blame, Objective
 from advisor.model.inputs.source_data import LogRecord
 from advisor.reasons.matching import find_fault
 from tests.delay.healthy_shift import SECONDS, draw_shift
 
-STEPS = [step for step in Step if step is not Step.WAIT]
+STEPS = [step for step in OperatorStep if step is not OperatorStep.WAIT]
 
 
 def draw_wrong_model(dice, step):

@@ -10,7 +10,7 @@ import pytest
 from advisor.analysis import Options, analyse
 from advisor.model.report import Figure, Report
 from advisor.report.report_wording import budget_shares
-from advisor.report.summary.next_step import make_next_step
+from advisor.report.summary.action_wording import describe_action
 from advisor.service.mcp.answer_text import join_answer
 from advisor.service.mcp.answers import describe_diagnosis
 from advisor.service.mcp.operators import LatestReport
@@ -119,7 +119,7 @@ def test_one_broken_cluster_leads_but_a_larger_earlier_load_keeps_its_advice(rep
 
 def test_outage_of_more_clusters_than_waited_earlier_comes_before_the_advice_for_that_load(report_with):
     report = report_with(lambda: wrong_images(120), BURST)
-    assert (report.reasons[0].object_count, make_next_step(report).changes_settings) == (120, False)
+    assert (report.reasons[0].object_count, describe_action(report).changes_settings) == (120, False)
     assert report.advice.concurrency.direction == "raise"
 
 

@@ -50,7 +50,7 @@ from advisor.model.advice import (
 _HAS_SERVED: Final = "such a load has been in time with this value"
 
 
-class Method(enum.StrEnum):
+class SizingMethod(enum.StrEnum):
     """How values were chosen; `choosing.py` explains each."""
 
     CAPACITY = "capacity"
@@ -73,7 +73,7 @@ class Choice(msgspec.Struct, frozen=True, kw_only=True):
     curve: DelayCurve | None = None
     subject: str = ""  # as in `Load`
     has_reasons: bool = False  # whether a load says why the settings stay; otherwise the findings do
-    method: Method = Method.SEARCH
+    method: SizingMethod = SizingMethod.SEARCH
 
 
 def make_choice(
@@ -82,19 +82,19 @@ def make_choice(
     chosen: Sizing,
     ceilings: Mapping[str, Ceiling],
     inputs: AdviceInputs,
-    method: Method,
+    method: SizingMethod,
 ) -> Choice:
     """Explain and predict the chosen settings; ``sized`` are the loads that they were chosen for."""
     current, episode = inputs.current, LoadModel(inputs.findings.episode, inputs)
     short = (model for model in (*sized, *models) if model.load.can_size or model.was_late)
     late = (model for model in (*sized, *models) if model.is_late_now and (model in sized or inputs.capacity))
-    tried = (model for model in sized if method is Method.TRY and model.deserves_try)
+    tried = (model for model in sized if method is SizingMethod.TRY and model.deserves_try)
     leading = next(iter((*tried, *late, *short, *sized, *models)), episode)
     has_forecast = leading in sized and not leading.is_unfinished
-    if inputs.backlog is not None and method is Method.FIRST_STEP and not has_forecast:
+    if inputs.backlog is not None and method is SizingMethod.FIRST_STEP and not has_forecast:
         leading = LoadModel(inputs.backlog.load, inputs)
     advice = _make_knobs(leading.load, chosen, ceilings, inputs)
-    if method is Method.MEASURED:
+    if method is SizingMethod.MEASURED:
         moved = ((name, knob) for name, knob in advice.knobs() if name in SETTINGS and knob.moves and knob.current)
         advice = replace(advice, **{name: replace(knob, reason=_HAS_SERVED) for name, knob in moved})
     chosen = Sizing.after(advice)
@@ -113,7 +113,7 @@ def make_choice(
         )
     advice = replace(_explain(advice, predictions, leading, inputs.target), actions=notes)
     advice = upgrade_for_qps(_explain_values(advice, predictions, leading, inputs), inputs.target)
-    is_for_backlog = method is Method.FIRST_STEP or leading.measured != current
+    is_for_backlog = method is SizingMethod.FIRST_STEP or leading.measured != current
     if inputs.backlog is not None and is_for_backlog and advice.concurrency.direction is Direction.RAISE:
         advice = replace(advice, arithmetic=explain_needed_workers(inputs.backlog, chosen, inputs))
     # The usual work never uses many workers, which makes no forecast for a burst less sure.

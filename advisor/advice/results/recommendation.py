@@ -12,7 +12,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.kept import is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.naming import describe_occurrence, format_time
 from advisor.advice.loads.server_capacity import describe_capacity
-from advisor.advice.results.choice import Choice, Method
+from advisor.advice.results.choice import Choice, SizingMethod
 from advisor.advice.results.curve import add_measured
 from advisor.advice.values import (
     get_values,
@@ -26,9 +26,9 @@ from advisor.model.advice import (
     Advice,
     HardLoad,
     Recommendation,
+    RecommendationState,
     Status,
 )
-from advisor.model.advice import RecommendationState as State
 from advisor.model.inputs.change import format_changed
 
 _WOULD_MISS: Final = "A forecast showed that a load which has come before would miss the objective."
@@ -36,13 +36,15 @@ _NEVER_MISSED: Final = "No load has missed the objective."
 
 
 def make_recommendation(
-    state: State, advice: Advice, choice: Choice, needed: Mapping[str, float], inputs: AdviceInputs
+    state: RecommendationState, advice: Advice, choice: Choice, needed: Mapping[str, float], inputs: AdviceInputs
 ) -> Recommendation:
     """Return the recommendation of the values that the loads need."""
     loads = tuple(_list_loads(choice, inputs))
     results = {load.meets_objective for load in loads}
     is_met = False if False in results else True if results == {True} else None
-    if is_met and (state is State.LATE or inputs.backlog is not None):  # no kept load explains the present work
+    if is_met and (
+        state is RecommendationState.LATE or inputs.backlog is not None
+    ):  # no kept load explains the present work
         is_met = None
     status = _get_status(state, advice, inputs, is_met=is_met)
     since, why = _explain(state, advice, inputs)
@@ -65,7 +67,7 @@ def make_recommendation(
         loads=loads,
         days=inputs.days,
         condition=conditions[0] if conditions and all(conditions) else "",
-        is_provisional=state is State.FIRST_STEP,
+        is_provisional=state is RecommendationState.FIRST_STEP,
         has_backlog=inputs.backlog is not None and inputs.backlog.is_late,
         awaits_backlog=inputs.backlog is not None and inputs.backlog.awaits_effect,
         trial=inputs.trial,
@@ -82,7 +84,7 @@ def make_recommendation(
 def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceInputs) -> Recommendation:
     """Return the recommendation to undo a change. The old values are known to work, so it has no forecast."""
     return Recommendation(
-        state=State.GOING_BACK,
+        state=RecommendationState.GOING_BACK,
         status=Status.CHANGE,
         advice=advice,
         needed={**inputs.applied, **get_values(list_moves(advice))},
@@ -133,14 +135,14 @@ def _list_loads(choice: Choice, inputs: AdviceInputs) -> Iterator[HardLoad]:
             load = replace(load, now_seconds=delay.now_seconds, then_seconds=then_seconds, meets_objective=is_met)
         if is_served_with(load, inputs.present) and not lowers_workers(choice.advice):
             load = replace(load, meets_objective=None if is_doubtful_with(load, inputs.present) else True)
-        elif choice.method is Method.MEASURED and is_served_with(load, inputs.present | advised):
+        elif choice.method is SizingMethod.MEASURED and is_served_with(load, inputs.present | advised):
             load = replace(load, meets_objective=True)
         elif keeps_settings and is_late_with(load, inputs.present):
             load = replace(load, meets_objective=False)
         yield load
 
 
-def _get_status(state: State, advice: Advice, inputs: AdviceInputs, *, is_met: bool | None) -> Status:
+def _get_status(state: RecommendationState, advice: Advice, inputs: AdviceInputs, *, is_met: bool | None) -> Status:
     if advice.after_upgrade().changes_settings:
         return Status.CHANGE
     if any(knob.should_change for _, knob in advice.knobs()):
@@ -148,16 +150,18 @@ def _get_status(state: State, advice: Advice, inputs: AdviceInputs, *, is_met: b
     if is_met is False:
         return Status.UNKNOWN if leaves_setting_open(advice) else Status.NEAREST
     is_open = not inputs.loads or any(is_doubtful_with(known.load, inputs.present) for known in inputs.loads)
-    return Status.UNKNOWN if is_open or inputs.findings.is_behind or state is State.HELD else Status.SUFFICES
+    return (
+        Status.UNKNOWN if is_open or inputs.findings.is_behind or state is RecommendationState.HELD else Status.SUFFICES
+    )
 
 
-def _explain(state: State, advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
+def _explain(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
     """Return the Unix time and the reason from which a recommendation follows."""
     if inputs.capacity is not None and lowers_workers(advice):
         return inputs.capacity.time, f"A load has met the API server's capacity: {describe_capacity(inputs.capacity)}."
     if (backlog := inputs.backlog) is not None and not backlog.is_late:
         return inputs.findings.window.end, "Lasting work is rising, and has nearly filled the reconcile workers."
-    if backlog is not None and state is State.FIRST_STEP:
+    if backlog is not None and state is RecommendationState.FIRST_STEP:
         return inputs.findings.window.end, f"A backlog from {format_time(backlog.since)} misses the objective."
     late = [known for known in inputs.loads if known.load.worst.is_late]
     if cause := max(late, key=lambda known: known.modelled.until, default=None):

@@ -29,7 +29,7 @@ from advisor.model.finding import Severity
 from advisor.model.report import Report
 from advisor.model.results.whatif import Advised, MeasuredValue
 from advisor.model.signal import Window
-from advisor.report.summary.next_step import describe_changes, make_next_step, make_sentence
+from advisor.report.summary.action_wording import describe_action, describe_changes, make_sentence
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.calibration_result import Calibration, Parameter
 from advisor.simulator.fitting.operating_point import OperatingPoint
@@ -60,7 +60,7 @@ def read_advised(report: Report) -> Advised:
     changes = describe_changes(report)
     return Advised(
         values=get_values(list_moves(report.advice)),
-        step=make_sentence(changes) if changes else make_next_step(report).text,
+        step=make_sentence(changes) if changes else describe_action(report).text,
         has_problem=report.findings[0].severity is not Severity.INFO,
     )
 

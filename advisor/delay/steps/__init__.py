@@ -6,12 +6,12 @@ state alone. What differs between releases and installations is in `behaviour`.
 
 from advisor.delay.state import Family
 from advisor.delay.steps.behaviour import Behaviour
-from advisor.delay.steps.owed import Owed, Step, get_details
+from advisor.delay.steps.owed import OperatorStep, Owed, get_details
 from advisor.delay.steps.raycluster import list_cluster_steps
 from advisor.delay.steps.rayjob import list_job_steps
 from advisor.delay.steps.rayservice import list_service_steps
 
-__all__ = ["Behaviour", "Owed", "Step", "list_owed"]
+__all__ = ["Behaviour", "OperatorStep", "Owed", "list_owed"]
 
 
 def list_owed(family: Family, behaviour: Behaviour) -> list[Owed]:

@@ -10,7 +10,7 @@ from advisor.model.reason import ObjectId
 _NO_DETAILS: Final = RayDetails()
 
 
-class Step(enum.StrEnum):
+class OperatorStep(enum.StrEnum):
     """What comes next for an object; all but the last are the operator's."""
 
     INITIALISE = "initialise"
@@ -33,7 +33,7 @@ class Step(enum.StrEnum):
 class Owed(NamedTuple):
     """The next step of one request; ``actor`` is the object in whose reconcile KubeRay takes it."""
 
-    step: Step
+    step: OperatorStep
     kind: RequestKind
     category: Category
     subject: ObjectId
@@ -57,11 +57,13 @@ def get_spec_time(change: ObjectChange) -> float | None:
     return details.spec_written_at or details.written_at or change.created_at
 
 
-def owe_start(step: Step, top: ObjectId, actor: ObjectChange, due_at: float | None = None) -> Owed:
+def owe_start(step: OperatorStep, top: ObjectId, actor: ObjectChange, due_at: float | None = None) -> Owed:
     """Return a step of the start of the object that a user has created."""
     return Owed(step, RequestKind(top.kind.lower()), Category.START, top, actor, due_at)
 
 
-def owe_cleanup(step: Step, actor: ObjectChange, due_at: float | None = None, *, is_certain: bool = True) -> Owed:
+def owe_cleanup(
+    step: OperatorStep, actor: ObjectChange, due_at: float | None = None, *, is_certain: bool = True
+) -> Owed:
     """Return a step of an object's clean-up."""
     return Owed(step, RequestKind.DELETION, Category.CLEANUP, actor.id, actor, due_at, is_certain=is_certain)

@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 
 from advisor.delay.state import ALL_WORKERS, REDIS_CLEANUP, Cluster, PodGroup
 from advisor.delay.steps.behaviour import Behaviour
-from advisor.delay.steps.owed import Owed, Step, get_details, get_spec_time, owe_cleanup, owe_start
+from advisor.delay.steps.owed import OperatorStep, Owed, get_details, get_spec_time, owe_cleanup, owe_start
 from advisor.model.incident import Category, RequestKind
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup
 from advisor.model.inputs.source_data import ObjectChange
@@ -39,7 +39,7 @@ def list_cluster_steps(latest: ObjectChange, cluster: Cluster, top: ObjectId, be
     elif is_suspending and cluster.pod_count:  # KubeRay finishes a suspension that was taken back
         yield from _list_removal(latest, cluster, None)
     elif stays_suspended(latest, behaviour):
-        yield owe_start(Step.WAIT, top, latest)._replace(mistake=SUSPEND_REMOVED)
+        yield owe_start(OperatorStep.WAIT, top, latest)._replace(mistake=SUSPEND_REMOVED)
     elif (is_scaled := is_scaled_by_operator(latest, cluster, behaviour)) is not False:
         differences = _compare_groups(latest, cluster)
         steps = (*_list_growth(latest, cluster, top, differences), *_list_shrinking(latest, differences, behaviour))
@@ -73,15 +73,15 @@ def count_wanted_pods(latest: ObjectChange) -> int:
 
 def _list_removal(latest: ObjectChange, cluster: Cluster, due_at: float | None) -> Iterator[Owed]:
     if count := sum(len(group.created) - len(group.terminating) for group in cluster.groups.values()):
-        yield owe_cleanup(Step.DELETE_PODS, latest, due_at)._replace(pod_count=count)
+        yield owe_cleanup(OperatorStep.DELETE_PODS, latest, due_at)._replace(pod_count=count)
 
 
 def _find_redis_step(latest: ObjectChange, cluster: Cluster, deleted_at: float | None) -> Owed:
     """Return the step of a deletion: KubeRay removes the Pods, runs a Job, and removes its finalizer after that."""
     cleanup = cluster.groups.get(REDIS_CLEANUP)
     if cleanup is not None and cleanup.created:
-        return owe_cleanup(Step.CLEAN_UP_REDIS if cleanup.ended else Step.WAIT, latest)
-    following = owe_cleanup(Step.WAIT if cluster.head_count else Step.CLEAN_UP_REDIS, latest)
+        return owe_cleanup(OperatorStep.CLEAN_UP_REDIS if cleanup.ended else OperatorStep.WAIT, latest)
+    following = owe_cleanup(OperatorStep.WAIT if cluster.head_count else OperatorStep.CLEAN_UP_REDIS, latest)
     return next(_list_removal(latest, cluster, deleted_at), following)
 
 
@@ -133,24 +133,26 @@ def _list_growth(
     awaited = [group for group in differences if group.awaits_termination]
     if not (is_starting or missing or ended or awaited):
         return
-    repair = Owed(Step.WAIT, RequestKind.SCALE_UP, Category.REPAIR, latest.id, latest)
-    own = owe_start(Step.WAIT, top, latest, get_spec_time(latest)) if is_starting else repair
+    repair = Owed(OperatorStep.WAIT, RequestKind.SCALE_UP, Category.REPAIR, latest.id, latest)
+    own = owe_start(OperatorStep.WAIT, top, latest, get_spec_time(latest)) if is_starting else repair
     pod = _find_terminating_pod(group for group in differences if group.missing or group.ended)
     if not pod and cluster.head_count:  # with the upgrade strategy Recreate, all groups wait for the old head
         pod = next(iter(cluster.groups[HEAD_GROUP].terminating), "")
     if added := _count_added(latest, cluster, differences, missing):
-        scale_up = repair._replace(step=Step.CREATE_PODS, category=Category.START, due_at=get_spec_time(latest))
+        scale_up = repair._replace(step=OperatorStep.CREATE_PODS, category=Category.START, due_at=get_spec_time(latest))
         yield scale_up._replace(pod_count=added, terminating_pod=pod)
     if ended:
         due_at = min(filter(None, (group.ended_at for group in differences)), default=None)
         count = ended + missing - added
-        yield own._replace(step=Step.DELETE_FAILED_PODS, due_at=due_at, pod_count=count, terminating_pod=pod)
+        yield own._replace(step=OperatorStep.DELETE_FAILED_PODS, due_at=due_at, pod_count=count, terminating_pod=pod)
     elif missing > added or not (latest.details or _has_status(latest)):
         # Once a reconcile has succeeded, a Pod that is missing was lost, and no object says when.
         due_at = None if _has_status(latest) and latest.state != "suspended" else own.due_at
-        yield own._replace(step=Step.CREATE_PODS, due_at=due_at, pod_count=missing - added, terminating_pod=pod)
+        yield own._replace(step=OperatorStep.CREATE_PODS, due_at=due_at, pod_count=missing - added, terminating_pod=pod)
     elif is_starting and _has_all_ready(latest, cluster):
-        yield own._replace(step=Step.REPORT_READY, due_at=cluster.ready_at and max(cluster.ready_at, own.due_at or 0.0))
+        yield own._replace(
+            step=OperatorStep.REPORT_READY, due_at=cluster.ready_at and max(cluster.ready_at, own.due_at or 0.0)
+        )
     elif is_starting or (awaited and not added):
         yield own._replace(terminating_pod=_find_terminating_pod(awaited))
 
@@ -187,7 +189,7 @@ def _list_shrinking(latest: ObjectChange, differences: Sequence[_Difference], be
     unwanted = sum(group.unwanted for group in larger)
     if unwanted or deletes_surplus is not False:
         owed = owe_cleanup(
-            Step.DELETE_PODS, latest, get_spec_time(latest), is_certain=bool(unwanted or deletes_surplus)
+            OperatorStep.DELETE_PODS, latest, get_spec_time(latest), is_certain=bool(unwanted or deletes_surplus)
         )
         count = unwanted + sum(group.surplus for group in larger)
         yield owed._replace(pod_count=count, terminating_pod=_find_terminating_pod(larger))

@@ -5,7 +5,7 @@ from typing import Final
 
 from advisor.delay.state import Family
 from advisor.delay.steps.behaviour import Behaviour
-from advisor.delay.steps.owed import Owed, Step, get_details, get_spec_time, owe_cleanup, owe_start
+from advisor.delay.steps.owed import OperatorStep, Owed, get_details, get_spec_time, owe_cleanup, owe_start
 from advisor.model.inputs.source_data import ObjectChange
 
 _FINALIZER: Final = "ray.io/rayservice-finalizer"
@@ -17,15 +17,21 @@ def list_service_steps(service: ObjectChange, family: Family, behaviour: Behavio
     has_live_cluster = any(cluster.deletion is None for cluster in family.list_clusters())
     if service.deletion is not None:
         if _FINALIZER in service.deletion.message:
-            step = Step.DELETE_CLUSTER if has_live_cluster else Step.WAIT if family.clusters else Step.REMOVE_FINALIZER
+            step = (
+                OperatorStep.DELETE_CLUSTER
+                if has_live_cluster
+                else OperatorStep.WAIT
+                if family.clusters
+                else OperatorStep.REMOVE_FINALIZER
+            )
             yield owe_cleanup(step, service, service.deletion.since)
     elif any(statement.reason == "InitializingTimeout" for statement in service.statements):
         return  # KubeRay has given it up
     elif details.is_suspended:
         if has_live_cluster and not details.cluster:
-            yield owe_cleanup(Step.DELETE_CLUSTER, service, get_spec_time(service))
+            yield owe_cleanup(OperatorStep.DELETE_CLUSTER, service, get_spec_time(service))
         elif has_live_cluster and _is_outdated(service) and behaviour.acknowledges_updates:
-            yield owe_cleanup(Step.SUSPEND, service, get_spec_time(service))
+            yield owe_cleanup(OperatorStep.SUSPEND, service, get_spec_time(service))
     else:
         yield from _list_start(service, family, behaviour)
 
@@ -38,12 +44,12 @@ def _list_start(service: ObjectChange, family: Family, behaviour: Behaviour) -> 
     details = get_details(service)
     if not details.cluster:
         if not family.clusters:  # otherwise it is only the watch of RayServices that is behind
-            yield owe_start(Step.INITIALISE, service.id, service, get_spec_time(service))
+            yield owe_start(OperatorStep.INITIALISE, service.id, service, get_spec_time(service))
     elif details.cluster not in family.clusters and family.selected is None:
         is_lost = service.ready and not details.is_upgrading
-        yield owe_start(Step.CREATE_CLUSTER, service.id, service, None if is_lost else details.written_at)
+        yield owe_start(OperatorStep.CREATE_CLUSTER, service.id, service, None if is_lost else details.written_at)
     # Only releases that acknowledge updates have the condition Ready, which gives that time.
     elif _is_outdated(service) and (behaviour.acknowledges_updates or details.reached_at is not None):
         # KubeRay writes no status for a new generation alone, and renews that condition only while Serve runs.
-        update = owe_start(Step.UPDATE, service.id, service, get_spec_time(service))
+        update = owe_start(OperatorStep.UPDATE, service.id, service, get_spec_time(service))
         yield update._replace(is_certain=service.ready is not False)

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from advisor.delay.steps import Step as Action
+from advisor.delay.steps import OperatorStep
 from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
@@ -21,7 +21,7 @@ from advisor.reasons.chains.step import (
     ANALYZE_COMMAND,
     OPERATOR_USUAL_SECONDS,
     START_USUAL_SECONDS,
-    Step,
+    DraftLink,
     format_kubectl,
     get_last_change,
     list_explaining_holds,
@@ -43,15 +43,15 @@ def list_ray_pods(snapshot: Snapshot, cluster: ObjectId) -> list[ObjectChange]:
     return [pod for pod in pods if pod.phase != "Succeeded" and not is_deleting(pod)]
 
 
-def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[Step]:
+def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[DraftLink]:
     """Yield the steps of a RayCluster that exists and is not suspended."""
     subject = cluster.id
-    created = Step(LinkKind.CLUSTER, LinkState.DONE, "created", subject)
+    created = DraftLink(LinkKind.CLUSTER, LinkState.DONE, "created", subject)
     pods, holds = list_ray_pods(snapshot, subject), list_explaining_holds(snapshot, cluster)
     own = [hold for hold in holds if hold.statement.about != HEAD_CONDITION]
     is_new = cluster.state is None and cluster.observed is None and not pods and not holds
     # Without Pods in the data, only the lack of a status shows that none was created.
-    if is_new and (owed := snapshot.find_owed(cluster, Action.CREATE_PODS, Action.WAIT)):
+    if is_new and (owed := snapshot.find_owed(cluster, OperatorStep.CREATE_PODS, OperatorStep.WAIT)):
         yield created
         yield make_owed_step(snapshot, owed, "it has not handled the RayCluster: there is no status")
         return
@@ -73,24 +73,26 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[St
         yield _make_status_step(snapshot, cluster, pods)
 
 
-def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> Step:
+def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> DraftLink:
     """Return the step of a RayCluster whose Pods are ready while its state is not."""
-    if owed := snapshot.find_owed(cluster, Action.REPORT_READY):
+    if owed := snapshot.find_owed(cluster, OperatorStep.REPORT_READY):
         return make_owed_step(snapshot, owed, "all Pods are ready, but the status does not say so yet", *pods)
-    if (owed := snapshot.find_owed(cluster, Action.DELETE_PODS, Action.DELETE_FAILED_PODS)) and owed.is_certain:
+    if (
+        owed := snapshot.find_owed(cluster, OperatorStep.DELETE_PODS, OperatorStep.DELETE_FAILED_PODS)
+    ) and owed.is_certain:
         return make_owed_step(snapshot, owed)
-    if owed := snapshot.find_owed(cluster, Action.CREATE_PODS):
+    if owed := snapshot.find_owed(cluster, OperatorStep.CREATE_PODS):
         return make_owed_step(snapshot, owed, "it has not created all Pods of each group", *pods)
     if leaving := _find_leaving_step(snapshot, cluster, LinkKind.CLUSTER, ("head", "worker")):
         return leaving
     wanted, workers = get_details(cluster).workers, sum(pod.node_type == "worker" for pod in pods)
     if wanted is None or workers <= wanted:
-        return Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "its Pods are ready, but its state is not", cluster.id)
+        return DraftLink(LinkKind.CLUSTER, LinkState.UNKNOWN, "its Pods are ready, but its state is not", cluster.id)
     fix = (
         "KubeRay calls it ready only with exactly the desired Pods, and with autoscaling it leaves their removal to "
         f"the autoscaler. Raise replicas, or delete a worker. Without autoscaling, `{ANALYZE_COMMAND}` shows more."
     )
-    return Step(
+    return DraftLink(
         LinkKind.WORKERS,
         LinkState.WAITING,
         f"it has {workers} worker Pod{'s' * (workers > 1)}, and its spec asks for {wanted}",
@@ -103,15 +105,17 @@ def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[
     )
 
 
-def _find_leaving_step(snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, roles: Sequence[str]) -> Step | None:
+def _find_leaving_step(
+    snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, roles: Sequence[str]
+) -> DraftLink | None:
     pods = (pod for pod in snapshot.get_pods(cluster.id) if pod.node_type in roles)
     return next((make_leaving_step(kind, pod) for pod in pods if pod.deletion), None)
 
 
-def _list_steps_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> Iterator[Step]:
+def _list_steps_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> Iterator[DraftLink]:
     """Yield head and workers as far as the RayCluster's status shows them."""
     subject, is_ready = cluster.id, cluster.state == "ready"
-    waiting = Step(
+    waiting = DraftLink(
         LinkKind.HEAD,
         LinkState.WAITING,
         "the head is not ready, by the RayCluster's status",
@@ -125,11 +129,11 @@ def _list_steps_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> 
     if any(statement.about == HEAD_CONDITION for statement in cluster.statements):
         yield waiting
     elif is_ready:
-        yield Step(LinkKind.HEAD, LinkState.DONE, "ready, by the RayCluster's status")
+        yield DraftLink(LinkKind.HEAD, LinkState.DONE, "ready, by the RayCluster's status")
     else:
-        yield Step(LinkKind.HEAD, LinkState.UNKNOWN, "Pods were not read")
+        yield DraftLink(LinkKind.HEAD, LinkState.UNKNOWN, "Pods were not read")
     if cluster.desired and cluster.ready_workers is None:  # omitted if 0, and before KubeRay 1.2
-        yield Step(LinkKind.WORKERS, LinkState.UNKNOWN, "Pods were not read")
+        yield DraftLink(LinkKind.WORKERS, LinkState.UNKNOWN, "Pods were not read")
     elif cluster.desired and cluster.ready_workers is not None:
         state = LinkState.DONE if cluster.ready_workers >= cluster.desired else LinkState.WAITING
         detail = f"{cluster.ready_workers} of {cluster.desired} ready, by the RayCluster's status"
@@ -138,7 +142,7 @@ def _list_steps_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> 
 
 def _list_steps_by_pods(
     snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange], own: Sequence[Hold]
-) -> Iterator[Step]:
+) -> Iterator[DraftLink]:
     """Yield head and workers; what is stated about the RayCluster explains a missing Pod."""
     heads, workers = ([pod for pod in pods if pod.node_type == role] for role in ("head", "worker"))
     wanted = get_details(cluster).workers
@@ -163,15 +167,15 @@ def _list_steps_by_pods(
         missing = f"{wanted - len(workers)} of {wanted} worker Pods"
         yield _make_missing_step(snapshot, cluster, LinkKind.WORKERS, missing, own)
     elif wanted and not workers:
-        yield Step(LinkKind.WORKERS, LinkState.NOT_REACHED, f"0 of {wanted} created")
+        yield DraftLink(LinkKind.WORKERS, LinkState.NOT_REACHED, f"0 of {wanted} created")
 
 
-def _make_loop_step(kind: LinkKind, hold: Hold) -> Step:
-    return Step(kind, LinkState.WAITING, "replaced again and again", hold.subject, [hold])
+def _make_loop_step(kind: LinkKind, hold: Hold) -> DraftLink:
+    return DraftLink(kind, LinkState.WAITING, "replaced again and again", hold.subject, [hold])
 
 
-def _make_extra_heads_step(cluster: ObjectChange, heads: Sequence[ObjectChange]) -> Step:
-    return Step(
+def _make_extra_heads_step(cluster: ObjectChange, heads: Sequence[ObjectChange]) -> DraftLink:
+    return DraftLink(
         LinkKind.HEAD,
         LinkState.BLOCKED,
         f"it has {len(heads)} head Pods",
@@ -182,7 +186,9 @@ def _make_extra_heads_step(cluster: ObjectChange, heads: Sequence[ObjectChange])
     )
 
 
-def _make_workers_step(snapshot: Snapshot, cluster: ObjectChange, workers: Sequence[ObjectChange], wanted: int) -> Step:
+def _make_workers_step(
+    snapshot: Snapshot, cluster: ObjectChange, workers: Sequence[ObjectChange], wanted: int
+) -> DraftLink:
     """Return the step of the workers that exist; for those of a RayService, KubeRay's probe also waits for Serve."""
     count = f"{sum(bool(pod.ready) for pod in workers)} of {max(wanted, len(workers))} ready"
     is_served = (cluster.owner or "").startswith("RayService/") and "Event" not in snapshot.unread
@@ -202,10 +208,10 @@ def _awaits_replica(snapshot: Snapshot, pod: ObjectChange) -> bool:
 
 def _make_missing_step(
     snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, missing: str, holds: Sequence[Hold]
-) -> Step:
+) -> DraftLink:
     subject, details = cluster.id, get_details(cluster)
     if holds:
-        return Step(kind, LinkState.WAITING, f"{missing} cannot be created", subject, holds)
+        return DraftLink(kind, LinkState.WAITING, f"{missing} cannot be created", subject, holds)
     if kind is LinkKind.HEAD and (leaving := _find_leaving_step(snapshot, cluster, kind, ("head",))):
         return leaving
     is_scaled = snapshot.is_scaled(cluster)
@@ -213,21 +219,23 @@ def _make_missing_step(
         cause = "an annotation" if details.is_head_final else "its release"
         detail = f"the head Pod was lost, and {cause} keeps KubeRay from replacing it"
         fix = "The Events say what removed the head. Submit the RayJob again."
-        return Step(kind, LinkState.BLOCKED, detail, subject, fix=fix, command=format_kubectl("describe", subject))
-    if owed := snapshot.find_owed(cluster, Action.CREATE_PODS, Action.DELETE_FAILED_PODS):
+        return DraftLink(kind, LinkState.BLOCKED, detail, subject, fix=fix, command=format_kubectl("describe", subject))
+    if owed := snapshot.find_owed(cluster, OperatorStep.CREATE_PODS, OperatorStep.DELETE_FAILED_PODS):
         doubt = "; KubeRay 1.5 never replaces that of a RayJob" if is_scaled is None else ""
         return make_owed_step(snapshot, owed, f"it has not created {missing}{doubt}", *snapshot.get_pods(subject))
-    unknown = Step(kind, LinkState.UNKNOWN, f"it lacks {missing}, and the data does not show whose turn it is", subject)
+    unknown = DraftLink(
+        kind, LinkState.UNKNOWN, f"it lacks {missing}, and the data does not show whose turn it is", subject
+    )
     return _find_leaving_step(snapshot, cluster, kind, ("head", "worker")) or unknown
 
 
-def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectChange], count: str) -> Step:
+def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectChange], count: str) -> DraftLink:
     """Return the step of a group of Pods, represented by the Pod with the most specific statement."""
     unready = [pod for pod in pods if not pod.ready]
     if not unready:
         exits = [f"earlier, {hold.statement.text}" for hold in snapshot.list_holds(*pods)[:1]]
         subject = pods[0].id if len(pods) == 1 else None
-        return Step(kind, LinkState.DONE, "; ".join((count or "ready", *exits)), subject)
+        return DraftLink(kind, LinkState.DONE, "; ".join((count or "ready", *exits)), subject)
     best = find_best_hold(snapshot.list_holds(*unready), snapshot.now)
     pod = next(pod for pod in unready if best is None or pod.name == best.subject.name)
     return make_pod_step(snapshot, kind, "; ".join(filter(None, (count, _describe_pod(pod, snapshot.now)))), pod)

@@ -39,7 +39,7 @@ from advisor.reasons.chains.repetitions import add_repeated_steps
 from advisor.reasons.chains.running_steps import add_running_steps
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.start_times import split_start
-from advisor.reasons.chains.step import ANALYZE_COMMAND, Step
+from advisor.reasons.chains.step import ANALYZE_COMMAND, DraftLink
 from advisor.reasons.component import Pattern
 from advisor.reasons.explanation import explain
 from advisor.reasons.grouping import Blocked
@@ -209,16 +209,16 @@ class ChainCollector:
         return Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds, self._behaviour)
 
 
-def _list_spec_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
+def _list_spec_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[DraftLink]:
     """Yield what an object's spec shows: a contradiction that blocks it, and those that do not."""
     if holds := [hold for hold in snapshot.list_holds(top) if hold.statement.source is StatementSource.SPEC]:
-        yield Step(LinkKind.OBJECT, LinkState.WAITING, "its spec cannot work", top.id, holds)
+        yield DraftLink(LinkKind.OBJECT, LinkState.WAITING, "its spec cannot work", top.id, holds)
     for statement in top.statements:
         if statement.source is StatementSource.SPEC and statement.reason == SpecCheck.REMARK:
-            yield Step(LinkKind.OBJECT, LinkState.DONE, statement.message, top.id)
+            yield DraftLink(LinkKind.OBJECT, LinkState.DONE, statement.message, top.id)
 
 
-def _name_scope(step: Step, top: ObjectChange, watched: Sequence[str]) -> Step:
+def _name_scope(step: DraftLink, top: ObjectChange, watched: Sequence[str]) -> DraftLink:
     """Return a step that waits for the operator with its reason, if that operator watches only other namespaces."""
     if not watched or step.kind is not LinkKind.OPERATOR or step.state is not LinkState.WAITING:
         return step
@@ -235,7 +235,7 @@ def _name_scope(step: Step, top: ObjectChange, watched: Sequence[str]) -> Step:
     )
 
 
-def _judge(step: Step, now: float) -> Iterator[Step]:
+def _judge(step: DraftLink, now: float) -> Iterator[DraftLink]:
     """Yield the step, as blocked if it has waited unusually long; first an operator step if that is the cause."""
     if step.state is not LinkState.WAITING:
         yield step
@@ -243,7 +243,7 @@ def _judge(step: Step, now: float) -> Iterator[Step]:
     hold = find_best_hold(step.holds, now)
     if hold is not None and hold.match.stops_operator and step.kind is not LinkKind.OPERATOR:
         state = LinkState.BLOCKED if hold.is_unusual(now) else LinkState.WAITING
-        yield Step(LinkKind.OPERATOR, state, "its reconciles fail", holds=[hold], command=ANALYZE_COMMAND)
+        yield DraftLink(LinkKind.OPERATOR, state, "its reconciles fail", holds=[hold], command=ANALYZE_COMMAND)
         yield replace(step, holds=(), since=None)
     elif hold is not None and hold.is_unusual(now):
         yield replace(step, state=LinkState.BLOCKED)
@@ -255,10 +255,10 @@ def _judge(step: Step, now: float) -> Iterator[Step]:
         yield step
 
 
-def _mark(steps: Sequence[Step], now: float) -> Step | None:
+def _mark(steps: Sequence[DraftLink], now: float) -> DraftLink | None:
     """Return the first step with a stated cause; else one that failed; else the first one that is not done."""
 
-    def rank(step: Step) -> tuple[bool, bool]:
+    def rank(step: DraftLink) -> tuple[bool, bool]:
         hold = find_best_hold(step.holds, now)
         has_cause = hold is not None and hold.is_unusual(now) and not hold.match.is_symptom
         has_cause |= step.reason is not None and step.state is LinkState.BLOCKED
@@ -273,7 +273,7 @@ def _mark(steps: Sequence[Step], now: float) -> Step | None:
     return min(pending, key=rank, default=None)
 
 
-def _get_state(top: ObjectChange, steps: Sequence[Step], marked: Step | None) -> ChainState:
+def _get_state(top: ObjectChange, steps: Sequence[DraftLink], marked: DraftLink | None) -> ChainState:
     if any(step.state is LinkState.FAILED for step in steps):
         return ChainState.FAILED
     if marked is not None:
@@ -283,12 +283,12 @@ def _get_state(top: ObjectChange, steps: Sequence[Step], marked: Step | None) ->
     return ChainState.READY if top.ready or top.state == "ready" else ChainState.UNKNOWN
 
 
-def _make_link(step: Step) -> Link:
+def _make_link(step: DraftLink) -> Link:
     shown = "" if step.subject is None else f"{step.subject.kind}/{step.subject.name}"
     return Link(kind=step.kind, state=step.state, object=shown, detail=step.detail)
 
 
-def _list_unreached(top: ObjectChange, steps: Sequence[Step]) -> Iterator[Link]:
+def _list_unreached(top: ObjectChange, steps: Sequence[DraftLink]) -> Iterator[Link]:
     """Yield the links after the last one that was reached; a RayCluster need not have workers."""
     order = (LinkKind.CLUSTER, LinkKind.HEAD, *_LAST_LINKS.get(top.kind, ()))
     reached = max((order.index(step.kind) for step in steps if step.kind in order), default=-1)
@@ -303,7 +303,7 @@ def _list_unreached(top: ObjectChange, steps: Sequence[Step]) -> Iterator[Link]:
         yield Link(kind=kind, state=LinkState.UNKNOWN if is_unknown else LinkState.NOT_REACHED)
 
 
-def _make_cause(snapshot: Snapshot, step: Step, top: ObjectChange) -> Cause:
+def _make_cause(snapshot: Snapshot, step: DraftLink, top: ObjectChange) -> Cause:
     now, is_usual = snapshot.now, step.state is LinkState.WAITING
     hold = find_best_hold(step.holds, now)
     # An earlier submitter explains the link in place of the present one.

@@ -4,13 +4,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from advisor.delay.steps import Owed
-from advisor.delay.steps import Step as Action
+from advisor.delay.steps import OperatorStep, Owed
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import (
-    Step,
+    DraftLink,
     find_object_step,
     format_kubectl,
     is_suspended,
@@ -21,23 +20,23 @@ from advisor.reasons.chains.step import (
 _DELETION_USUAL_SECONDS: Final = 60.0
 """After the end of its grace period."""
 _UNDONE: Final = {
-    Action.UPDATE: "handled the change of the {kind}'s spec",
-    Action.DELETE_FAILED_PODS: "replaced the Pods that have ended",
-    Action.DELETE_PODS: "deleted {count} surplus Pod{s}",
-    Action.SUSPEND: "suspended the {kind}",
-    Action.END_JOB: "ended the RayJob, whose head Pod is lost",
-    Action.DELETE_CLUSTER: "deleted the RayCluster",
-    Action.DELETE_JOB: "deleted the finished RayJob",
-    Action.REMOVE_FINALIZER: "removed its finalizer",
+    OperatorStep.UPDATE: "handled the change of the {kind}'s spec",
+    OperatorStep.DELETE_FAILED_PODS: "replaced the Pods that have ended",
+    OperatorStep.DELETE_PODS: "deleted {count} surplus Pod{s}",
+    OperatorStep.SUSPEND: "suspended the {kind}",
+    OperatorStep.END_JOB: "ended the RayJob, whose head Pod is lost",
+    OperatorStep.DELETE_CLUSTER: "deleted the RayCluster",
+    OperatorStep.DELETE_JOB: "deleted the finished RayJob",
+    OperatorStep.REMOVE_FINALIZER: "removed its finalizer",
 }
 """The steps that have no fixed place in a start."""
 _UNDONE_IN_TIME: Final = {
-    Action.SUSPEND: "removed the workers of the finished RayJob",
-    Action.END_JOB: "ended the RayJob, whose deadline has passed",
+    OperatorStep.SUSPEND: "removed the workers of the finished RayJob",
+    OperatorStep.END_JOB: "ended the RayJob, whose deadline has passed",
 }
 
 
-def make_owed_step(snapshot: Snapshot, owed: Owed, detail: str = "", *others: ObjectChange) -> Step:
+def make_owed_step(snapshot: Snapshot, owed: Owed, detail: str = "", *others: ObjectChange) -> DraftLink:
     """Return the link of an owed step. Without a due time, it counts from the last change of its actor or others."""
     pods = snapshot.get_pods(owed.actor.id)
     if leaving := next((pod for pod in pods if pod.name == owed.terminating_pod), None):
@@ -47,9 +46,9 @@ def make_owed_step(snapshot: Snapshot, owed: Owed, detail: str = "", *others: Ob
     return replace(step, owed=owed)
 
 
-def make_leaving_step(kind: LinkKind, pod: ObjectChange) -> Step:
+def make_leaving_step(kind: LinkKind, pod: ObjectChange) -> DraftLink:
     """Return the step of a Pod that is being deleted: KubeRay counts it until it is gone."""
-    return Step(
+    return DraftLink(
         kind,
         LinkState.WAITING,
         "KubeRay waits until an old Pod is deleted",
@@ -62,17 +61,19 @@ def make_leaving_step(kind: LinkKind, pod: ObjectChange) -> Step:
     )
 
 
-def add_owed_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Step]) -> list[Step]:
+def add_owed_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[DraftLink]) -> list[DraftLink]:
     """Add what is due and has no link yet. What ends the object's run comes first: the other waits end with it."""
-    before, after = list[Step](), list[Step]()
+    before, after = list[DraftLink](), list[DraftLink]()
     for owed in _list_due(snapshot, top):
         if any(step.owed == owed for step in steps):
             continue
         step = make_owed_step(snapshot, owed)
         holds = list_explaining_holds(snapshot, owed.actor)
         if refusals := [hold for hold in holds if hold.statement.reason.startswith(("FailedToDelete", "FailedDelete"))]:
-            step = Step(LinkKind.CLEANUP, LinkState.WAITING, "the operator's deletion fails", owed.actor.id, refusals)
-        is_ending = top.deletion or is_suspended(snapshot, top) or (owed.step is Action.END_JOB and owed.is_timed)
+            step = DraftLink(
+                LinkKind.CLEANUP, LinkState.WAITING, "the operator's deletion fails", owed.actor.id, refusals
+            )
+        is_ending = top.deletion or is_suspended(snapshot, top) or (owed.step is OperatorStep.END_JOB and owed.is_timed)
         (before if is_ending else after).append(step)
     return [*before, *steps, *after]
 
@@ -81,7 +82,7 @@ def _list_due(snapshot: Snapshot, top: ObjectChange) -> Iterator[Owed]:
     cluster = None if top.kind == "RayCluster" else snapshot.get_cluster(top)
     for actor in filter(None, (top, cluster)):
         if find_object_step(snapshot, actor) is not None:  # invalid, given up or being deleted
-            yield from filter(None, [snapshot.find_owed(actor, Action.REMOVE_FINALIZER)])
+            yield from filter(None, [snapshot.find_owed(actor, OperatorStep.REMOVE_FINALIZER)])
             return
         yield from (owed for owed in snapshot.list_due(actor) if owed.is_certain and owed.step in _UNDONE)
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from advisor.delay.steps import Step as Action
+from advisor.delay.steps import OperatorStep
 from advisor.delay.steps.owed import get_details
 from advisor.delay.steps.rayjob import UNSUBMITTED_STATES
 from advisor.model.chain import LinkKind, LinkState
@@ -20,7 +20,7 @@ from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.step import (
     ANALYZE_COMMAND,
     START_USUAL_SECONDS,
-    Step,
+    DraftLink,
     find_object_step,
     find_queue_step,
     find_unknown_step,
@@ -49,7 +49,7 @@ _FAILED_ATTEMPT: Final = (Stage.CONFIG, Stage.MEMORY, Stage.PROGRAM, Stage.EXIT)
 """Stages at which a submitter fails by itself, and not because its Pod was removed."""
 
 
-def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
+def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[DraftLink]:
     """Return the steps that a Ray object has reached."""
     if (own := find_object_step(snapshot, top)) is not None:
         return [own]
@@ -61,7 +61,7 @@ def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
         return steps
     if manager := get_details(top).other_manager:
         detail = f"spec.managedBy hands it to {manager}, so KubeRay in this cluster does not start it"
-        return [*steps, Step(LinkKind.OBJECT, LinkState.UNKNOWN, detail, top.id)]
+        return [*steps, DraftLink(LinkKind.OBJECT, LinkState.UNKNOWN, detail, top.id)]
     if top.kind == "RayCluster":
         return [*steps, *list_cluster_steps(snapshot, top)]
     if top.kind == "RayJob" and top.state in _OPERATOR_TURNS:
@@ -77,22 +77,22 @@ def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
     return [*steps, _make_serve_step(snapshot, top)] if has_head or top.ready else steps
 
 
-def _are_done(steps: Sequence[Step]) -> bool:
+def _are_done(steps: Sequence[DraftLink]) -> bool:
     return all(step.state is LinkState.DONE for step in steps)
 
 
-def _make_turn_step(snapshot: Snapshot, job: ObjectChange, detail: str) -> Step:
+def _make_turn_step(snapshot: Snapshot, job: ObjectChange, detail: str) -> DraftLink:
     """Return the step of a RayJob between two attempts, which lasts until its RayCluster is gone."""
-    if owed := snapshot.find_owed(job, Action.DELETE_CLUSTER, Action.INITIALISE):
+    if owed := snapshot.find_owed(job, OperatorStep.DELETE_CLUSTER, OperatorStep.INITIALISE):
         return make_owed_step(snapshot, owed, detail)
     cluster = snapshot.get_cluster(job)
     if cluster is not None and (step := find_object_step(snapshot, cluster)):
         return replace(step, kind=LinkKind.CLUSTER)
     detail = "RayClusters were not read" if "RayCluster" in snapshot.unread else "the RayJob's status is behind it"
-    return Step(LinkKind.CLUSTER, LinkState.UNKNOWN, detail, snapshot.get_cluster_id(job))
+    return DraftLink(LinkKind.CLUSTER, LinkState.UNKNOWN, detail, snapshot.get_cluster_id(job))
 
 
-def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
+def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[DraftLink]:
     wanted, holds = snapshot.get_cluster_id(top), list_explaining_holds(snapshot, top)
     if (cluster := snapshot.get_cluster(top)) is not None:
         own = find_object_step(snapshot, cluster)
@@ -101,7 +101,7 @@ def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator
         if own is None and not is_suspended(snapshot, cluster):
             yield from list_cluster_steps(snapshot, cluster)
     elif wanted is not None and "RayCluster" in snapshot.unread:
-        yield Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", wanted)
+        yield DraftLink(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", wanted)
         if list_ray_pods(snapshot, wanted):
             stand_in = ObjectChange(
                 t=top.t, event="EXISTING", state="ready", owner=f"{top.kind}/{top.name}", **wanted._asdict()
@@ -111,18 +111,20 @@ def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator
         detail = "the RayCluster that spec.clusterSelector names does not exist"
         fix = "Create that RayCluster, or submit the RayJob again with the name of one that exists."
         command = format_kubectl("describe", top.id)
-        yield Step(LinkKind.CLUSTER, LinkState.BLOCKED, detail, wanted, fix=fix, command=command)
+        yield DraftLink(LinkKind.CLUSTER, LinkState.BLOCKED, detail, wanted, fix=fix, command=command)
     elif holds:
-        yield Step(LinkKind.CLUSTER, LinkState.WAITING, "the RayCluster cannot be created", top.id, holds)
-    elif (owed := snapshot.find_owed(top, Action.INITIALISE)) and (top.details or top.kind == "RayJob"):
+        yield DraftLink(LinkKind.CLUSTER, LinkState.WAITING, "the RayCluster cannot be created", top.id, holds)
+    elif (owed := snapshot.find_owed(top, OperatorStep.INITIALISE)) and (top.details or top.kind == "RayJob"):
         # A RayService has no state until it serves, so only its details show that it has no status.
         yield make_owed_step(snapshot, owed, f"it has not handled the {top.kind}: its status names no RayCluster")
-    elif top.details and (owed := snapshot.find_owed(top, Action.CREATE_CLUSTER)):
+    elif top.details and (owed := snapshot.find_owed(top, OperatorStep.CREATE_CLUSTER)):
         yield make_owed_step(snapshot, owed, "it has not created the RayCluster")
     elif wanted is not None:
-        yield Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "the RayCluster that its status names does not exist", wanted)
+        yield DraftLink(
+            LinkKind.CLUSTER, LinkState.UNKNOWN, "the RayCluster that its status names does not exist", wanted
+        )
     else:
-        yield Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "the data does not name its RayCluster")
+        yield DraftLink(LinkKind.CLUSTER, LinkState.UNKNOWN, "the data does not name its RayCluster")
 
 
 def _get_cluster_objects(snapshot: Snapshot, top: ObjectChange) -> list[ObjectChange]:
@@ -142,20 +144,20 @@ def _format_submitter_log(snapshot: Snapshot, job: ObjectChange) -> str:
     return format_kubectl("describe", job.id)
 
 
-def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
+def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLink]:
     details = get_details(job)
     if not job.ready:
         yield _make_submitter_step(snapshot, job)
         return
-    yield Step(LinkKind.SUBMITTER, LinkState.DONE, "submitted")
+    yield DraftLink(LinkKind.SUBMITTER, LinkState.DONE, "submitted")
     if holds := [hold for hold in snapshot.list_holds(job) if hold.match.stage is Stage.CALL]:
-        yield Step(LinkKind.JOB, LinkState.WAITING, "its status cannot be read", job.id, holds)
+        yield DraftLink(LinkKind.JOB, LinkState.WAITING, "its status cannot be read", job.id, holds)
         return
     if details.work_state != "PENDING":
         state = LinkState.FAILED if details.work_state == "FAILED" else LinkState.DONE
         yield _make_job_step(snapshot, job, state)
         return
-    yield Step(
+    yield DraftLink(
         LinkKind.JOB,
         LinkState.WAITING,
         "Ray has the job, but has not started it",
@@ -167,7 +169,7 @@ def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
     )
 
 
-def _make_job_step(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> Step:
+def _make_job_step(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> DraftLink:
     details = get_details(job)
     detail = f"Ray reports {details.work_state}" if details.work_state else "Ray has the job"
     if state is LinkState.FAILED and details.work_state != "FAILED":
@@ -176,26 +178,26 @@ def _make_job_step(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> S
     has_exited = re.search("entrypoint command failed|due to an application error", details.work_message) is not None
     fix = f"Read the job's output{', and correct the program' if has_exited else ': it says why'}."
     command = _format_submitter_log(snapshot, job)
-    return Step(LinkKind.JOB, state, detail, message=details.work_message, fix=fix, command=command)
+    return DraftLink(LinkKind.JOB, state, detail, message=details.work_message, fix=fix, command=command)
 
 
-def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
+def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> DraftLink:
     """Return the step of a RayJob whose RayCluster was ready, and whose job Ray has not reported."""
     mode, holds = get_details(job).submission_mode, list_explaining_holds(snapshot, job)
     earlier = (job, *_get_cluster_objects(snapshot, job))
-    owed = snapshot.find_owed(job, Action.SUBMIT_JOB)
+    owed = snapshot.find_owed(job, OperatorStep.SUBMIT_JOB)
     if job.state == "Waiting":
         if owed:
             return make_owed_step(snapshot, owed, "spec.jobId is set, but it has not begun to follow the job")
         detail = "in InteractiveMode, KubeRay waits for you to submit the job"
         fix = "Submit the job to the RayCluster, then set spec.jobId to its submission ID."
-        return Step(LinkKind.SUBMITTER, LinkState.BLOCKED, detail, fix=fix)
+        return DraftLink(LinkKind.SUBMITTER, LinkState.BLOCKED, detail, fix=fix)
     if owed or mode == "HTTPMode":  # in that mode, only Ray's answer shows the submission
         if holds:
-            return Step(LinkKind.SUBMITTER, LinkState.WAITING, "the operator cannot submit the job", job.id, holds)
+            return DraftLink(LinkKind.SUBMITTER, LinkState.WAITING, "the operator cannot submit the job", job.id, holds)
         detail = "the RayCluster is ready, but the job is not submitted yet"
         return make_operator_step(snapshot, detail, *earlier, since=owed.due_at if owed else None)
-    step = Step(
+    step = DraftLink(
         LinkKind.SUBMITTER,
         LinkState.WAITING,
         "Ray has not reported the job",
@@ -209,7 +211,7 @@ def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
     return _follow_submitter_pod(snapshot, step, snapshot.get_pods(job.id))
 
 
-def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectChange]) -> Step:
+def _follow_submitter_pod(snapshot: Snapshot, step: DraftLink, pods: Sequence[ObjectChange]) -> DraftLink:
     if not pods and "Pod" in snapshot.unread:
         # Only its status would show whether the Pod has passed the step of an Event.
         about_pods = [hold for hold in step.holds if hold.statement.subject.startswith("Pod/")]
@@ -236,7 +238,7 @@ def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectC
     return replace(make_pod_step(snapshot, step.kind, "its Pod has not started", pod), holds=holds)
 
 
-def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
+def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLink]:
     """Yield the steps of a RayJob that is complete or has failed; its RayCluster may be gone."""
     stated = next((statement for statement in job.statements if statement.source is StatementSource.STATUS), None)
     if job.state == "Complete" or stated is None:
@@ -260,13 +262,13 @@ def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
     yield replace(failed, detail=detail, subject=subject, fix=fix, command=command, owner=owner)
 
 
-def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> Step:
+def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> DraftLink:
     details = get_details(service)
     holds = [hold for hold in snapshot.list_holds(service) if hold.match.is_known or not service.ready]
     if details.is_upgrading and details.work_state != "DEPLOY_FAILED":  # then it is the earlier RayCluster's failure
         holds = [hold for hold in holds if hold.match.kind is not ReasonKind.SERVE_DEPLOY_FAILED]
     if service.ready and not details.is_upgrading and details.work_state in ("", "RUNNING") and not holds:
-        return Step(LinkKind.SERVE, LinkState.DONE, "serving")
+        return DraftLink(LinkKind.SERVE, LinkState.DONE, "serving")
     if details.work_state == "RUNNING" and details.traffic_percent is not None:
         return _make_traffic_step(service, holds)
     if details.work_state == "RUNNING":
@@ -278,7 +280,7 @@ def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> Step:
     else:
         detail = "no Serve application is reported"
         fix = f"Check that serveConfigV2 has an application. If so, {_DASHBOARD}."
-    return Step(
+    return DraftLink(
         LinkKind.SERVE,
         LinkState.WAITING,
         f"{detail}; the earlier RayCluster stays active" if details.is_upgrading else detail,
@@ -291,11 +293,11 @@ def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> Step:
     )
 
 
-def _make_traffic_step(service: ObjectChange, holds: Sequence[Hold]) -> Step:
+def _make_traffic_step(service: ObjectChange, holds: Sequence[Hold]) -> DraftLink:
     """Return the step of an incremental upgrade, which moves a share of the traffic in each interval."""
     details = get_details(service)
     course = "is rolled back" if details.is_rolling_back else "is under way"
-    return Step(
+    return DraftLink(
         LinkKind.SERVE,
         LinkState.WAITING,
         f"the upgrade {course}; the new RayCluster has {details.traffic_percent} % of the traffic",

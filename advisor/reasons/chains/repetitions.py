@@ -8,7 +8,7 @@ from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, Owner, StatementSource
 from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import Step, format_kubectl
+from advisor.reasons.chains.step import DraftLink, format_kubectl
 from advisor.reasons.sequences.deletions import REDIS_CLEANUP_SECONDS, REDIS_FINALIZER, USUAL_DELETION_SECONDS
 from advisor.reasons.sequences.drivers import OLD_CLUSTERS, OLD_NAMES
 
@@ -16,24 +16,24 @@ _MANY_NAMES: Final = 10
 """Ray's autoscaler leaves the few names of its last scale-down until its next write."""
 
 
-def add_repeated_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Step]) -> list[Step]:
+def add_repeated_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[DraftLink]) -> list[DraftLink]:
     """Return the steps of an object with its loops. Without a log, only the state shows repeated deletions."""
     if top.state in FINISHED_STATES or steps[-1].kind is LinkKind.OBJECT:
         return list(steps)
     cluster = snapshot.get_cluster(top)
     holds = snapshot.list_holds(top) + (snapshot.list_holds(cluster) if cluster and cluster is not top else [])
-    before, after = list[Step](), list[Step]()
+    before, after = list[DraftLink](), list[DraftLink]()
     for hold in holds:
         if hold.loop is not None and not hold.role:
             is_cleanup = hold.match.pattern.meaning in (OLD_CLUSTERS.meaning, OLD_NAMES.meaning)
             kind = LinkKind.CLEANUP if is_cleanup else LinkKind.OBJECT
-            step = Step(kind, LinkState.WAITING, "never settles", hold.subject, [hold])
+            step = DraftLink(kind, LinkState.WAITING, "never settles", hold.subject, [hold])
             (after if is_cleanup else before).append(step)
     after = after or [*_list_old_clusters(snapshot, top), *(_list_old_names(snapshot, cluster) if cluster else ())]
     return [*before, *steps, *after]
 
 
-def _list_old_clusters(snapshot: Snapshot, service: ObjectChange) -> Iterator[Step]:
+def _list_old_clusters(snapshot: Snapshot, service: ObjectChange) -> Iterator[DraftLink]:
     """Yield a step if a RayService has RayClusters whose deletion takes longer than usual."""
     held = [
         (cluster, stated)
@@ -44,7 +44,7 @@ def _list_old_clusters(snapshot: Snapshot, service: ObjectChange) -> Iterator[St
         > (REDIS_CLEANUP_SECONDS if stated.message == REDIS_FINALIZER else USUAL_DELETION_SECONDS)
     ]
     for cluster, stated in held[:1]:
-        yield Step(
+        yield DraftLink(
             LinkKind.CLEANUP,
             LinkState.BLOCKED,
             f"{OLD_CLUSTERS.meaning} ({len(held)}), so each reconcile deletes them again",
@@ -58,7 +58,7 @@ def _list_old_clusters(snapshot: Snapshot, service: ObjectChange) -> Iterator[St
         )
 
 
-def _list_old_names(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[Step]:
+def _list_old_names(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[DraftLink]:
     """Yield a remark on many old names in workersToDelete; they block nothing, and how often they cost is unknown."""
     scaling, subject = get_details(cluster).scaling, cluster.id
     names = {name for group in (scaling.groups if scaling else ()) for name in group.to_delete}
@@ -67,4 +67,4 @@ def _list_old_names(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[Step]
         detail = (
             f"workersToDelete names at least {count} Pods that are gone, so each reconcile deletes them again: empty it"
         )
-        yield Step(LinkKind.CLEANUP, LinkState.DONE, detail, subject)
+        yield DraftLink(LinkKind.CLEANUP, LinkState.DONE, detail, subject)

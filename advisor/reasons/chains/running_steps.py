@@ -12,14 +12,14 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, StatementSource
 from advisor.reasons.chains.scale_steps import ScaleUp, get_ray_statement
 from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import Step, format_kubectl, make_operator_step
+from advisor.reasons.chains.step import DraftLink, format_kubectl, make_operator_step
 from advisor.reasons.demand import describe_totals
 
 _ENDED_JOB_STATES: Final = ("SUCCEEDED", "FAILED", "STOPPED")
 _EXIT_USUAL_SECONDS: Final = 60.0
 
 
-def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Step]) -> list[Step]:
+def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[DraftLink]) -> list[DraftLink]:
     """Return the steps of an object with those of its scale-up, and of its end."""
     cluster = snapshot.get_cluster(top)
     if top.state in FINISHED_STATES:
@@ -38,7 +38,7 @@ def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Ste
     if all(step.state is LinkState.DONE for step in (*steps, *own)) and not get_ray_statement(
         cluster, RayReason.STATUS
     ):
-        own.insert(0, Step(LinkKind.DEMAND, LinkState.UNKNOWN, "whether Ray's work waits was not read"))
+        own.insert(0, DraftLink(LinkKind.DEMAND, LinkState.UNKNOWN, "whether Ray's work waits was not read"))
     if any(step.kind is LinkKind.OPERATOR for step in own):
         later = [step for step in later if step.kind is not LinkKind.OPERATOR]
     elif get_ray_statement(cluster, RayReason.NO_POD):
@@ -48,7 +48,7 @@ def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Ste
     return [*steps[:place], *own, *later]
 
 
-def _add_submitter_error(snapshot: Snapshot, job: ObjectChange, steps: Sequence[Step]) -> list[Step]:
+def _add_submitter_error(snapshot: Snapshot, job: ObjectChange, steps: Sequence[DraftLink]) -> list[DraftLink]:
     """Give a failed submission the error in the submitter's log."""
     holds = snapshot.list_holds(*snapshot.get_pods(job.id))
     errors = [hold for hold in holds if hold.statement.source is StatementSource.CONTAINER_LOG]
@@ -64,7 +64,7 @@ def _describe_held(snapshot: Snapshot, cluster: ObjectChange) -> str:
     return f"{count} Pod{'' if count == 1 else 's'}" + (f" ({totals})" if totals else "") if count else ""
 
 
-def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange | None) -> list[Step]:
+def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange | None) -> list[DraftLink]:
     """Return a step for the RayCluster of a RayJob that has ended, if it still runs and no deletion is due."""
     details = get_details(job)
     if cluster is None or details.is_cluster_selected or not (held := _describe_held(snapshot, cluster)):
@@ -74,10 +74,10 @@ def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectCha
     age = "" if details.ended_at is None else f" for {format_age(snapshot.now - details.ended_at)} so far"
     due_at = min((owed.due_at for owed in snapshot.list_owed(job) if owed.due_at), default=None)
     plan = f"its clean-up is due in {format_age(due_at - snapshot.now)}" if due_at else "see shutdownAfterJobFinishes"
-    return [Step(LinkKind.CLEANUP, LinkState.DONE, f"kept{age}: {held}; {plan}", cluster.id)]
+    return [DraftLink(LinkKind.CLEANUP, LinkState.DONE, f"kept{age}: {held}; {plan}", cluster.id)]
 
 
-def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange) -> Step | None:
+def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange) -> DraftLink | None:
     """Return the step of a RayJob that runs on although its job has ended.
 
     KubeRay ends it only when the submitter has ended too; from 1.4 on after five minutes at the latest

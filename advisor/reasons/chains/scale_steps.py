@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from advisor.delay.steps import Step as Action
+from advisor.delay.steps import OperatorStep
 from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.formatting import format_age, format_names
@@ -16,7 +16,7 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import Owner, ReasonKind, Statement, StatementSource
 from advisor.reasons.chains.owed_steps import make_owed_step
 from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import START_USUAL_SECONDS, Step, format_kubectl, get_last_change
+from advisor.reasons.chains.step import START_USUAL_SECONDS, DraftLink, format_kubectl, get_last_change
 from advisor.reasons.component import Circumstance
 from advisor.reasons.components.ray import DEMAND_FIXES
 from advisor.reasons.demand import (
@@ -79,7 +79,7 @@ class ScaleUp:
         request = self._get(RayReason.NO_POD, RayReason.REQUEST)
         return None if request is None else request.since
 
-    def list_steps(self) -> Iterator[Step]:
+    def list_steps(self) -> Iterator[DraftLink]:
         """Yield the steps about which Ray has stated something."""
         demand = self._find_demand_step()
         yield from filter(None, [demand])
@@ -87,25 +87,27 @@ class ScaleUp:
         is_its_turn = is_unpinned and demand is not None and demand.state is LinkState.DONE
         yield from self._list_autoscaler_steps(is_its_turn=is_its_turn)
 
-    def _find_demand_step(self) -> Step | None:
+    def _find_demand_step(self) -> DraftLink | None:
         subject = self._cluster.id
         if not self._requests or not self._scaling.groups:
             if self._demand is not None:
-                return Step(LinkKind.DEMAND, LinkState.DONE, "work waits for resources")
+                return DraftLink(LinkKind.DEMAND, LinkState.DONE, "work waits for resources")
             is_read = self._get(RayReason.STATUS) is not None
-            return Step(LinkKind.DEMAND, LinkState.DONE, self._add_idle("nothing waits")) if is_read else None
+            return DraftLink(LinkKind.DEMAND, LinkState.DONE, self._add_idle("nothing waits")) if is_read else None
         steps = [replace(self._judge_request(request, line), message=line) for request, line in self._requests]
         step = min(steps, key=lambda step: (step.state is not LinkState.BLOCKED, step.state is not LinkState.WAITING))
         if self._is_job_pending and step.fix:
             step = replace(step, fix=f"{step.fix} {_ENTRYPOINT}")
         return replace(step, since=self._since, command=format_kubectl("describe", subject))
 
-    def _judge_request(self, request: Request, line: str) -> Step:
+    def _judge_request(self, request: Request, line: str) -> DraftLink:
         groups, has_autoscaler = self._scaling.groups, self._scaling.has_autoscaler
         running = parse_usage(self._usage)
         shortfalls = {group: list_shortfalls(group, request, running) for group in groups}
         fitting = [group for group in groups if not shortfalls[group]]
-        blocked = Step(LinkKind.DEMAND, LinkState.BLOCKED, "", reason=ReasonKind.DEMAND_UNMET, owner=Owner.WORKLOAD)
+        blocked = DraftLink(
+            LinkKind.DEMAND, LinkState.BLOCKED, "", reason=ReasonKind.DEMAND_UNMET, owner=Owner.WORKLOAD
+        )
         if not fitting:
             return _describe_misfit(blocked, request, shortfalls)
         workers = [group for group in fitting if group is not groups[0]]
@@ -125,7 +127,7 @@ class ScaleUp:
         circumstance = compare_with_usage(line, self._usage)
         gets_workers = can_grow or bool(workers and self._starting)
         if gets_workers and circumstance is not Circumstance.PINNED_AND_FREE:
-            return Step(LinkKind.DEMAND, LinkState.DONE, f"work waits for {request}")
+            return DraftLink(LinkKind.DEMAND, LinkState.DONE, f"work waits for {request}")
         is_free = circumstance in (Circumstance.FREE, Circumstance.PINNED_AND_FREE)
         detail = f"work waits for {request}, {'although Ray has that much free' if is_free else f'and {limit}'}"
         if circumstance is None or circumstance is Circumstance.SHORT:
@@ -134,9 +136,9 @@ class ScaleUp:
             fix = DEMAND_FIXES[circumstance]
         return replace(blocked, state=LinkState.WAITING, detail=detail, fix=fix)
 
-    def _list_autoscaler_steps(self, *, is_its_turn: bool) -> Iterator[Step]:
+    def _list_autoscaler_steps(self, *, is_its_turn: bool) -> Iterator[DraftLink]:
         command = format_kubectl("logs", self._head.id, f"--container={AUTOSCALER_CONTAINER} --tail=100")
-        step = Step(LinkKind.AUTOSCALER, LinkState.WAITING, "", command=command)
+        step = DraftLink(LinkKind.AUTOSCALER, LinkState.WAITING, "", command=command)
         failure = self._get(RayReason.ROUND_FAILED)
         doomed = {name for group in self._scaling.groups for name in group.to_delete}
         left = [pod for pod in self._pods if pod.name in doomed]
@@ -160,11 +162,13 @@ class ScaleUp:
                 fix="Its log says what it decides. Label selectors and upscalingMode can keep it from using a group.",
             )
 
-    def _list_removal_steps(self, step: Step, pods: Sequence[ObjectChange]) -> Iterator[Step]:
+    def _list_removal_steps(self, step: DraftLink, pods: Sequence[ObjectChange]) -> Iterator[DraftLink]:
         """Yield who holds the workers that the autoscaler wants removed; it changes nothing else meanwhile."""
         removal = self._get(RayReason.REMOVAL)
         kept = [pod for pod in pods if not is_deleting(pod)]
-        if kept and (owed := self._snapshot.find_owed(self._cluster, Action.DELETE_PODS, Action.DELETE_FAILED_PODS)):
+        if kept and (
+            owed := self._snapshot.find_owed(self._cluster, OperatorStep.DELETE_PODS, OperatorStep.DELETE_FAILED_PODS)
+        ):
             names = format_names([pod.name for pod in kept], _MAX_NAMED)
             yield replace(step, state=LinkState.DONE, detail=self._add_idle("waits until workers are removed"))
             turn = make_owed_step(self._snapshot, owed, f"it has not removed {names} for the autoscaler")
@@ -201,7 +205,7 @@ class ScaleUp:
         return f"{detail}; {amount} idle" + (f" for at least {format_age(seconds)}" if seconds >= 10.0 else "")
 
 
-def _describe_misfit(step: Step, request: Request, shortfalls: dict[NodeGroup, list[str]]) -> Step:
+def _describe_misfit(step: DraftLink, request: Request, shortfalls: dict[NodeGroup, list[str]]) -> DraftLink:
     """Name the resources that no group has enough of, and the group that comes nearest; a worker group if it can."""
 
     def get_distance(group: NodeGroup) -> tuple[int, float]:

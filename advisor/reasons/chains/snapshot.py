@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.delay.state import Cluster, Family
-from advisor.delay.steps import Behaviour, Owed, Step, list_owed
+from advisor.delay.steps import Behaviour, OperatorStep, Owed, list_owed
 from advisor.delay.steps.owed import get_details
 from advisor.delay.steps.raycluster import count_wanted_pods, is_scaled_by_operator, stays_suspended
 from advisor.model.inputs.source_data import ObjectChange
@@ -105,7 +105,7 @@ class Snapshot:
         """Return those of its next steps that are due."""
         return [owed for owed in self.list_owed(actor) if not owed.is_timed or (owed.due_at or 0.0) <= self.now]
 
-    def find_owed(self, actor: ObjectChange, *steps: Step) -> Owed | None:
+    def find_owed(self, actor: ObjectChange, *steps: OperatorStep) -> Owed | None:
         """Return the first of these steps that is due for a Ray object."""
         return next((owed for step in steps for owed in self.list_due(actor) if owed.step is step), None)
 

@@ -34,7 +34,7 @@ _UNKNOWN_FIX: Final = f"That may be why, so look it up in your KubeRay's documen
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class DraftLink:
     """One link. If it waits, ``holds`` may say why; without any, it blocks ``usual_seconds`` after ``since``."""
 
     kind: LinkKind
@@ -66,7 +66,9 @@ def get_last_change(*objects: ObjectChange) -> float | None:
     return max(filter(None, times), default=None)
 
 
-def make_operator_step(snapshot: Snapshot, detail: str, *objects: ObjectChange, since: float | None = None) -> Step:
+def make_operator_step(
+    snapshot: Snapshot, detail: str, *objects: ObjectChange, since: float | None = None
+) -> DraftLink:
     """Return a step that waits for the operator; by default, since the objects last changed.
 
     If they have something that is not understood, it is unknown whose turn it is.
@@ -75,7 +77,7 @@ def make_operator_step(snapshot: Snapshot, detail: str, *objects: ObjectChange, 
     is_late = since is not None and snapshot.now - since >= OPERATOR_USUAL_SECONDS
     if is_late and not snapshot.operator_holds and (unknown := find_unknown_step(snapshot, *objects)):
         return replace(unknown, detail=f"{detail.replace('it has', 'KubeRay has', 1)}; {unknown.detail}")
-    return Step(
+    return DraftLink(
         LinkKind.OPERATOR,
         LinkState.WAITING,
         detail,
@@ -88,14 +90,14 @@ def make_operator_step(snapshot: Snapshot, detail: str, *objects: ObjectChange, 
     )
 
 
-def find_unknown_step(snapshot: Snapshot, *objects: ObjectChange) -> Step | None:
+def find_unknown_step(snapshot: Snapshot, *objects: ObjectChange) -> DraftLink | None:
     """Return a step that names the unknown fields, conditions and Events of an object, or that Events are unread."""
     owners = [change for change in objects if change.kind != "Pod"]
     for change in owners:
         unknown = [hold.statement for hold in snapshot.list_holds(change) if not hold.match.is_known]
         names = [*get_details(change).unknown, *(f"{stated.source} {stated.reason}" for stated in unknown)]
         if names:
-            return Step(
+            return DraftLink(
                 LinkKind.OBJECT,
                 LinkState.UNKNOWN,
                 f"not understood: {format_names(list(dict.fromkeys(names)), _MAX_NAMED)}",
@@ -109,7 +111,7 @@ def find_unknown_step(snapshot: Snapshot, *objects: ObjectChange) -> Step | None
     subject = owners[0].id
     fix = f"Its Events say whether something was refused. If not, {_OPERATOR_CHECK}."
     command = format_kubectl("describe", subject)
-    return Step(LinkKind.OBJECT, LinkState.UNKNOWN, "Events were not read", subject, fix=fix, command=command)
+    return DraftLink(LinkKind.OBJECT, LinkState.UNKNOWN, "Events were not read", subject, fix=fix, command=command)
 
 
 def list_explaining_holds(snapshot: Snapshot, change: ObjectChange) -> list[Hold]:
@@ -124,11 +126,11 @@ def _is_about_queue(hold: Hold) -> bool:
     return hold.match.stage is Stage.QUEUE and not hold.statement.subject
 
 
-def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectChange) -> Step:
+def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectChange) -> DraftLink:
     """Return the step of a Pod that is not ready; its wait is usual only if nothing shows or may hide a fault."""
     subject, holds = pod.id, snapshot.list_holds(pod)
     command = format_kubectl("describe", subject)
-    step = Step(
+    step = DraftLink(
         kind,
         LinkState.WAITING,
         detail,
@@ -158,12 +160,12 @@ def is_suspended(snapshot: Snapshot, change: ObjectChange) -> bool:
     return (change.state or "").lower() == "suspended" and not snapshot.get_pods(change.id)
 
 
-def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bool = False) -> Step | None:
+def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bool = False) -> DraftLink | None:
     """Return the step of an object that is suspended, or has a Workload; ``is_admitted`` by its owner's Workload."""
     workload, queue = snapshot.get_workload(change), get_details(change).queue
     holds = snapshot.list_holds(workload) if workload else []
     if not holds and not is_suspended(snapshot, change):
-        return Step(LinkKind.QUEUE, LinkState.DONE, "admitted", workload.id) if workload else None
+        return DraftLink(LinkKind.QUEUE, LinkState.DONE, "admitted", workload.id) if workload else None
     holds = holds or list(filter(_is_about_queue, snapshot.list_holds(change)))
     subject, usual_seconds = (workload or change).id, OPERATOR_USUAL_SECONDS
     command = format_kubectl("describe", subject)
@@ -195,7 +197,7 @@ def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bo
             f"it runs, manages this namespace, and has its integration for {change.kind}s turned on."
         )
         fix = f"Its Events, which were not read, may say why. {fix}" if "Event" in snapshot.unread else fix
-    return Step(
+    return DraftLink(
         LinkKind.QUEUE,
         LinkState.WAITING,
         detail,
@@ -208,7 +210,7 @@ def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bo
     )
 
 
-def find_object_step(snapshot: Snapshot, change: ObjectChange) -> Step | None:
+def find_object_step(snapshot: Snapshot, change: ObjectChange) -> DraftLink | None:
     """Return the step of an object that is being deleted, is invalid, or that KubeRay has given up."""
     subject, holds = change.id, snapshot.list_holds(change)
     command = format_kubectl("describe", subject)
@@ -216,10 +218,10 @@ def find_object_step(snapshot: Snapshot, change: ObjectChange) -> Step | None:
         if statement.source is StatementSource.FINALIZER:
             holds = [hold for hold in holds if hold.statement == statement]
             detail = f"it is being deleted{statement.message and f', and waits for the finalizer {statement.message}'}"
-            return Step(LinkKind.OBJECT, LinkState.WAITING, detail, subject, holds, command=command)
+            return DraftLink(LinkKind.OBJECT, LinkState.WAITING, detail, subject, holds, command=command)
         if statement.reason == "InitializingTimeout":
             detail, fix = "KubeRay gave up its start", "Create the RayService again, and run why while it starts."
-            return Step(
+            return DraftLink(
                 LinkKind.OBJECT, LinkState.FAILED, detail, subject, message=statement.text, fix=fix, command=command
             )
     # An Event may be about an earlier spec; it is the only statement of KubeRay versions that write no status then.
@@ -229,4 +231,4 @@ def find_object_step(snapshot: Snapshot, change: ObjectChange) -> Step | None:
         if hold.match.kind is ReasonKind.INVALID_SPEC
         and (hold.statement.reason == "ValidationFailed" or hold.statement.reason.startswith("InvalidRay"))
     ]
-    return Step(LinkKind.OBJECT, LinkState.WAITING, "KubeRay refuses it", subject, invalid) if invalid else None
+    return DraftLink(LinkKind.OBJECT, LinkState.WAITING, "KubeRay refuses it", subject, invalid) if invalid else None

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
-from advisor.delay.steps.owed import Step
+from advisor.delay.steps.owed import OperatorStep
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
 from advisor.model.reason import ObjectId, StatementSource
 from advisor.reasons.sequences.drivers import OLD_CLUSTERS, OLD_NAMES, Driver, make_driver
@@ -20,8 +20,8 @@ _CORRECTIONS: Final = {
     kind: Correction(step, action, 3, _MAX_PAUSE_SECONDS, USUAL_DELETION_SECONDS, min_count=30, min_per_second=rate)
     for kind, step, action, rate in (
         # Autoscaler v2 leaves its last names in workersToDelete. They cause no reconcile, so only their cost counts.
-        ("RayCluster", Step.DELETE_PODS, "deletes the same Pods", 1.0),
-        ("RayService", Step.DELETE_CLUSTER, "deletes the same RayClusters", 0.0),
+        ("RayCluster", OperatorStep.DELETE_PODS, "deletes the same Pods", 1.0),
+        ("RayService", OperatorStep.DELETE_CLUSTER, "deletes the same RayClusters", 0.0),
     )
 }
 _GRACE_SECONDS: Final = 30.0

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
-from advisor.delay.steps.owed import Step, get_spec_time
+from advisor.delay.steps.owed import OperatorStep, get_spec_time
 from advisor.knowledge.logs import control_flow_error
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
 from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
@@ -20,10 +20,12 @@ from advisor.signals.objects.pod_history import is_deleting
 _MAX_PAUSE_SECONDS: Final = 600.0
 """The kubelet, too, takes a container that has run for this long as recovered."""
 _FAILED: Final = {
-    "head": Correction(Step.DELETE_FAILED_PODS, "replaces its head Pod", 2, _MAX_PAUSE_SECONDS),
-    "worker": Correction(Step.DELETE_FAILED_PODS, "replaces its worker Pods", 3, _MAX_PAUSE_SECONDS),
+    "head": Correction(OperatorStep.DELETE_FAILED_PODS, "replaces its head Pod", 2, _MAX_PAUSE_SECONDS),
+    "worker": Correction(OperatorStep.DELETE_FAILED_PODS, "replaces its worker Pods", 3, _MAX_PAUSE_SECONDS),
 }
-_REMOVED: Final = {role: Correction(Step.CREATE_PODS, failed.action, 4, 120.0) for role, failed in _FAILED.items()}
+_REMOVED: Final = {
+    role: Correction(OperatorStep.CREATE_PODS, failed.action, 4, 120.0) for role, failed in _FAILED.items()
+}
 """Pods that go without a fault of their own. That also happens to one or two in a row, by chance or by hand."""
 _LOGGED: Final = replace(_FAILED["worker"], min_rounds=10, max_pause_seconds=30.0, min_seconds=120.0)
 """The log does not say whether a deleted worker was new, so this has to outlast the loss of many spot nodes."""

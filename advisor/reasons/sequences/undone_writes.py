@@ -6,7 +6,7 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from advisor.delay.loops import Correction, LoopFinder, Repeat, Run
-from advisor.delay.steps.owed import Step
+from advisor.delay.steps.owed import OperatorStep
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import ObjectId, Statement
@@ -15,11 +15,11 @@ from advisor.reasons.sequences.drivers import NEW_CONFIGS, WRITERS, Driver, make
 
 SCALE_DOWN_PREFIX: Final = "Deleted Pod "
 """Of KubeRay's Event for a lower ``replicas``. For the autoscaler's workersToDelete it writes "pod"."""
-_RESIZED: Final = Correction(Step.DELETE_PODS, "scales it up and down", 3, 300.0)
-_SUSPENDED: Final = Correction(Step.SUSPEND, "suspends and resumes it", 3, 300.0)
+_RESIZED: Final = Correction(OperatorStep.DELETE_PODS, "scales it up and down", 3, 300.0)
+_SUSPENDED: Final = Correction(OperatorStep.SUSPEND, "suspends and resumes it", 3, 300.0)
 _FLAPPING: Final = replace(_RESIZED, min_rounds=6, max_pause_seconds=30.0)
 """Without two known writers, it has to be faster than autoscaling: Ray keeps an idle worker for a minute."""
-_UPDATED: Final = Correction(Step.CREATE_CLUSTER, "replaces its RayCluster", 4, 900.0)
+_UPDATED: Final = Correction(OperatorStep.CREATE_CLUSTER, "replaces its RayCluster", 4, 900.0)
 """RayClusters that follow each other more slowly may be ordinary releases."""
 _SUSPEND: Final = "spec.suspend"
 _MAX_WRITES: Final = 6

@@ -9,9 +9,9 @@ from advisor.model.report import Report
 from advisor.model.steps import list_steps
 from advisor.report import report_wording as wording
 from advisor.report.rendering.markdown_text import code, escape_markdown, fence_code, markdown_table
+from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.entries import describe_risk
 from advisor.report.summary.load_wording import describe_assumed, describe_status
-from advisor.report.summary.next_step import make_next_step
 
 
 def render_patch_summary(
@@ -29,7 +29,7 @@ def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]
     if edits:
         yield "\n".join(_describe(report, edit) for edit in edits)
     else:
-        yield escape_markdown(make_next_step(report).text)
+        yield escape_markdown(describe_action(report).text)
     notes = dict.fromkeys(note for edit in edits for note in edit.note.splitlines())
     yield from (f"Note: {escape_markdown(note)}" for note in notes)
     if warning:

@@ -14,9 +14,9 @@ from advisor.report.documents.incidents import make_incident_table
 from advisor.report.documents.recommendation import make_recommendation_section
 from advisor.report.reason_wording import describe_time, list_other_actions, name_objects
 from advisor.report.summary import make_summary
+from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.entries import make_entries, make_patch_code, make_step_blocks
 from advisor.report.summary.finding_charts import make_chart_blocks
-from advisor.report.summary.next_step import make_next_step
 
 MAX_BRIEF_LINES = 25
 _MAX_REASONS = 5
@@ -55,7 +55,7 @@ def make_report_document(report: Report) -> model.Document:
     ]
     about = (wording.source_line(report, has_counts=False), wording.profile_line(report))
     context = [Span(line, views=View.HTML) for line in about]
-    step = model.Entry("Do", make_step_blocks(make_next_step(report)))
+    step = model.Entry("Do", make_step_blocks(describe_action(report)))
     return model.Document(
         model.Headline(summary.headline, summary.severity.value, summary.label, context, blocks=[step]),
         sections,

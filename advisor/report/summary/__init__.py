@@ -9,8 +9,8 @@ from advisor.diagnosis.leading import get_leading_incident, get_leading_reason
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Severity
 from advisor.model.report import Report
+from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.headline import describe_affected, make_headline
-from advisor.report.summary.next_step import make_next_step
 
 SummaryState = Literal["ok", "ongoing", "over", "undated", "unknown"]
 """``undated`` is a problem in data without times, and ``unknown`` means that the data shows no cause."""
@@ -30,7 +30,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
 
 def make_summary(report: Report) -> Summary:
     """Summarise a report, for its first lines, lists, notifications and agents."""
-    severity, state, step = report.findings[0].severity, _get_state(report), make_next_step(report)
+    severity, state, step = report.findings[0].severity, _get_state(report), describe_action(report)
     reason = get_leading_reason(report)
     labels = {"ok": "OK"} if reason and reason.has_failed else {"ok": "OK", "over": f"WAS {severity.upper()}"}
     if severity is Severity.INFO:

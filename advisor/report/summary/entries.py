@@ -18,8 +18,8 @@ from advisor.model.steps import is_command, list_steps
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Bullets, Code, Entry, Line, Paragraph, Span, View
 from advisor.report.reason_wording import describe_time, name_objects
+from advisor.report.summary import action_wording as steps
 from advisor.report.summary import headline
-from advisor.report.summary import next_step as steps
 from advisor.report.summary.incident_wording import describe_delay, describe_incident
 from advisor.report.summary.load_wording import describe_assumed, describe_headroom, describe_status
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
@@ -46,7 +46,7 @@ _IMPORTANT, _USEFUL, _EXTRA = 1, 2, 3
 
 def make_entries(report: Report) -> Iterator[Block]:
     """Yield impact, cause, next step, and what else is going on."""
-    step, reason = steps.make_next_step(report), get_leading_reason(report)
+    step, reason = steps.describe_action(report), get_leading_reason(report)
     yield Entry(
         "Affected", [Paragraph(line) for line in headline.describe_affected(report) if not _is_named(line, reason)]
     )
@@ -88,7 +88,7 @@ def _describe_next_analysis(question: Question) -> Paragraph:
     return Paragraph(("Add it to a facts file as ", Span(question.figure, "code"), ", and analyse again with --facts."))
 
 
-def make_step_blocks(step: steps.NextStep) -> list[Block]:
+def make_step_blocks(step: steps.ActionText) -> list[Block]:
     """Build the next step and its command."""
     # A page would break a flag's line after its dashes.
     parts = tuple(Span(part, "word") if _FLAG.fullmatch(part) else part for part in _FLAG.split(step.text))

@@ -17,6 +17,7 @@ from advisor.model.incident import Incident
 from advisor.model.phase import BacklogTrend, IncidentPhase, PhaseKind
 from advisor.model.report import Report
 from advisor.report.summary import make_summary
+from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.incident_wording import (
     describe_cause,
     describe_cost,
@@ -24,7 +25,6 @@ from advisor.report.summary.incident_wording import (
     name_late_requests,
 )
 from advisor.report.summary.load_wording import describe_status
-from advisor.report.summary.next_step import make_next_step
 from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_wording import format_patches
@@ -119,7 +119,7 @@ def _add_end(notice: Notice, incident: Incident, report: Report | None) -> Notic
         return replace(notice, summary=join_lines(notice.summary, describe_end(report).summary))
     if report.recommendation is not None and report.recommendation.is_provisional:
         return replace(notice, next_step=_REFINING)
-    if _is_leading(incident, report) and (step := make_next_step(report)).changes_settings:
+    if _is_leading(incident, report) and (step := describe_action(report)).changes_settings:
         return replace(notice, next_step=step.text)
     return notice
 

@@ -11,9 +11,9 @@ from advisor.model.report import Report
 from advisor.model.steps import list_steps
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
+from advisor.report.summary.action_wording import describe_going_back
 from advisor.report.summary.headline import describe_cause
 from advisor.report.summary.load_wording import describe_status
-from advisor.report.summary.next_step import describe_going_back
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import VERDICTS, explain_verdict, format_patches
 
@@ -44,7 +44,10 @@ def describe_problem(report: Report, problem: Problem) -> NoticeText:
     summary = make_summary(report)
     patch = format_patches(report.advice.patches if report.change else ())
     return NoticeText(
-        join_lines(summary.headline, message), summary.affected, join_lines(summary.next_step, summary.command), patch
+        join_lines(summary.headline, message),
+        summary.affected,
+        join_lines(summary.next_step, summary.command),
+        patch,
     )
 
 

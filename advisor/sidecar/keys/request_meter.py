@@ -10,7 +10,7 @@ from typing import Final
 from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import SCRAPED_SERIES, Scrape
 from advisor.delay.ledger import Ledger
-from advisor.delay.steps import Behaviour, Step
+from advisor.delay.steps import Behaviour, OperatorStep
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
@@ -237,7 +237,7 @@ class RequestMeter:
 
 def is_known_to_earlier_releases(request: Request) -> bool:
     """Whether it is a start, or a deletion by a user. Their services and rules judge all requests together."""
-    return request.category is Category.START or request.step == Step.REMOVE_FINALIZER
+    return request.category is Category.START or request.step == OperatorStep.REMOVE_FINALIZER
 
 
 def _list_groups(request: Request) -> tuple[Group, ...]:

@@ -11,7 +11,7 @@ import msgspec
 
 from advisor.model.reason import KnownBug
 from advisor.model.report import Report
-from advisor.report.summary.next_step import make_next_step
+from advisor.report.summary.action_wording import describe_action
 from tests.lab.bugs.cases import CASES, INPUTS
 from tests.support import run
 
@@ -31,7 +31,7 @@ def list_faults(name: str, release: str, out: Path, inputs: Sequence[str] = INPU
             bugs = msgspec.convert(answer.get("known_bugs", ()), tuple[KnownBug, ...])
         else:
             report = _analyse(folder / ("recording" if source == "cluster" else "paste.txt.gz"))
-            bugs, step = report.known_bugs, make_next_step(report)
+            bugs, step = report.known_bugs, describe_action(report)
             if bugs and not re.search(r"^Upgrade KubeRay|No operator setting helps", step.text):
                 yield f"{source}: the next step is {step.text!r}"
         links = [bug.link for bug in bugs]

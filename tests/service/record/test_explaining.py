@@ -13,7 +13,7 @@ from advisor.model.reason import Owner, State
 from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.signal import Window
 from advisor.report.summary.headline import make_headline
-from advisor.report.summary.phase_steps import add_steps
+from advisor.report.summary.phase_actions import add_phase_actions
 from advisor.service.mcp.tools import call_tool
 from advisor.service.record.follower import Entry, MeasuredIncident
 from advisor.service.record.intervals import MAX_INTERVALS
@@ -55,7 +55,7 @@ def make_report(*incidents, code=FindingCode.HEALTHY, severity=Severity.INFO, **
         state = State(is_ongoing=last.until is None, since=format_instant(last.since), until=until)
     incidents = tuple(found.with_phases(found.list_phases()) for found in incidents)
     report = replace(example(), findings=(first,), state=state, incidents=incidents, **changed)
-    return add_steps(replace(report, verdict=make_headline(report)))
+    return add_phase_actions(replace(report, verdict=make_headline(report)))
 
 
 class Watched:

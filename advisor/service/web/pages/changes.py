@@ -27,8 +27,8 @@ from advisor.report.document_model import (
 from advisor.report.documents.comparison import make_load_table, make_outcome_badge
 from advisor.report.documents.comparison_wording import format_figure, make_lists, unchecked_lines
 from advisor.report.report_wording import format_utc
+from advisor.report.summary.action_wording import describe_changes
 from advisor.report.summary.entries import choose_patches, make_patch_code
-from advisor.report.summary.next_step import describe_changes
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.change_wording import VERDICTS, describe_forecast, explain_verdict, get_wait, judge_forecast
 from advisor.service.state.service_state import Service

@@ -11,8 +11,8 @@ from advisor.model.results.checks import Link, Outcome
 from advisor.model.steps import is_command
 from advisor.report.document_model import Block, Paragraph
 from advisor.report.summary import make_summary
+from advisor.report.summary.action_wording import ActionText
 from advisor.report.summary.incident_wording import describe_cause, describe_impact
-from advisor.report.summary.next_step import NextStep
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.notice_wording import describe_problem
 from advisor.service.state.service_state import Service
@@ -29,7 +29,7 @@ class PresentState(NamedTuple):
 
     health: Health
     headline: str
-    step: NextStep = NextStep("")
+    step: ActionText = ActionText("")
 
 
 def describe_present(
@@ -42,7 +42,7 @@ def describe_present(
     if health is Health.OK:
         return PresentState(health, CALM)
     if (ongoing := status.incident) is not None:
-        step = NextStep(ongoing.explanation.next_step, ongoing.explanation.command)
+        step = ActionText(ongoing.explanation.next_step, ongoing.explanation.command)
         return PresentState(health, summarise_incident(ongoing.incident), step)
     report = read_report()
     if report is None:
@@ -50,10 +50,10 @@ def describe_present(
     problem = get_platform_problem(report)
     if problem is None:  # earlier releases knew no owners, and did not record what is over
         summary = make_summary(report)
-        return PresentState(health, summary.headline, NextStep(summary.next_step, summary.command))
+        return PresentState(health, summary.headline, ActionText(summary.next_step, summary.command))
     text = describe_problem(report, problem)
     first, *others = text.next_step.split("\n")
-    step = NextStep(first if is_command(first) else capitalise(first), next(filter(is_command, others), ""))
+    step = ActionText(first if is_command(first) else capitalise(first), next(filter(is_command, others), ""))
     return PresentState(health, text.summary.partition("\n")[0], step)
 
 

@@ -42,7 +42,7 @@ _FIND_OUT: Final = {
 """What to look at if the cause points to one of these settings, but the advice has no other value for it."""
 
 
-class NextStep(NamedTuple):
+class ActionText(NamedTuple):
     """An action in words, a command that shows more, and whether it is to change the advised settings."""
 
     text: str
@@ -50,7 +50,7 @@ class NextStep(NamedTuple):
     changes_settings: bool = False
 
 
-def make_next_step(report: Report) -> NextStep:
+def describe_action(report: Report) -> ActionText:
     """Put a report's action into words."""
     action = decide_action(report)
     sentences = (
@@ -59,7 +59,7 @@ def make_next_step(report: Report) -> NextStep:
         "No operator setting helps." if action.is_beyond_settings else "",
         _describe_other_settings(action, report),
     )
-    step = NextStep(" ".join(filter(None, sentences)), action.command, action.changes_settings)
+    step = ActionText(" ".join(filter(None, sentences)), action.command, action.changes_settings)
     if action.question is not None and action.question.is_scrape:
         step = step._replace(command=action.question.how)
     if action.holding is not None and report.ongoing_incident is not None:
@@ -162,7 +162,7 @@ def _describe_other_settings(action: Action, report: Report) -> str:
     return ""
 
 
-def _add_holders(step: NextStep, holding: Holding, incident: Incident, report: Report) -> NextStep:
+def _add_holders(step: ActionText, holding: Holding, incident: Incident, report: Report) -> ActionText:
     """Name the few objects that hold up the others, and only then the settings that protect against such objects."""
     holders = name_holders(incident)
     if holding is Holding.LARGE_SCALE_UP:
@@ -176,7 +176,7 @@ def _add_holders(step: NextStep, holding: Holding, incident: Incident, report: R
     namespace, _, name = key.partition("/")
     command = shlex.join(("kubectl", "describe", f"{kind.lower()}/{name}", f"--namespace={namespace}"))
     then = f"To protect the others, {describe_changes(report)}." if step.changes_settings else step.text
-    return NextStep(f"{first} {then}", command, step.changes_settings)
+    return ActionText(f"{first} {then}", command, step.changes_settings)
 
 
 def make_sentence(text: str) -> str:
