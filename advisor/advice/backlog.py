@@ -27,11 +27,15 @@ _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor
 
 
 def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
-    """Return the settings that have to rise for the present backlog, with their values."""
+    """Return the settings that have to rise for the present backlog, with their values.
+
+    The result is empty without a backlog, and while the effect of a rollout on the backlog is still being measured.
+    """
     backlog = inputs.backlog
     if backlog is None or backlog.awaits_effect:
         return {}
-    current, rulings = inputs.current, backlog.load.rulings
+    current = inputs.current
+    rulings = backlog.load.rulings
     allowed = list_allowed([LoadModel(backlog.load, inputs)], ceilings, inputs)
     demand = backlog.find_largest_demand(inputs.policy)
     needed_workers = demand.count_needed_workers(inputs.policy)
@@ -47,8 +51,9 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     speedup = busy_workers / demand.working_workers
     qps = speedup * backlog.used_qps * inputs.policy.qps_headroom
     cores = (1.0 + demand.cpu_share * (speedup - 1.0)) * backlog.used_cores / inputs.policy.cpu_headroom
-    needs = {"qps": 0.0 if _fits_into_burst(backlog, demand, inputs) else qps, "cpu_cores": cores}
-    for name, least in needs.items():
+    if _fits_into_burst(backlog, demand, inputs):
+        qps = 0.0
+    for name, least in (("qps", qps), ("cpu_cores", cores)):
         if rulings.get(name).may_help:
             values[name] = choose_at_least(allowed[name], least)
     if current.cpu_cores == math.inf and values.get("cpu_cores") == allowed["cpu_cores"][0]:
@@ -57,8 +62,9 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
 
 
 def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInputs) -> float:
-    """Return the workers for a backlog, before the bounds of one step."""
-    workers, least_workers = inputs.current.concurrency, inputs.policy.first_step_workers
+    """Return the workers for a backlog, before the bounds of one step. A new backlog gets at least ten."""
+    workers = inputs.current.concurrency
+    least_workers = inputs.policy.first_step_workers
     if needed_workers > workers:
         # Idle workers cost almost nothing, but a step that is too small costs a second restart, and its trial
         # could not tell its effect from chance.

@@ -1,180 +1,189 @@
 """Chooses values for the present backlog and for the kept loads. Each setting gets the higher of the two.
 
-`backlog.py` sizes the backlog. Of the kept loads, those that are late with the present settings decide; if none was
-ever late, the one that queued most does. What was measured outranks what a model says, so the first method that applies
-gives their values:
+`backlog.py` sizes the backlog, and `deciding_loads.py` selects the kept loads that decide. A *trial* is one run of such
+a load with its settings and its measured delay. What was measured outranks what a model says, so the first of these
+methods that applies gives the values for the kept loads:
 
-1. If a step has passed the API server's capacity, they step back to that.
-2. Settings that have served these loads are chosen again.
-3. Once a step is applied, only its result calls for another.
-4. The search finds the cheapest values with which the loads go about as well as they can within one step. It stays
-   below what the findings forbid and what did worse before, and keeps the present or the needed values unless others
-   gain noticeably.
-5. A load that is late behind slow writes gets a step, unless one was tried.
+1. `CAPACITY`: if a step has passed the API server's capacity, the workers step back to that capacity.
+2. `MEASURED`: if higher settings have served these loads in a trial, those settings are chosen again.
+3. `WAIT`: once a step is applied, only its result can call for another step.
+4. `SEARCH`: the cheapest values are chosen with which the loads go about as well as they can within one step.
+5. `TRY`: a load that is late behind slow writes gets a step without a forecast (`slow_writes.py`).
 
-A value that was advised and is not applied yet stays, until a trial shows that the present settings suffice.
+For example, a nightly sweep is late with 1 worker, and the search chooses 8. The user applies them, and the method is
+`WAIT` until the next night. The sweep is then in time. If the operator is later reset to 1 worker, the 8 are chosen as
+`MEASURED`, without a search. If a backlog needs 12 workers on that day, the result is 12, and the method `FIRST_STEP`.
+
+A value that was recommended and is not applied yet stays, until a trial shows that the present settings suffice.
 """
 
 import dataclasses
 import math
 from collections.abc import Mapping, Sequence
-from hashlib import sha256
 
-import msgspec
 from msgspec.structs import replace
 
 from advisor.advice.backlog import size_for_backlog
-from advisor.advice.bounds import list_forbidden, raise_to, search_within, select_allowed, step_within
+from advisor.advice.bounds import raise_to, search_within, step_within
+from advisor.advice.capacity_step import find_step_to_capacity
+from advisor.advice.ceilings import list_forbidden, select_allowed
 from advisor.advice.changes import Ceiling, find_ceilings
+from advisor.advice.deciding_loads import is_worth_restart, select_deciding, select_sizable
+from advisor.advice.earlier_choice import add_earlier_forecasts, make_basis, reuse_choice
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.kept import is_late_with, is_minor, is_served_with, list_serving
+from advisor.advice.loads.kept import is_minor, list_serving
 from advisor.advice.results.choice import Choice, SizingMethod, make_choice
 from advisor.advice.results.upgrade import find_workers_release, upgrade_for_workers
 from advisor.advice.search import SETTINGS, Sizing, size_burst
-from advisor.advice.step import find_step_to_capacity
-from advisor.advice.values import get_present_values, get_values, is_same, list_moves
+from advisor.advice.values import list_moves
 
 
 def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
-    """Return the values for the loads; the ``earlier`` choice is used again while nothing has changed."""
-    basis = _make_basis(inputs)
-    if earlier is not None and inputs.loads:
-        if earlier.basis == basis:
-            return earlier
-        if "concurrency" not in inputs.present:  # a new Pod shows no settings while it waits for the lease
-            return replace(earlier, basis="", curve=None)
-    # Without a new backlog, formulas would only overrule what the simulator has said of the same settings.
-    has_backlog = inputs.backlog is not None or any(known.model.has_just_begun for known in inputs.loads)
-    has_no_news = inputs.is_quick and not has_backlog and inputs.overload is None
-    is_kept = earlier is not None and not list_moves(earlier.advice) and Sizing.after(earlier.advice) == inputs.current
-    if earlier is not None and has_no_news and is_kept:
-        return replace(earlier, curve=None)
-    choice = replace(_choose(inputs), basis=basis)
-    if earlier is not None and has_no_news and not list_moves(choice.advice) and _is_applied(earlier, inputs):
-        delays = {name: replace(delay, now_seconds=delay.seconds) for name, delay in earlier.delays.items()}
-        return replace(choice, delays=choice.delays | delays, headroom=earlier.headroom, curve=None)
-    return choice
-
-
-def _is_applied(choice: Choice, inputs: AdviceInputs) -> bool:
-    """Whether the operator has exactly the values of a choice, as far as they can be seen."""
-    return is_same(get_present_values(choice.advice) | get_values(list_moves(choice.advice)), inputs.present)
+    """Return the values for the backlog and the loads. The ``earlier`` choice is used again if nothing has changed."""
+    basis = make_basis(inputs)
+    if earlier is None:
+        return replace(_choose(inputs), basis=basis)
+    reused = reuse_choice(earlier, basis, inputs)
+    if reused is not None:
+        return reused
+    return add_earlier_forecasts(replace(_choose(inputs), basis=basis), earlier, inputs)
 
 
 def _choose(inputs: AdviceInputs) -> Choice:
-    models = [LoadModel(known.model, inputs, known) for known in inputs.loads]
-    deciding = _select_deciding(models, inputs)
-    sized, ceilings = _drop_parts(deciding), list_forbidden(inputs)
-    reaching, workers = find_step_to_capacity(models, inputs), inputs.current.concurrency
-    if reaching is not None and reaching.concurrency <= max(workers, ceilings["concurrency"].value):
-        return make_choice(models, sized, reaching, ceilings, inputs, SizingMethod.CAPACITY)
+    models = [LoadModel(kept.model, inputs, kept) for kept in inputs.loads]
+    deciding = select_deciding(models, inputs)
+    sized = select_sizable(deciding)
+    ceilings = list_forbidden(inputs)
+
+    at_capacity = find_step_to_capacity(models, inputs)
+    if at_capacity is not None:
+        # A step down is always allowed. A step up to the capacity must stay below what the findings forbid.
+        max_workers = max(inputs.current.concurrency, ceilings["concurrency"].value)
+        if at_capacity.concurrency <= max_workers:
+            return make_choice(models, sized, at_capacity, ceilings, inputs, SizingMethod.CAPACITY)
+
     method, chosen = _find_values(deciding, ceilings, inputs)
-    changes = inputs.valid_changes
-    while lower := _select_lower(find_ceilings(inputs.present, _list_wanted(chosen, inputs), changes), ceilings):
-        ceilings |= lower
+    # If the values would repeat a change that did worse, the values before that change become ceilings too.
+    while lower_ceilings := _find_lower_ceilings(chosen, ceilings, inputs):
+        ceilings |= lower_ceilings
         method, chosen = _find_values(deciding, ceilings, inputs)
-    sized = deciding if method in (SizingMethod.MEASURED, SizingMethod.TRY) else sized
+    if method in (SizingMethod.MEASURED, SizingMethod.TRY):
+        sized = deciding  # these two methods need no model of a load, so they hold for all deciding loads
     choice = make_choice(models, sized, chosen, ceilings, inputs, method)
-    if method is SizingMethod.SEARCH and chosen != inputs.current and not _is_worth_restart(choice, sized, inputs):
-        least = raise_to(inputs.current, _list_standing(deciding, ceilings, inputs))
-        least = raise_to(least, _size_unless_simulated(deciding, ceilings, inputs))
-        choice = make_choice(models, sized, least, ceilings, inputs, method)
-    if list_moves(choice.advice) or not sized or not (upgraded := find_workers_release(sized[0].load, inputs.target)):
+
+    has_found_new_values = method is SizingMethod.SEARCH and chosen != inputs.current
+    if has_found_new_values and not is_worth_restart(choice, sized, inputs):
+        without_search = raise_to(inputs.current, _list_standing(deciding, ceilings, inputs))
+        without_search = raise_to(without_search, _size_backlog_unless_simulated(deciding, ceilings, inputs))
+        choice = make_choice(models, sized, without_search, ceilings, inputs, method)
+    if list_moves(choice.advice) or not sized:
         return choice
-    later = _choose(dataclasses.replace(inputs, target=upgraded))
-    if not later.advice.concurrency.moves:
-        return choice
-    return replace(
-        later, advice=upgrade_for_workers(choice.advice, later.advice, sized[0].load, inputs.target, upgraded)
-    )
+    return _consider_upgrade(choice, sized[0], inputs)
 
 
-def _select_lower(new: Mapping[str, Ceiling], known: Mapping[str, Ceiling]) -> dict[str, Ceiling]:
-    return {name: ceiling for name, ceiling in new.items() if name not in known or ceiling.value < known[name].value}
+def _consider_upgrade(choice: Choice, model: LoadModel, inputs: AdviceInputs) -> Choice:
+    """Return the choice of an upgrade of KubeRay, if only a newer release can give a load the workers that it lacks.
 
-
-def _select_deciding(models: Sequence[LoadModel], inputs: AdviceInputs) -> list[LoadModel]:
-    """Return the loads that were late or would be now; without any, those that queued with the present settings."""
-    if late := [model for model in models if model.was_late or model.misses_objective]:
-        return late
-    queued = [model for model in models if model.load.queued_seconds and model.measured.is_at_least(inputs.current)]
-    queued = [model for model in queued if inputs.findings.allows_offer and not model.load.is_cleanup]
-    queued.sort(key=lambda model: model.load.queued_seconds, reverse=True)
-    # A simulation takes most of a report's time, so the first one stands for the others.
-    return queued[:1] if queued and queued[0].simulated is not None else queued
-
-
-def _drop_parts(models: Sequence[LoadModel]) -> list[LoadModel]:
-    """Return the loads of which enough was seen to size settings for them.
-
-    A part of a burst says little about the whole, so it does not count beside a harder load that is whole, unless
-    only the part has been late with the present settings.
+    In some releases, the flag for the concurrency does not reach every controller. If the load is of such a controller,
+    the values are chosen again for the first release in which it does. Otherwise ``choice`` is returned.
     """
-    selected: list[LoadModel] = []
-    for model in models:
-        follows_whole = any(other.load.can_size and not other.load.is_cut for other in selected)
-        is_news = model.is_late_now and not any(other.is_late_now for other in selected)
-        is_minor_part = model.load.is_cut and follows_whole and not is_news
-        if (model.simulated is not None or model.load.can_size) and not is_minor_part:
-            selected.append(model)
-    return selected
+    upgraded = find_workers_release(model.load, inputs.target)
+    if not upgraded:
+        return choice
+    after_upgrade = _choose(dataclasses.replace(inputs, target=upgraded))
+    if not after_upgrade.advice.concurrency.moves:
+        return choice
+    advice = upgrade_for_workers(choice.advice, after_upgrade.advice, model.load, inputs.target, upgraded)
+    return replace(after_upgrade, advice=advice)
+
+
+def _find_lower_ceilings(chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> dict[str, Ceiling]:
+    """Return the new or lower ceilings that keep the chosen values from repeating a change that did worse."""
+    wanted = {name: chosen.get(name) for name in SETTINGS if chosen.get(name) != inputs.current.get(name)}
+    if wanted.get("qps", math.inf) < math.inf:
+        wanted["burst"] = size_burst(wanted["qps"], 0.0, inputs.policy)
+    of_changes = find_ceilings(inputs.present, wanted, inputs.valid_changes)
+    return {
+        name: ceiling
+        for name, ceiling in of_changes.items()
+        if name not in ceilings or ceiling.value < ceilings[name].value
+    }
 
 
 def _find_values(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> tuple[SizingMethod, Sizing]:
-    """Return the values, and how they were found."""
-    method, for_loads = _find_for_loads(deciding, ceilings, inputs)
-    chosen = raise_to(for_loads, _size_unless_simulated(deciding, ceilings, inputs))
+    """Return the values for the kept loads and the backlog together, and the method that found them."""
+    method, for_loads = _find_values_for_loads(deciding, ceilings, inputs)
+    chosen = raise_to(for_loads, _size_backlog_unless_simulated(deciding, ceilings, inputs))
     if chosen != for_loads:
         return SizingMethod.FIRST_STEP, chosen
-    if chosen == inputs.current and inputs.backlog is not None and inputs.backlog.awaits_effect:
+    is_measuring_rollout = inputs.backlog is not None and inputs.backlog.awaits_effect
+    if is_measuring_rollout and chosen == inputs.current:
         return SizingMethod.WAIT, chosen
     return method, chosen
 
 
-def _size_unless_simulated(
+def _size_backlog_unless_simulated(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> dict[str, float]:
-    """Return the values for the present backlog, unless the simulator has reproduced it up to its last scrape.
+    """Return the values for the present backlog; none if the simulator has reproduced it up to its last scrape.
 
-    That happens in the analysis of a recording. The search then knows the same work more exactly.
+    That happens in the analysis of a recording that ends during a backlog. The search then sizes the same work, and it
+    does so more exactly.
     """
     if inputs.backlog is None:
         return {}
-    reaching_now = (model for model in deciding if model.load.window.end >= inputs.backlog.load.window.end)
-    return {} if any(model.simulated for model in reaching_now) else size_for_backlog(inputs, ceilings)
+    now = inputs.backlog.load.window.end
+    if any(model.load.window.end >= now and model.simulated for model in deciding):
+        return {}
+    return size_for_backlog(inputs, ceilings)
 
 
-def _find_for_loads(
+def _find_values_for_loads(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> tuple[SizingMethod, Sizing]:
-    """Return the values for the kept loads, and how they were found."""
-    current, sized = inputs.current, _drop_parts(deciding)
-    if (served := _find_served(deciding, ceilings, inputs)) is not None:
-        # No trial shows an unknown limit, which is taken to have been applied with the other values.
-        unknown = {name: value for name, value in inputs.unapplied.items() if name not in inputs.present}
-        return SizingMethod.MEASURED, raise_to(served, unknown)
-    whole = [model for model in sized if not model.is_unfinished]
-    # Without a load to size, one that has been late again is still the step's result.
-    awaited = whole or [model for model in deciding if model.is_late_now]
-    if _awaits_result(awaited, inputs) and not any(model.deserves_try for model in deciding):
+    """Return the values for the kept loads, and the method that found them. The module's list gives the order."""
+    current = inputs.current
+    sized = select_sizable(deciding)
+    served = _find_settings_that_served(deciding, ceilings, inputs)
+    if served is not None:
+        # A trial does not show a CPU limit that cannot be seen. Such a limit is taken to have been applied together
+        # with the other values, so it is recommended together with them again.
+        unseen = {name: value for name, value in inputs.unapplied.items() if name not in inputs.present}
+        return SizingMethod.MEASURED, raise_to(served, unseen)
+
+    finished = [model for model in sized if not model.is_unfinished]
+    # Even a load that cannot be sized is the result of the last step, if it has been late again.
+    awaited = finished or [model for model in deciding if model.is_late_now]
+    to_try = next((model for model in deciding if model.deserves_try), None)
+    if to_try is None and _awaits_result(awaited, inputs):
         return SizingMethod.WAIT, current
 
     standing = _list_standing(deciding, ceilings, inputs)
-    needed = raise_to(current, standing)
-    chosen = needed if inputs.is_quick else raise_to(_search(whole, ceilings, needed, inputs), standing)
-    if chosen == current and (burst := _find_unsized_burst(sized, inputs)):
-        return SizingMethod.FIRST_STEP, step_within(burst, ceilings, inputs)
-    if chosen == current and (late := next((model for model in deciding if model.deserves_try), None)):
-        return SizingMethod.TRY, step_within(late, ceilings, inputs)
-    is_for_backlog = whole != sized or (inputs.backlog is not None and not whole)
-    return SizingMethod.FIRST_STEP if is_for_backlog else SizingMethod.SEARCH, chosen
+    chosen = raise_to(current, standing)
+    if not inputs.is_quick:
+        chosen = raise_to(_search(finished, ceilings, chosen, inputs), standing)
+    if chosen == current:
+        missed_burst = _find_missed_burst(sized, inputs)
+        if missed_burst is not None:
+            return SizingMethod.FIRST_STEP, step_within(missed_burst, ceilings, inputs)
+        if to_try is not None:
+            return SizingMethod.TRY, step_within(to_try, ceilings, inputs)
+    has_unfinished_load = finished != sized
+    has_only_backlog = inputs.backlog is not None and not finished
+    if has_unfinished_load or has_only_backlog:
+        return SizingMethod.FIRST_STEP, chosen
+    return SizingMethod.SEARCH, chosen
 
 
-def _find_unsized_burst(sized: Sequence[LoadModel], inputs: AdviceInputs) -> LoadModel | None:
-    """Return a late load whose backlog was gone before any analysis saw it, and which is not simulated yet."""
+def _find_missed_burst(sized: Sequence[LoadModel], inputs: AdviceInputs) -> LoadModel | None:
+    """Return a late burst that nothing else would size; None if there is a backlog now, or a step has been applied.
+
+    A short burst can be over before any analysis has seen its backlog, so `backlog.py` never sized it. A quick analysis
+    cannot simulate it either. Without a step for it, the notice about this burst would have no values.
+    """
     if inputs.backlog is not None or inputs.applied:
         return None
     return next((model for model in sized if model.is_unfinished and model.is_late_now), None)
@@ -183,17 +192,29 @@ def _find_unsized_burst(sized: Sequence[LoadModel], inputs: AdviceInputs) -> Loa
 def _list_standing(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> dict[str, float]:
-    """Return the advised values that are not applied yet, unless the present settings have served all loads since."""
-    are_served = all(model.is_served_now and not model.is_doubtful_now for model in deciding)
-    is_withdrawn = are_served and inputs.backlog is None and not inputs.findings.is_behind
-    return {} if is_withdrawn else select_allowed(inputs.unapplied, ceilings)
+    """Return the values that were recommended before, are not applied yet, and that no ceiling forbids.
+
+    There are none once all loads have been in time with the present settings and nothing waits: the values have then
+    turned out to be needless.
+    """
+    are_loads_served = all(model.is_served_now and not model.is_doubtful_now for model in deciding)
+    is_anything_waiting = inputs.backlog is not None or inputs.findings.is_behind
+    if are_loads_served and not is_anything_waiting:
+        return {}
+    return select_allowed(inputs.unapplied, ceilings)
 
 
-def _find_served(deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Sizing | None:
-    """Return the lowest higher settings with which all late loads have been in time; None without any."""
-    whole = (model for model in deciding if not model.load.has_just_begun and not model.is_served_now)
-    late = [model.kept.load for model in whole if model.kept is not None and model.misses_objective]
-    for values in list_serving(late):
+def _find_settings_that_served(
+    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
+) -> Sizing | None:
+    """Return the lowest settings above the present ones with which all loads that are now late have been in time.
+
+    The result is None if no trial has had such settings, or if a ceiling forbids them.
+    """
+    unserved = [model for model in deciding if not model.load.has_just_begun and not model.is_served_now]
+    late_loads = [model.kept.load for model in unserved if model.kept is not None and model.misses_objective]
+    for values in list_serving(late_loads):
+        # A negative QPS turns the client limiter off, so no value is higher than that.
         raised = {name: value for name, value in values.items() if value > inputs.present.get(name, math.inf) > 0.0}
         sizing = raise_to(inputs.current, raised)
         if sizing != inputs.current and select_allowed(raised, ceilings) == raised:
@@ -202,83 +223,31 @@ def _find_served(deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling],
 
 
 def _awaits_result(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
-    """Whether all needed values are applied, and each load was late only with lower ones."""
-    # An advised CPU limit is no cut of an unknown one.
-    taken = inputs.current.with_value("cpu_cores", math.inf) if "cpu_cores" in inputs.applied else inputs.current
-    has_result = any(model.is_late_now or model.is_doubtful_now for model in models)
-    is_untried = not has_result and all(model.was_late and taken.is_at_least(model.measured) for model in models)
-    return bool(inputs.applied) and not inputs.unapplied and is_untried
+    """Whether all needed values have been applied, and none of the late loads has come again since."""
+    if not inputs.applied or inputs.unapplied:
+        return False
+    if any(model.is_late_now or model.is_doubtful_now for model in models):
+        return False
+    applied = inputs.current
+    if "cpu_cores" in inputs.applied:
+        # A load that ran with an unknown CPU limit counts as having had an infinite one. The limit that was then
+        # recommended and applied must not look like a cut.
+        applied = applied.with_value("cpu_cores", math.inf)
+    return all(model.was_late and applied.is_at_least(model.measured) for model in models)
 
 
 def _search(
-    models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], needed: Sizing, inputs: AdviceInputs
+    models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], standing: Sizing, inputs: AdviceInputs
 ) -> Sizing:
-    """Search, unless all late loads are now in time."""
-    if inputs.planned is None and all(model.was_late and not model.misses_objective for model in models):
-        return needed
-    # Each load costs its own runs, and what serves the major ones mostly serves the minor ones too.
-    simulated = [model.load for model in models if model.simulated]
-    major = [model for model in models if not is_minor(model.load, simulated)]
-    chosen = search_within(major, ceilings, needed, inputs)
-    serves_all = all(model.get_outcome(chosen).strain <= 1.0 for model in models if model not in major)
-    return chosen if serves_all else search_within(models, ceilings, needed, inputs)
-
-
-def _list_wanted(chosen: Sizing, inputs: AdviceInputs) -> dict[str, float]:
-    wanted = {name: chosen.get(name) for name in SETTINGS if chosen.get(name) != inputs.current.get(name)}
-    has_limiter = wanted.get("qps", math.inf) < math.inf
-    return wanted | ({"burst": size_burst(wanted["qps"], 0.0, inputs.policy)} if has_limiter else {})
-
-
-def _is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
-    """Whether a finding or the objective calls for a change, or its forecast shows a gain that users would notice.
-
-    The search compares single runs. The slow end of the forecast also allows for what the data leaves open.
-    """
-    if sized and all(_stays_as_late(model, choice) for model in sized):
-        return False
-    if not sized or any(map(_calls_for_change, sized)):
-        return True
-    gains = (delay.now_seconds - delay.high_seconds for delay in choice.delays.values())
-    return max(gains, default=0.0) >= inputs.policy.noticed_gain_seconds
-
-
-def _stays_as_late(model: LoadModel, choice: Choice) -> bool:
-    """Whether a load is late, and its simulated forecast is no better than what was measured."""
-    delay = None if model.kept is None else choice.delays.get(model.kept.name)
-    if delay is None or not (delay.is_simulated and model.is_late_now):
-        return False
-    return not delay.meets_objective and delay.seconds >= delay.now_seconds
-
-
-def _calls_for_change(model: LoadModel) -> bool:
-    """Whether a load is late, or has a finding of shortage while the API server is not known to be full."""
-    is_at_limit = model.is_known_in_time and model.simulated is not None and model.load.is_at_server_capacity
-    return not model.is_served_now or (model.load.can_size and not is_at_limit)
-
-
-def _make_basis(inputs: AdviceInputs) -> str:
-    """Return a digest of all that the choice follows from."""
-    present = inputs.present
-    loads = [
-        (known.name, known.load.worst.is_late, is_late_with(known.load, present), is_served_with(known.load, present))
-        for known in inputs.loads
-    ]
-    forbidden = {name: ceiling.value for name, ceiling in list_forbidden(inputs).items()}
-    changes = [(change.time, change.comparison.outcome, change.comparison.predictions) for change in inputs.changes]
-    can_offer = inputs.findings.allows_offer and not any(known.load.worst.is_late for known in inputs.loads)
-    basis = (
-        loads,
-        [(known.modelled.until, known.model.has_just_begun, known.load.capacity_rose_at) for known in inputs.loads],
-        inputs.capacity,
-        None if inputs.backlog is None else inputs.backlog.load.window,
-        inputs.findings.is_behind,
-        can_offer,
-        present,
-        inputs.target.settings.version,
-        forbidden,
-        changes,
-        inputs.objective,
-        inputs.policy,
-    )
-    return sha256(msgspec.json.encode(basis, order="deterministic")).hexdigest()[:16]
+    """Return the result of the search; the ``standing`` settings if all loads were late once, and are in time now."""
+    are_all_fixed = all(model.was_late and not model.misses_objective for model in models)
+    if inputs.planned is None and are_all_fixed:
+        return standing
+    # Each load costs simulations of its own, and settings that serve the large loads mostly serve the small ones too.
+    # So the search begins with the large loads, and is repeated with all loads only if a small one would be late.
+    simulated_loads = [model.load for model in models if model.simulated]
+    large = [model for model in models if not is_minor(model.load, simulated_loads)]
+    chosen = search_within(large, ceilings, standing, inputs)
+    if all(model.get_outcome(chosen).strain <= 1.0 for model in models if model not in large):
+        return chosen
+    return search_within(models, ceilings, standing, inputs)

@@ -1,9 +1,16 @@
 """The decision on an operator's settings. Every command and channel calls `advise`, and nothing edits its result.
 
-1. The last recommendation is all that is remembered: its state, and the values that the loads were found to *need*.
-2. `choosing.py` chooses values for the present backlog by its work, and for the kept loads by their trials and models.
-3. That choice, the trials and the last change of settings are the evidence, by which `states.py` finds the next state.
-4. The state decides which values are needed from now on, and whether the advice is that choice or to go back.
+1. The last recommendation is all that is remembered. It has a state, and the values that the loads were found to
+   *need*. A load is the work of one stretch of time, such as 60 RayJobs that were submitted together.
+2. `choosing.py` chooses values for the present backlog and for the kept loads. Its `SizingMethod` says how it did so.
+3. That choice, the trials of the loads and the last change of settings give the `Trigger`s of this analysis. From those
+   triggers, `states.py` finds the next `RecommendationState`.
+4. The state decides which values are needed from now on, and whether the user gets the chosen values or is told to go
+   back. For programs, the released `Status` sums the state up.
+
+For example, a sweep is late with one worker, and ten workers are chosen. The recommendation now needs ten workers, and
+asks for them in every analysis until the operator has them. If the user sets 16, the ten stay needed but are no longer
+asked for. If a later upgrade of the chart resets the operator to one worker, the recommendation asks for ten again.
 """
 
 import dataclasses
@@ -11,7 +18,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from advisor.advice.bounds import list_forbidden, select_allowed
+from advisor.advice.ceilings import list_forbidden, select_allowed
 from advisor.advice.changes import HarmfulChange, advise_going_back, get_old_values
 from advisor.advice.choosing import choose_values
 from advisor.advice.inputs import AdviceInputs
@@ -43,32 +50,40 @@ class Decision(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Previous:
-    """What earlier decisions for the same operator have left."""
+    """What earlier decisions for the same operator have left. Both are None for the first decision."""
 
-    recommendation: Recommendation | None = None  # the last one that was published
-    choice: Choice | None = None  # saves the simulations while nothing changes
+    recommendation: Recommendation | None = None  # the last recommendation that was published
+    choice: Choice | None = None  # is used again while its inputs stay the same, which saves the simulations
 
 
 def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
-    """Decide which settings an operator should run with."""
+    """Decide which settings an operator should run with. Without ``previous``, no earlier decision is known."""
     previous = previous or Previous()
     last = previous.recommendation
-    inputs = _add_needed(inputs, last)
+    inputs = _add_needed_values(inputs, last)
     trial, capacity = follow_trials(inputs, last)
     inputs = dataclasses.replace(inputs, backlog=_select_backlog(inputs), trial=trial, backlog_capacity=capacity)
+
     choice = choose_values(inputs, previous.choice)
     advice = make_advice(choice, inputs)
-    state = find_next_state(get_state(last), _find_evidence(choice, advice, last, inputs))
-    if state is RecommendationState.GOING_BACK and (change := inputs.harmful) is not None:
+    state = find_next_state(get_state(last), _find_triggers(choice, advice, last, inputs))
+
+    change = inputs.harmful
+    if state is RecommendationState.GOING_BACK and change is not None:
         advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
         recommendation = recommend_going_back(advice, change, inputs)
         return Decision(number_recommendation(recommendation, last, inputs), (), {}, choice)
-    recommendation = make_recommendation(state, advice, choice, _list_next_needed(state, advice, inputs), inputs)
+    needed = _list_next_needed(state, advice, inputs)
+    recommendation = make_recommendation(state, advice, choice, needed, inputs)
     return Decision(number_recommendation(recommendation, last, inputs), choice.predictions, choice.calibration, choice)
 
 
 def get_state(recommendation: Recommendation | None) -> RecommendationState:
-    """Return the state of a recommendation; one of an earlier release has only its values."""
+    """Return the state of a recommendation; `STEADY` if there is no recommendation yet.
+
+    An earlier release of the advisor stored no state. Its recommendation counts as `FIRST_STEP` if it was provisional,
+    as `ADVISED` if it has needed values, and otherwise as `STEADY`.
+    """
     if recommendation is None:
         return RecommendationState.STEADY
     if recommendation.state is not None:
@@ -78,98 +93,148 @@ def get_state(recommendation: Recommendation | None) -> RecommendationState:
     return RecommendationState.ADVISED if recommendation.needed else RecommendationState.STEADY
 
 
-def _add_needed(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInputs:
-    """Add the values that are still needed, as far as they are applied and as far as they are not."""
+def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInputs:
+    """Return the inputs with the values that the last recommendation needed, divided into applied and unapplied ones.
+
+    If the user has changed the objective since then, the old values were for another goal, and none is added.
+    """
     if last is None or last.objective != inputs.objective:
         return inputs
     unapplied = select_open(list_needed(last), inputs.present)
-    reached = ((name, value) for name, value in last.needed.items() if name not in unapplied)
-    applied = {name: value for name, value in reached if is_at_least(inputs.present, {name: value})}
-    applied = _list_raised(unapplied, inputs) | applied
-    # The advice to go back stands only while the harm does.
-    has_lapsed = get_state(last) is RecommendationState.GOING_BACK
-    return dataclasses.replace(inputs, applied=applied, unapplied={} if has_lapsed else unapplied)
+    applied = _list_earlier_steps(unapplied, inputs)
+    for name, value in last.needed.items():
+        if name not in unapplied and is_at_least(inputs.present, {name: value}):
+            applied[name] = value
+    if get_state(last) is RecommendationState.GOING_BACK:
+        # Each analysis decides anew whether to go back. Otherwise the old values would be asked for after the harm
+        # has ended.
+        unapplied = {}
+    return dataclasses.replace(inputs, applied=applied, unapplied=unapplied)
 
 
-def _list_raised(unapplied: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:
-    """Return the present values that an earlier step has brought, of the settings that are to rise further.
+def _list_earlier_steps(unapplied: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:
+    """Return the present value of each setting that has been raised once, and is now asked to rise further.
 
-    If the further step is withdrawn, the loads that were late with less still need these values.
+    Suppose that a load was late with 1 worker, the user has set 10, and the recommendation now asks for 16. The 16 have
+    replaced the 10 as the needed value. If the 16 are withdrawn later, the load still needs the 10. So the result is
+    ``{"concurrency": 10}``.
     """
-    late = [seen.settings for known in inputs.loads for seen in known.load.trials if seen.is_late]
-    rising = {name: value for name, value in inputs.present.items() if value < unapplied.get(name, value)}
-    return {name: value for name, value in rising.items() if any(old.get(name, value) < value for old in late)}
+    late_settings = [trial.settings for kept in inputs.loads for trial in kept.load.trials if trial.is_late]
+    earlier_steps = {}
+    for name, value in inputs.present.items():
+        is_to_rise = value < unapplied.get(name, value)
+        was_late_with_less = any(settings.get(name, value) < value for settings in late_settings)
+        if is_to_rise and was_late_with_less:
+            earlier_steps[name] = value
+    return earlier_steps
 
 
 def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
-    """Return the backlog if it calls for advice.
+    """Return the present backlog if settings should be sized for it, and otherwise None.
 
-    Work behind which nothing is late does so only if it is rising. The advice then stands while the workers stay nearly
-    full, so that it does not come and go with each analysis.
+    A backlog with late requests always counts. Work that only keeps the workers nearly full counts if it is rising.
+    Once values have been recommended for such work, it also counts while it stays level. Otherwise the recommendation
+    would come and go with each analysis.
     """
     backlog = inputs.backlog
     if backlog is None:
         return None
-    calls_for_advice = backlog.is_late or backlog.is_rising or bool(inputs.unapplied)
-    return backlog if calls_for_advice else None
+    calls_for_values = backlog.is_late or backlog.is_rising or bool(inputs.unapplied)
+    return backlog if calls_for_values else None
 
 
-def _find_evidence(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Trigger]:
-    loads, present = [known.load for known in inputs.loads], inputs.present
-    is_in_time, has_values = inputs.is_in_time, bool(list_moves(advice))
-    needed = inputs.applied | ({} if is_in_time else get_values(list_moves(choice.advice)))
+def _find_triggers(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Trigger]:
+    """Return the triggers of this analysis. `Trigger` says what each of them means."""
+    present = inputs.present
+    is_in_time = inputs.is_in_time
+    has_new_values = bool(list_moves(advice))
     is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
-    is_being_tried = inputs.backlog is not None and inputs.backlog.awaits_effect
-    found = {
+    is_measuring_rollout = inputs.backlog is not None and inputs.backlog.awaits_effect
+    is_found = {
         Trigger.OVERLOAD: choice.method is SizingMethod.CAPACITY and lowers_workers(advice),
-        Trigger.HARM: inputs.harmful is not None and _must_undo(inputs.harmful, advice, needed, last, inputs),
+        Trigger.HARM: _must_go_back(choice, advice, last, inputs),
         Trigger.BLIND: "concurrency" not in present,
         Trigger.FORBIDDEN: is_forbidden and not is_in_time and inputs.capacity is None,
-        Trigger.BACKLOG: has_values and choice.method is SizingMethod.FIRST_STEP,
-        Trigger.SHORTAGE: has_values and not is_in_time,
-        Trigger.GAIN: has_values,
+        Trigger.BACKLOG: has_new_values and choice.method is SizingMethod.FIRST_STEP,
+        Trigger.SHORTAGE: has_new_values and not is_in_time,
+        Trigger.GAIN: has_new_values,
         Trigger.FULL: inputs.capacity is not None and not is_in_time,
-        Trigger.BEHIND: inputs.findings.is_behind and not is_being_tried,
+        Trigger.BEHIND: inputs.findings.is_behind and not is_measuring_rollout,
         Trigger.UNTRIED: choice.method is SizingMethod.WAIT and not is_in_time,
-        Trigger.LATE: any(is_late_with(load, present) for load in loads),
+        Trigger.LATE: any(is_late_with(kept.load, present) for kept in inputs.loads),
     }
-    return {evidence for evidence, is_found in found.items() if is_found}
+    return {trigger for trigger in Trigger if is_found[trigger]}
 
 
 def _list_next_needed(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> dict[str, float]:
-    """Return the needed values of a state. Those that are applied stay, so that the next load is their trial."""
-    advised = {} if state is RecommendationState.OFFERED else get_values(list_moves(advice))
-    is_held = state is RecommendationState.HELD or "concurrency" not in inputs.present
-    return {**inputs.applied, **(inputs.unapplied if is_held else {}), **advised}
+    """Return the values that the recommendation needs in its next state.
 
-
-def _must_undo(
-    change: HarmfulChange,
-    advice: Advice,
-    needed: Mapping[str, float],
-    last: Recommendation | None,
-    inputs: AdviceInputs,
-) -> bool:
-    """Whether going back is better than the advice for the loads.
-
-    Values that were chosen after a change rest on a forecast, whereas the old ones are known to work. But values that
-    have stood since before it, and raise what it lowered, undo it as well.
+    Values that have been applied stay needed, so that the next load is known to be their trial. Values that are not
+    applied yet stay while a finding forbids them or no settings can be seen, although ``advice`` does not have them
+    then. The values of an offer are never needed, because all loads are in time without them.
     """
-    capacity, old_workers = inputs.capacity, get_old_values(change.settings).get("concurrency", 0.0)
-    was_overloading = capacity is not None and capacity.is_harmful and old_workers >= capacity.tried_workers
-    if was_overloading or _has_mended(change, inputs):
+    needed = dict(inputs.applied)
+    if state is RecommendationState.HELD or "concurrency" not in inputs.present:
+        needed |= inputs.unapplied
+    if state is not RecommendationState.OFFERED:
+        needed |= get_values(list_moves(advice))
+    return needed
+
+
+def _must_go_back(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> bool:
+    """Whether the last change of settings did harm, and undoing it is better than applying the chosen values.
+
+    If the ongoing problem began with the change, the answer is usually yes: the old values are known to work, whereas
+    the chosen ones rest on a forecast. If the change only did worse by some figure, it is undone only where nothing
+    else is advised and the old values are enough for all loads.
+    """
+    change = inputs.harmful
+    if change is None:
         return False
+    old_values = get_old_values(change.settings)
+    if _overloads_server(old_values, inputs) or _has_fixed_shortage(change, inputs):
+        return False
+    needed = dict(inputs.applied)
+    if not inputs.is_in_time:
+        needed |= get_values(list_moves(choice.advice))
     if not change.is_blamed:
-        return not advice.changes_settings and is_at_least(get_old_values(change.settings), needed)
+        return not advice.changes_settings and is_at_least(old_values, needed)
+    return not _is_undone_by_standing_values(change, advice, needed, last)
+
+
+def _overloads_server(values: Mapping[str, float], inputs: AdviceInputs) -> bool:
+    """Whether some settings have at least as many workers as have done harm at the API server."""
+    capacity = inputs.capacity
+    if capacity is None or not capacity.is_harmful:
+        return False
+    return values.get("concurrency", 0.0) >= capacity.tried_workers
+
+
+def _is_undone_by_standing_values(
+    change: HarmfulChange, advice: Advice, needed: Mapping[str, float], last: Recommendation | None
+) -> bool:
+    """Whether values that were recommended before a harmful change would raise what that change has lowered.
+
+    Suppose that 2 cores have been recommended for a week, and the user cuts the limit from 1 core to 0.1. Applying the
+    2 cores undoes the cut too. So the recommendation stays, and does not switch to 1 core and back.
+    """
     has_stood = last is not None and last.needed == needed and last.since <= change.time
-    raised = {name for name, knob in list_moves(advice).items() if name in needed and knob.direction is Direction.RAISE}
-    return not (has_stood and raised & change.list_lowered())
+    moves = list_moves(advice)
+    raised = {name for name in moves.keys() & needed.keys() if moves[name].direction is Direction.RAISE}
+    return has_stood and bool(raised & change.list_lowered())
 
 
-def _has_mended(change: HarmfulChange, inputs: AdviceInputs) -> bool:
-    """Whether a change, beside lowering one setting, has raised another that a late load lacked."""
-    before = Sizing.from_values(*map((inputs.present | get_old_values(change.settings)).get, SETTINGS))
+def _has_fixed_shortage(change: HarmfulChange, inputs: AdviceInputs) -> bool:
+    """Whether a change has lowered one setting, but has also raised another that a late load lacked.
+
+    Suppose that one rollout raised the workers from 1 to 10 and cut the CPU limit. Undoing that rollout would bring
+    back the shortage of workers, so it is better to raise only the CPU limit.
+    """
+    old_values = inputs.present | get_old_values(change.settings)
+    before = Sizing.from_values(*map(old_values.get, SETTINGS))
+    has_lowered_any = not inputs.current.is_at_least(before)
+    if not has_lowered_any:
+        return False
     raised = [name for name in SETTINGS if before.get(name) < inputs.current.get(name)]
-    late = [LoadModel(known.model, inputs, known) for known in inputs.loads if known.modelled.is_late]
-    is_mixed = not inputs.current.is_at_least(before)
-    return is_mixed and any(model.is_short_of(name, before) for model in late for name in raised)
+    late_models = [LoadModel(kept.model, inputs, kept) for kept in inputs.loads if kept.modelled.is_late]
+    return any(model.is_short_of(name, before) for model in late_models for name in raised)

@@ -1,205 +1,178 @@
-"""How far one step may go. What was never exercised is unknown.
+"""How far one step may go. A step is one change of the settings, whose result decides the next change.
 
-A recording with one worker says nothing about 32 parallel writes: a webhook may judge three Pods at a time. So a step
-goes a bounded way beyond the parallel writes that were measured, as in TCP's slow start, and the next one follows only
-if writes stayed quick. Where they did not, `loads/server_capacity.py` has found the limit, and the step leads back to
-it. Polls write nothing, and get the workers that they need.
+A recording with one worker says nothing about 32 parallel writes: a webhook may judge only three Pods at a time. So a
+step goes a bounded way beyond the parallel writes that were measured, as in TCP's slow start. With the default policy,
+that is four times as many, and at least ten. A load that sent 1 write at a time may get 10 workers. If it then sends 9
+writes at a time and they stay quick, the next step may go to 32. If they became slower, `capacity_step.py` leads back.
+
+Polls of running RayJobs and RayServices write nothing. So they get the workers that they need in one step.
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Final
 
-from advisor.advice.changes import Ceiling
-from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.kept import get_last_with
-from advisor.advice.loads.rulings import Effect
-from advisor.advice.loads.server_capacity import (
-    CLEAR_FACTOR,
-    MIN_SERVED_WRITES,
-    SAME_FACTOR,
-    describe_capacity,
-    has_new_failures,
-)
-from advisor.advice.search import Sizing, choose_at_least, round_down, round_up
+from advisor.advice.loads.server_capacity import CLEAR_FACTOR, MIN_SERVED_WRITES
+from advisor.advice.search import round_down, round_up
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 
 _SLOW_WRITES_FACTOR: Final = 2.0
+"""The factor of a step for a kept load whose writes could run into a webhook's timeout after a whole step."""
 _CAUTIOUS_WRITE_SECONDS: Final = 1.0
+"""The value of ``policy.max_write_seconds`` under a cautious policy that does not set it."""
 _NOISE_FACTOR: Final = 1.15
-"""Keeps a figure just below a coarse value from halving the step."""
+"""Four workers are measured as about 3.9 parallel writes. Without this allowance, 4 x 3.9 would be rounded down to 8
+workers instead of 16."""
 _POD_SHARE: Final = 0.5
-"""Of the writes that start a small cluster, those for Pods, which share one bucket of the client limiter."""
+"""About half of the objects that the operator creates for a small RayCluster are Pods."""
 
 
 def get_step_workers(models: Sequence[LoadModel], policy: Policy) -> float:
-    """Return the most workers that one step may give some loads; infinite if they only poll."""
+    """Return the most workers that one step may give some loads; infinite if all of the loads only poll."""
     if all(model.only_polls for model in models):
         return math.inf
-    return _get_whole_step(models, policy)
+    return count_whole_step_workers(models, policy)
 
 
-def _get_whole_step(models: Sequence[LoadModel], policy: Policy) -> float:
-    """Return the workers for one step's writes, or for lasting polls if these need more."""
-    return max(_get_step_writes(models, policy), _count_lasting_workers(models))
+def count_whole_step_workers(models: Sequence[LoadModel], policy: Policy) -> float:
+    """Return the workers for the parallel writes of one step, or the workers for lasting polls if those are more."""
+    return max(_count_step_writes(models, policy), count_lasting_workers(models))
 
 
 def get_step_qps(models: Sequence[LoadModel], workers: float, policy: Policy) -> float:
-    """Return the highest QPS of one step. Many workers behind a limiter send QPS x seconds writes at the same time."""
-    seconds = max((model.write_seconds or 0.0 for model in models), default=0.0)
-    if not seconds or workers <= get_step_workers(models, policy):
+    """Return the highest QPS of one step; infinite if the workers alone keep the parallel writes within one step.
+
+    Suppose that 64 workers wait behind a client limiter, and that a write takes 0.1 s. Then the QPS decides how many
+    writes are under way: a QPS of 100 makes 10. So raising the QPS is a step too, and has the same bound.
+    """
+    write_seconds = max((model.write_seconds or 0.0 for model in models), default=0.0)
+    if not write_seconds or workers <= get_step_workers(models, policy):
         return math.inf
-    return round_up("qps", _get_step_writes(models, policy) / seconds)
+    return round_up("qps", _count_step_writes(models, policy) / write_seconds)
 
 
-def _get_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
-    """Return the most parallel writes of one step."""
+def _count_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
+    """Return the most parallel writes of one step. It starts from the load that has sent most writes at a time.
+
+    If the writes of that load have already become slower with their number, the step is only the smallest one whose
+    effect can be measured.
+    """
     widest = max(models, key=lambda model: (model.parallel_writes, model.write_seconds or 0.0))
-    smallest = float(math.ceil(CLEAR_FACTOR * widest.parallel_writes))  # whose effect can be measured
     if widest.has_slowed_down:
-        return smallest
-    write_seconds = policy.max_write_seconds or (_CAUTIOUS_WRITE_SECONDS if policy.cautious else None)
-    # A step that turns out too large for a present backlog is undone within minutes. For a kept load it does harm for
-    # that whole load, so the step is smaller if its writes could run into the shortest timeout of a webhook.
-    safe_workers = _count_bearable_writes(widest, MIN_WEBHOOK_TIMEOUT_SECONDS)
+        return _count_smallest_step(widest)
+    max_write_seconds = policy.max_write_seconds
+    if not max_write_seconds and policy.cautious:
+        max_write_seconds = _CAUTIOUS_WRITE_SECONDS
+    if max_write_seconds:
+        return _count_writes_within(max_write_seconds, widest, models, policy)
+    return _count_writes_before_timeouts(widest, models, policy)
+
+
+def _count_smallest_step(model: LoadModel) -> float:
+    """Return the fewest parallel writes whose effect on a load can be told from chance: 1.5 times the measured ones."""
+    return float(math.ceil(CLEAR_FACTOR * model.parallel_writes))
+
+
+def _count_writes_before_timeouts(widest: LoadModel, models: Sequence[LoadModel], policy: Policy) -> float:
+    """Return the parallel writes of one step under a policy that does not limit the time of a write.
+
+    A step that turns out too large for the present backlog is undone within minutes. But a step for a kept load shows
+    its harm only when that load comes again, and then does harm for the whole load. So for a kept load the step only
+    doubles the writes, if a whole step could run into the shortest timeout that a webhook can have, which is 1 s.
+    """
+    safe_writes = _count_bearable_writes(widest, MIN_WEBHOOK_TIMEOUT_SECONDS)
     factor = policy.largest_step
-    if write_seconds is None and widest.kept is not None and factor * widest.parallel_writes > safe_workers:
+    could_time_out = factor * widest.parallel_writes > safe_writes
+    if widest.kept is not None and could_time_out:
         factor = min(factor, _SLOW_WRITES_FACTOR)
-    most = factor * _NOISE_FACTOR * widest.parallel_writes
-    most = most // 1.0 if policy.cautious else round_down("concurrency", most)
-    # Loads that are known to be in time are no reason for a leap.
-    if not all(model.is_known_in_time for model in models):
-        most = max(most, policy.first_step_workers)
-    polling_workers = _count_polling_workers(models)
-    if write_seconds is None:
-        # The polls of a burst come with its writes, so the same timeout bounds their workers.
-        return max(most, smallest, round_down("concurrency", min(polling_workers, safe_workers)))
-    most = max(most, polling_workers)
-    bearable = _count_bearable_writes(widest, write_seconds)
-    if most <= bearable:
-        return most
-    # Only a step can show whether slow writes queue. A late load is worth that.
-    is_in_time = all(model.is_served_now and model.kept and model.kept.modelled.writes for model in models)
-    least = 0.0 if is_in_time else smallest
-    even = min(2.0 * (bearable // 2.0), policy.first_step_workers)
-    return max(least, even, round_down("concurrency", bearable))
+    # The workers that a burst gets for its polls also send its writes, so the same timeout bounds them.
+    polling_workers = round_down("concurrency", min(_count_polling_workers(models), safe_writes))
+    return max(_multiply_writes(widest, factor, models, policy), _count_smallest_step(widest), polling_workers)
+
+
+def _count_writes_within(seconds: float, widest: LoadModel, models: Sequence[LoadModel], policy: Policy) -> float:
+    """Return the parallel writes of one step under a policy that no Pod may take longer than some seconds.
+
+    With a limit of 1 s, Pods that take 0.3 s get six workers. Pods that take 2 s are beyond the limit already. A load
+    of such Pods that is not known to be in time still gets the smallest step, because only a step can show whether its
+    writes queue.
+    """
+    wanted_writes = max(_multiply_writes(widest, policy.largest_step, models, policy), _count_polling_workers(models))
+    bearable_writes = _count_bearable_writes(widest, seconds)
+    if wanted_writes <= bearable_writes:
+        return wanted_writes
+    # Below ten, any even number is recommended: the usual values 4 and 8 would be too far apart.
+    even_writes = min(2.0 * (bearable_writes // 2.0), policy.first_step_workers)
+    writes = max(even_writes, round_down("concurrency", bearable_writes))
+    if all(map(_has_writes_in_time, models)):
+        return writes
+    return max(_count_smallest_step(widest), writes)
+
+
+def _has_writes_in_time(model: LoadModel) -> bool:
+    """Whether a load is in time with the present settings, and the time of its writes was measured."""
+    return model.is_served_now and model.kept is not None and model.kept.modelled.writes is not None
+
+
+def _multiply_writes(widest: LoadModel, factor: float, models: Sequence[LoadModel], policy: Policy) -> float:
+    """Return a multiple of the measured parallel writes, rounded down to a value that is recommended.
+
+    The result is at least the policy's first step of ten workers, unless all loads are known to be in time.
+    """
+    writes = factor * _NOISE_FACTOR * widest.parallel_writes
+    writes = writes // 1.0 if policy.cautious else round_down("concurrency", writes)
+    if all(model.is_known_in_time for model in models):
+        return writes
+    return max(writes, policy.first_step_workers)
 
 
 def _count_bearable_writes(model: LoadModel, seconds: float) -> float:
-    """Return the parallel writes with which a Pod takes some seconds, if the server turns out to be full already.
+    """Return the parallel writes at which a Pod would take some seconds, if the API server is already full.
 
-    At such a server, the time of a write grows with their number.
+    At a full server, the time of a write grows with the number of parallel writes. If a Pod takes 0.5 s with 4 parallel
+    writes, it takes 1 s with 8. The result is infinite if the time of a Pod is unknown.
     """
     pod_seconds = _estimate_pod_seconds(model)
-    return max(model.parallel_writes, MIN_SERVED_WRITES) * seconds / pod_seconds if pod_seconds else math.inf
+    if not pod_seconds:
+        return math.inf
+    return max(model.parallel_writes, MIN_SERVED_WRITES) * seconds / pod_seconds
 
 
 def _estimate_pod_seconds(model: LoadModel) -> float:
-    """Return the time to create a Pod; 0 if unknown. What creations take longer than updates is spent on Pods alone."""
-    seconds = model.write_seconds or 0.0
-    # Without API request times, the figure is the workers' time for each creation, and no worker waits for an Event.
-    update_seconds = min(seconds, model.load.rates.update_seconds_mean or model.load.rates.write_seconds_mean or 0.0)
-    share, load = _POD_SHARE, None if model.kept is None else model.kept.load
-    if load is not None and load.kind is LoadKind.PODS and load.object_count:  # it creates little else
-        share = min(1.0, max(share, load.object_count / load.size))
-    return update_seconds + (seconds - update_seconds) / share
+    """Return the time to create a Pod; 0 if it is unknown.
+
+    Metrics give only the mean time of all creations. A slow webhook usually sees Pods alone, so all the time that
+    creations take beyond an update is charged to the Pods. If creations take 0.3 s, updates take 0.1 s, and half of the
+    creations are Pods, then a Pod takes 0.1 + 0.2 / 0.5 = 0.5 s.
+    """
+    creation_seconds = model.write_seconds or 0.0
+    rates = model.load.rates
+    update_seconds = min(creation_seconds, rates.update_seconds_mean or rates.write_seconds_mean or 0.0)
+    return update_seconds + (creation_seconds - update_seconds) / _estimate_pod_share(model)
+
+
+def _estimate_pod_share(model: LoadModel) -> float:
+    """Return the share of Pods among a load's creations. A load of scale-ups creates little else."""
+    if model.kept is None:
+        return _POD_SHARE
+    load = model.kept.load
+    if load.kind is not LoadKind.PODS or not load.object_count:
+        return _POD_SHARE
+    return min(1.0, max(_POD_SHARE, load.object_count / load.size))
 
 
 def _count_polling_workers(models: Sequence[LoadModel]) -> float:
-    needed = max((model.polling_workers for model in models), default=0.0)
-    return round_up("concurrency", needed) if needed > 1.0 else 0.0
+    """Return the workers that the polls of some loads need, rounded up; 0 if one worker is enough."""
+    workers = max((model.polling_workers for model in models), default=0.0)
+    return round_up("concurrency", workers) if workers > 1.0 else 0.0
 
 
-def _count_lasting_workers(models: Sequence[LoadModel]) -> float:
-    """Return the workers for the polls of the usual work. Those of a burst come with writes, whose bounds hold."""
+def count_lasting_workers(models: Sequence[LoadModel]) -> float:
+    """Return the workers that the polls of the usual work need; 0 if one worker is enough.
+
+    The polls of a burst do not count. A burst also creates Pods, so the bounds on parallel writes hold for it.
+    """
     return _count_polling_workers([model for model in models if not model.is_burst])
-
-
-def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
-    """Return the workers that reach a learnt capacity, or that lasting polls need if these are more and did no harm."""
-    if (capacity := inputs.capacity) is None:
-        return None
-    models = [LoadModel(known.model, inputs, known) for known in inputs.loads]
-    polling = _count_lasting_workers(models)
-    harmless = capacity.tried_workers // 2.0 if capacity.is_harmful else math.inf
-    return Ceiling(max(capacity.workers, min(polling, harmless)), describe_capacity(capacity))
-
-
-def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
-    """Return the workers of a try behind slow writes that already seem to queue; None without such a try."""
-    models = (LoadModel(known.model, inputs, known) for known in inputs.loads)
-    rulings = [model.load.rulings.concurrency for model in models if model.deserves_try]
-    if inputs.backlog is not None and inputs.capacity is None:  # its findings are newer than those of the loads
-        rulings = [inputs.backlog.load.rulings.concurrency]
-    ruling = next((ruling for ruling in rulings if ruling.is_untried and ruling.effect is Effect.HARMFUL), None)
-    if ruling is None:
-        return None
-    return Ceiling(float(math.ceil(CLEAR_FACTOR * inputs.current.concurrency)), ruling.reason)
-
-
-def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> Sizing | None:
-    """Return the settings that reach a learnt capacity, unless the present ones are near enough.
-
-    Workers come down if they do harm, or if a late load was quicker with half of them. They go up if the user has gone
-    back too far: a load that was modelled at the capacity cannot show what fewer workers lack.
-    """
-    capacity, ceiling, workers = inputs.capacity, find_capacity_ceiling(inputs), inputs.current.concurrency
-    if capacity is None or ceiling is None or workers in (math.inf, ceiling.value):
-        return None
-    reaching = inputs.current.with_value("concurrency", ceiling.value)
-    if workers < ceiling.value:
-        full = (model for model in models if model.was_late and model.measured.concurrency > capacity.workers)
-        is_too_low = CLEAR_FACTOR * workers <= capacity.served_writes and not all(model.is_served_now for model in full)
-        return reaching if is_too_low else None
-    later = (seen for known in inputs.loads if known.load.capacity for seen in known.load.trials if seen.writes)
-    if any(seen.since > capacity.time and seen.settings.get("concurrency") == workers for seen in later):
-        return None  # these workers have since served such a load without meeting the limit
-    may_lack_cpu = any(model.load.rulings.cpu_cores.effect is Effect.UNKNOWN for model in models if model.is_late_now)
-    if may_lack_cpu and not has_new_failures(capacity.before, capacity.after):
-        return None  # a CPU limit makes writes look as slow, and fewer workers would then be slower still
-    is_draining = inputs.backlog is not None and inputs.backlog.clearing_seconds is not None
-    if is_draining and not has_new_failures(capacity.before, capacity.after):
-        return None  # a restart would prolong the backlog, and nothing fails in the meantime
-    is_double = workers >= 2.0 * ceiling.value
-    does_harm = capacity.is_harmful and (is_double or workers >= capacity.tried_workers)
-    if not (does_harm or (is_double and any(_was_quicker(model, inputs) for model in models))):
-        return None
-    # Each look at a burst measures a little differently, which is no reason for another value.
-    advised = inputs.unapplied.get("concurrency", workers)
-    is_near = advised < workers and max(advised, ceiling.value) < 2.0 * min(advised, ceiling.value)
-    return reaching.with_value("concurrency", advised) if is_near else reaching
-
-
-def _was_quicker(model: LoadModel, inputs: AdviceInputs) -> bool:
-    """Whether a load is late, and has waited clearly less with fewer workers."""
-    last = None if model.kept is None else get_last_with(model.kept.load, inputs.present)
-    if model.kept is None or last is None or not last.is_late:
-        return False
-    workers = inputs.current.concurrency
-    fewer = (seen for seen in model.kept.load.trials if seen.settings.get("concurrency", workers) < workers)
-    return any(SAME_FACTOR * (seen.delay_seconds or math.inf) <= (last.delay_seconds or 0.0) for seen in fewer)
-
-
-def take_try(model: LoadModel, values: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
-    """Return a whole step for a load behind slow writes, which no model can size, with the QPS and CPU that it needs.
-
-    ``values`` are those that each setting may have, in rising order.
-    """
-    policy, queue = inputs.policy, model.main_queue
-    chosen = Sizing(**{name: allowed[0] for name, allowed in values.items()})
-    if queue is None:
-        return chosen
-    workers = min(_get_whole_step([model], policy), values["concurrency"][-1])
-    chosen = chosen.with_value("concurrency", max(chosen.concurrency, workers))
-    speedup = chosen.concurrency / queue.working_workers
-    needs = {
-        "qps": speedup * (queue.usage["qps"] or 0.0) * policy.qps_headroom,
-        "cpu_cores": speedup * (queue.usage["cpu_cores"] or 0.0) / policy.cpu_headroom,
-    }
-    for name, least in needs.items():
-        if model.load.rulings.get(name).may_help:
-            chosen = chosen.with_value(name, choose_at_least(values[name], least))
-    return chosen

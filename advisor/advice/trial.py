@@ -30,7 +30,10 @@ writes (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
 
 
 def follow_trials(inputs: AdviceInputs, last: Recommendation | None) -> tuple[RolloutTrial | None, Capacity | None]:
-    """Return the last trial of a rollout, and the capacity that backlogs have shown and not refuted since."""
+    """Return the last trial of a rollout, and the capacity that backlogs have shown and not refuted since.
+
+    Both are carried over from the ``last`` recommendation, and are forgotten after 14 days. Either is None if unknown.
+    """
     now = inputs.findings.window.end
     trial = None if last is None else last.trial
     capacity = None if last is None else last.capacity
@@ -49,7 +52,11 @@ def follow_trials(inputs: AdviceInputs, last: Recommendation | None) -> tuple[Ro
 
 
 def _follow_rollout(trial: RolloutTrial, known: Capacity | None, inputs: AdviceInputs) -> Capacity | None:
-    """Return the capacity after a new trial."""
+    """Return the capacity after a new trial; the ``known`` one if the trial shows nothing new.
+
+    A step back to fewer workers confirms the known capacity if Pods then fail less often. If they fail as often as
+    before, the workers were not the cause, so that capacity is forgotten and the result is None.
+    """
     if trial.workers < trial.workers_before:
         return None if _has_kept_failures(trial) else known
     if has_new_failures(trial.before, trial.after):
@@ -64,8 +71,13 @@ def _has_kept_failures(trial: RolloutTrial) -> bool:
 
 
 def _measure_saturation(trial: RolloutTrial, inputs: AdviceInputs) -> Capacity | None:
-    """Return the capacity if the rate of Pods has not risen with the workers."""
-    before, after = trial.before, trial.after
+    """Return the capacity if the rate of Pods has risen by less than two thirds of the parallel writes' factor.
+
+    The result is None if the rate has kept up with the workers. It is also None if the trial proves nothing: the step
+    was too small to measure, or the operator's own QPS or CPU limit may have held the rate down.
+    """
+    before = trial.before
+    after = trial.after
     if after.parallel < CLEAR_FACTOR * before.parallel or after.is_distorted or _may_lack_cpu(trial, inputs):
         return None
     served_count = after.per_second * before.seconds
@@ -97,7 +109,10 @@ def _may_lack_cpu(trial: RolloutTrial, inputs: AdviceInputs) -> bool:
 
 
 def _measure_overload(before: Writes, after: Writes, workers: float, time: float) -> Capacity | None:
-    """Return the capacity that new timeouts or 429 responses show; None if the step did not cause them."""
+    """Return the capacity that new timeouts or 429 responses show; None if the step did not cause them.
+
+    The step did not cause them if it has hardly raised the parallel writes, or if Pods failed too quickly for a queue.
+    """
     if after.has_outage or after.parallel < SAME_FACTOR * before.parallel:
         return None
     served_count = after.per_second * before.seconds
@@ -114,15 +129,17 @@ def _measure_overload(before: Writes, after: Writes, workers: float, time: float
 
 def _follow_overload(writes: Writes, trial: RolloutTrial | None, inputs: AdviceInputs) -> Capacity | None:
     """Return the capacity that the timeouts of the last minute show; None if the workers are not their cause."""
-    workers, now = inputs.current.concurrency, inputs.findings.window.end
+    workers = inputs.current.concurrency
+    now = inputs.findings.window.end
     if trial is not None and trial.workers == workers:
         if _has_kept_failures(trial):
             return None
-        is_new = has_new_failures(trial.before, writes)
-        if is_new and (capacity := _measure_overload(trial.before, writes, workers, now)) is not None:
-            return capacity
+        if has_new_failures(trial.before, writes):
+            capacity = _measure_overload(trial.before, writes, workers, now)
+            if capacity is not None:
+                return capacity
     # A burst that is compared with an earlier one shows the capacity more exactly than its timeouts alone.
-    if any(known.load.capacity and known.load.capacity.tried_workers == workers for known in inputs.loads):
+    if any(kept.load.capacity and kept.load.capacity.tried_workers == workers for kept in inputs.loads):
         return None
     safe_workers = float(max(_MIN_WORKERS, round(_UNCOMPARED_SHARE * writes.answered_parallel)))
     if safe_workers >= workers:
@@ -140,7 +157,8 @@ def _follow_overload(writes: Writes, trial: RolloutTrial | None, inputs: AdviceI
 def _follow_rate(capacity: Capacity | None, inputs: AdviceInputs) -> Capacity | None:
     """Forget a capacity once clearly more Pods get through, as after a webhook was given more replicas.
 
-    Timeouts waste some of the capacity. So after them, the first rate without any is the one to compare with.
+    Timeouts waste some of the capacity, so a rate that was measured beside timeouts is too low to compare with. For a
+    capacity that was learnt from timeouts, the first rate without any is stored, and later rates are compared with it.
     """
     backlog = inputs.backlog
     if capacity is None or backlog is None or not backlog.is_measured:

@@ -22,7 +22,7 @@ from advisor.analysis.pipeline import Past, follow_operator
 from advisor.model.advice import Advice
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
-from advisor.report.summary.action_wording import describe_action
+from advisor.report.summary import make_summary
 from advisor.report.summary.load_wording import describe_status
 from advisor.service.state.change_log import ChangeLog, find_last_with_settings
 from advisor.service.store.store import Store
@@ -81,7 +81,7 @@ class Follower:
         """Return the advice for the next recording."""
         report = self.make_report(question)
         assert report.recommendation is not None
-        words = f"{describe_action(report).text} {describe_status(report.recommendation)}"
+        words = f"{make_summary(report).next_step} {describe_status(report.recommendation)}"
         return Answer(
             settings=apply_patch(question.settings, report.advice),
             finding=report.findings[0].code.value,

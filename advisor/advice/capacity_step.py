@@ -1,0 +1,123 @@
+"""The step to the API server's capacity, once a backlog or a burst has shown that capacity.
+
+Suppose that 32 workers got no more Pods through than 6 would, and that Pods timed out. The capacity is then 6 workers.
+It is the ceiling of every later recommendation, and the 32 workers step back to it. If the user goes back to 1 worker
+instead, the same capacity leads up to 6 again. If the operator has 8 workers and nothing fails, it keeps them: a
+restart would cost more than the two spare workers do.
+"""
+
+import math
+from collections.abc import Sequence
+from typing import Final
+
+from advisor.advice.changes import Ceiling
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.load_model import LoadModel
+from advisor.advice.loads.kept import get_last_with
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR, describe_capacity, has_new_failures
+from advisor.advice.search import Sizing
+from advisor.advice.step import count_lasting_workers
+from advisor.model.advice import Capacity
+
+_FAR_FACTOR: Final = 2.0
+"""Two numbers of workers are far apart if one is at least twice the other. Measured capacities vary by less."""
+
+
+def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
+    """Return the most workers that a learnt capacity of the API server allows; None if no capacity is known.
+
+    Polls of running objects write nothing, so the ceiling rises to the workers that lasting polls need. But if some
+    number of workers has done harm, polls raise the ceiling to at most half of that number.
+    """
+    capacity = inputs.capacity
+    if capacity is None:
+        return None
+    models = [LoadModel(kept.model, inputs, kept) for kept in inputs.loads]
+    polling_workers = count_lasting_workers(models)
+    if capacity.is_harmful:
+        polling_workers = min(polling_workers, capacity.tried_workers // _FAR_FACTOR)
+    return Ceiling(max(capacity.workers, polling_workers), describe_capacity(capacity))
+
+
+def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> Sizing | None:
+    """Return the settings whose workers just reach a learnt capacity; None if the present workers can stay."""
+    capacity = inputs.capacity
+    ceiling = find_capacity_ceiling(inputs)
+    workers = inputs.current.concurrency
+    if capacity is None or ceiling is None or workers in (math.inf, ceiling.value):
+        return None
+    if workers < ceiling.value:
+        if not _has_gone_back_too_far(capacity, models, inputs):
+            return None
+        return inputs.current.with_value("concurrency", ceiling.value)
+    if not _must_step_back(capacity, ceiling.value, models, inputs):
+        return None
+    return inputs.current.with_value("concurrency", _choose_fewer_workers(ceiling.value, inputs))
+
+
+def _has_gone_back_too_far(capacity: Capacity, models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
+    """Whether the operator has clearly fewer workers than the API server can serve, and a late load may need more.
+
+    The search cannot find that out. It knows the load only from its run with too many workers, in which the API server
+    was the limit, and that run does not show what a few workers lack.
+    """
+    is_far_below = CLEAR_FACTOR * inputs.current.concurrency <= capacity.served_writes
+    at_capacity = [model for model in models if model.was_late and model.measured.concurrency > capacity.workers]
+    return is_far_below and not all(model.is_served_now for model in at_capacity)
+
+
+def _must_step_back(
+    capacity: Capacity, ceiling_workers: float, models: Sequence[LoadModel], inputs: AdviceInputs
+) -> bool:
+    """Whether workers above the capacity are worth a restart with fewer.
+
+    They are if they do harm, or if they are at least twice too many and a late load was quicker with fewer.
+    """
+    workers = inputs.current.concurrency
+    if _has_served_since(capacity, inputs):
+        return False
+    if not has_new_failures(capacity.before, capacity.after):
+        # A CPU limit makes writes look as slow as a full API server does. Fewer workers would then be slower still.
+        late_models = [model for model in models if model.is_late_now]
+        may_lack_cpu = any(model.load.rulings.cpu_cores.effect is Effect.UNKNOWN for model in late_models)
+        # A restart would prolong a backlog that is draining, and nothing fails in the meantime.
+        is_draining = inputs.backlog is not None and inputs.backlog.clearing_seconds is not None
+        if may_lack_cpu or is_draining:
+            return False
+    is_far_above = workers >= _FAR_FACTOR * ceiling_workers
+    if capacity.is_harmful and (is_far_above or workers >= capacity.tried_workers):
+        return True
+    return is_far_above and any(_was_quicker_with_fewer(model, inputs) for model in models)
+
+
+def _has_served_since(capacity: Capacity, inputs: AdviceInputs) -> bool:
+    """Whether the load that once met a capacity has run again with the present workers, without meeting it again."""
+    workers = inputs.current.concurrency
+    trials = [trial for kept in inputs.loads if kept.load.capacity for trial in kept.load.trials if trial.writes]
+    return any(trial.since > capacity.time and trial.settings.get("concurrency") == workers for trial in trials)
+
+
+def _was_quicker_with_fewer(model: LoadModel, inputs: AdviceInputs) -> bool:
+    """Whether a load is late with the present settings, and waited clearly less in a trial with fewer workers."""
+    if model.kept is None:
+        return False
+    present_trial = get_last_with(model.kept.load, inputs.present)
+    if present_trial is None or not present_trial.is_late:
+        return False
+    workers = inputs.current.concurrency
+    present_seconds = present_trial.delay_seconds or 0.0
+    with_fewer = [trial for trial in model.kept.load.trials if trial.settings.get("concurrency", workers) < workers]
+    return any(SAME_FACTOR * (trial.delay_seconds or math.inf) <= present_seconds for trial in with_fewer)
+
+
+def _choose_fewer_workers(ceiling_workers: float, inputs: AdviceInputs) -> float:
+    """Return the workers to step back to: those of the ceiling, or a similar number that is recommended already.
+
+    Each analysis measures the capacity a little differently. If 6 workers are recommended and the capacity now seems
+    to be 5, the 6 stay, so that the user is not sent a new value every few minutes.
+    """
+    workers = inputs.current.concurrency
+    recommended = inputs.unapplied.get("concurrency", workers)
+    is_similar = max(recommended, ceiling_workers) < _FAR_FACTOR * min(recommended, ceiling_workers)
+    return recommended if recommended < workers and is_similar else ceiling_workers

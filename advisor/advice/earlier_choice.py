@@ -1,0 +1,88 @@
+"""Uses the choice of the last analysis again, because a new choice costs seconds of simulation.
+
+Each choice stores its *basis*, a digest of everything that it follows from. The service analyses every five minutes,
+but a nightly sweep comes once a day. So of 288 analyses a day, all but a few have the same basis, and simulate nothing.
+
+An incident starts a *quick* analysis, which may not simulate at all, so that its notice is not held up. A quick
+analysis has only formulas. Unless it sees a new backlog, those must not overrule what the simulator said of the same
+settings.
+"""
+
+from hashlib import sha256
+
+import msgspec
+from msgspec.structs import replace
+
+from advisor.advice.ceilings import list_forbidden
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.loads.kept import is_late_with, is_served_with
+from advisor.advice.results.choice import Choice
+from advisor.advice.search import Sizing
+from advisor.advice.values import get_present_values, get_values, is_same, list_moves
+
+
+def reuse_choice(earlier: Choice, basis: str, inputs: AdviceInputs) -> Choice | None:
+    """Return the earlier choice if it still holds for the inputs of this ``basis``; None if a new choice is needed."""
+    if inputs.loads and earlier.basis == basis:
+        return earlier
+    if inputs.loads and "concurrency" not in inputs.present:
+        # The operator's new Pod shows no settings while it waits for the lease, so nothing can be chosen now. The empty
+        # basis makes the next analysis that sees the settings choose again.
+        return replace(earlier, basis="", curve=None)
+    kept_present_settings = not list_moves(earlier.advice) and Sizing.after(earlier.advice) == inputs.current
+    if _is_quick_without_news(inputs) and kept_present_settings:
+        return replace(earlier, curve=None)
+    return None
+
+
+def add_earlier_forecasts(choice: Choice, earlier: Choice, inputs: AdviceInputs) -> Choice:
+    """Return a new choice, with the simulated forecasts of the earlier choice if those are for the present settings.
+
+    Suppose that the simulator predicted a delay of 4 s for ten workers, and the user has just applied them. A quick
+    analysis cannot simulate, so it would lose that forecast. It takes the 4 s over as the delay with the present
+    settings. In any other case the new choice is returned unchanged.
+    """
+    if not _is_quick_without_news(inputs) or list_moves(choice.advice) or not _is_applied(earlier, inputs):
+        return choice
+    delays = {name: replace(delay, now_seconds=delay.seconds) for name, delay in earlier.delays.items()}
+    return replace(choice, delays=choice.delays | delays, headroom=earlier.headroom, curve=None)
+
+
+def _is_quick_without_news(inputs: AdviceInputs) -> bool:
+    """Whether the analysis may not simulate, and has found neither a backlog nor timeouts of Pods."""
+    has_backlog = inputs.backlog is not None or any(kept.model.has_just_begun for kept in inputs.loads)
+    return inputs.is_quick and not has_backlog and inputs.overload is None
+
+
+def _is_applied(choice: Choice, inputs: AdviceInputs) -> bool:
+    """Whether the operator has exactly the values of a choice. A setting that cannot be seen is not compared."""
+    chosen_values = get_present_values(choice.advice) | get_values(list_moves(choice.advice))
+    return is_same(chosen_values, inputs.present)
+
+
+def make_basis(inputs: AdviceInputs) -> str:
+    """Return a digest of everything that a choice follows from. It leaves out what changes with each analysis."""
+    present = inputs.present
+    results = [
+        (kept.name, kept.load.worst.is_late, is_late_with(kept.load, present), is_served_with(kept.load, present))
+        for kept in inputs.loads
+    ]
+    models = [(kept.modelled.until, kept.model.has_just_begun, kept.load.capacity_rose_at) for kept in inputs.loads]
+    ceilings = {name: ceiling.value for name, ceiling in list_forbidden(inputs).items()}
+    changes = [(change.time, change.comparison.outcome, change.comparison.predictions) for change in inputs.changes]
+    can_offer = inputs.findings.allows_offer and not any(kept.load.worst.is_late for kept in inputs.loads)
+    basis = (
+        results,
+        models,
+        inputs.capacity,
+        None if inputs.backlog is None else inputs.backlog.load.window,
+        inputs.findings.is_behind,
+        can_offer,
+        present,
+        inputs.target.settings.version,
+        ceilings,
+        changes,
+        inputs.objective,
+        inputs.policy,
+    )
+    return sha256(msgspec.json.encode(basis, order="deterministic")).hexdigest()[:16]

@@ -1,0 +1,59 @@
+"""A *try*: one step for a load that is late behind slow writes, although no model can say what the step will gain.
+
+Suppose that each Pod takes 1.5 s at an admission webhook, and that one worker creates the Pods of a sweep. If the
+webhook can judge many Pods at the same time, ten workers end the sweep ten times sooner. If it judges one Pod at a
+time, they gain nothing. The data of one worker is the same in both cases. So the load gets a whole step without a
+forecast, and the result of that step shows which case it is.
+"""
+
+import math
+from collections.abc import Mapping, Sequence
+
+from advisor.advice.changes import Ceiling
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.load_model import LoadModel
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.loads.server_capacity import CLEAR_FACTOR
+from advisor.advice.search import Sizing, choose_at_least
+from advisor.advice.step import count_whole_step_workers
+
+
+def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
+    """Return the most workers of a try behind slow writes that already seem to queue: 1.5 times the present workers.
+
+    The result is None if no load gets a try, or if nothing suggests that its writes queue.
+    """
+    if inputs.backlog is not None and inputs.capacity is None:
+        # The findings of the present backlog are newer than those of the kept loads.
+        rulings = [inputs.backlog.load.rulings.concurrency]
+    else:
+        models = [LoadModel(kept.model, inputs, kept) for kept in inputs.loads]
+        rulings = [model.load.rulings.concurrency for model in models if model.deserves_try]
+    for ruling in rulings:
+        if ruling.is_untried and ruling.effect is Effect.HARMFUL:
+            return Ceiling(float(math.ceil(CLEAR_FACTOR * inputs.current.concurrency)), ruling.reason)
+    return None
+
+
+def size_try(model: LoadModel, allowed: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
+    """Return the workers of one whole step, with the QPS and CPU that they need if all of them are busy.
+
+    ``allowed`` has the values that each setting may have, in rising order. If no queue of the load lacked workers, each
+    setting gets the lowest of those values.
+    """
+    policy = inputs.policy
+    chosen = Sizing(**{name: values[0] for name, values in allowed.items()})
+    queue = model.main_queue
+    if queue is None:
+        return chosen
+    workers = min(count_whole_step_workers([model], policy), allowed["concurrency"][-1])
+    chosen = chosen.with_value("concurrency", max(chosen.concurrency, workers))
+    speedup = chosen.concurrency / queue.working_workers
+    needs = {
+        "qps": speedup * (queue.usage["qps"] or 0.0) * policy.qps_headroom,
+        "cpu_cores": speedup * (queue.usage["cpu_cores"] or 0.0) / policy.cpu_headroom,
+    }
+    for name, needed in needs.items():
+        if model.load.rulings.get(name).may_help:
+            chosen = chosen.with_value(name, choose_at_least(allowed[name], needed))
+    return chosen
