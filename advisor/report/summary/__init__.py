@@ -1,4 +1,17 @@
-"""The answer of a report: is it happening now, who is affected, and what to do."""
+"""What a report shows first: is the problem happening now, who is affected, and what to do.
+
+The modules of this package put a finished `Report` into words and pictures. Terminals, pages, notices and agents all
+use them, so they all say the same. `make_summary` gives the shortest form, for example:
+
+    label      WAS CRITICAL
+    headline   At 19:31:31 UTC, for 27 s, 97 RayClusters waited 25 s for the operator: all reconcile workers were busy.
+    affected   RayCluster team-a/rc-099, RayCluster team-c/rc-098, RayCluster team-b/rc-097 and 94 more
+    next_step  For the next such load, set --reconcile-concurrency from 1 to 10.
+
+A report's findings are ranked, and the summary is about the first finding. If the first finding belongs to an incident
+(a time in which jobs waited too long for the operator), that is the "leading incident". If the first finding follows
+from a failure that Kubernetes or the operator has stated, such as an exceeded quota, that is the "leading reason".
+"""
 
 from typing import Literal
 
@@ -13,47 +26,78 @@ from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.headline import describe_affected, make_headline
 
 SummaryState = Literal["ok", "ongoing", "over", "undated", "unknown"]
-"""``undated`` is a problem in data without times, and ``unknown`` means that the data shows no cause."""
+"""Whether a report shows a problem, and whether that problem lasts to the end of the data.
+
+``undated`` is a problem in data that has no times, such as a file of figures. ``unknown`` means that the data shows
+neither a cause nor that all is well.
+"""
 
 
 class Summary(msgspec.Struct, frozen=True, kw_only=True):
-    """A report in a few values. Texts are plain, and may contain names from the cluster; "" if there is nothing."""
+    """A report in a few values.
+
+    The texts are not escaped, and may contain names from the cluster. A text is "" if there is nothing to say.
+    """
 
     state: SummaryState
     severity: Severity
-    label: str  # both in a word or two: "OK", "CRITICAL", "WAS CRITICAL"
-    headline: str  # time, impact and cause
+    label: str  # state and severity in a word or two: "OK", "CRITICAL", "WAS CRITICAL"
+    headline: str  # when the problem happened, who waited how long, and why
     affected: str
-    next_step: str
-    command: str  # belongs to the next step, is quoted for a shell, and changes nothing unless it starts a retry
+    next_step: str  # the action: the line "Do" of the report
+    # A shell command that belongs to the action. It changes nothing in the cluster, except that it may set an
+    # annotation to make the operator retry an object immediately.
+    command: str
 
 
 def make_summary(report: Report) -> Summary:
     """Summarise a report, for its first lines, lists, notifications and agents."""
-    severity, state, step = report.findings[0].severity, _get_state(report), describe_action(report)
-    reason = get_leading_reason(report)
-    labels = {"ok": "OK"} if reason and reason.has_failed else {"ok": "OK", "over": f"WAS {severity.upper()}"}
-    if severity is Severity.INFO:
-        labels["unknown"] = "UNKNOWN"
+    state = _get_state(report)
+    action = describe_action(report)
     return Summary(
         state=state,
-        severity=severity,
-        label=labels.get(state, severity.upper()),
+        severity=report.findings[0].severity,
+        label=_make_label(report, state),
         headline=make_headline(report),
         affected="; ".join(describe_affected(report)),
-        next_step=step.text,
-        command=step.command,
+        next_step=action.text,
+        command=action.command,
     )
 
 
 def _get_state(report: Report) -> SummaryState:
-    first = report.findings[0]
-    if (incident := get_leading_incident(report)) is not None:
+    """Return the state of the report's first finding.
+
+    A finding that belongs to an incident is "ongoing" or "over", as that incident is. Otherwise a finding about missing
+    or misleading data is "unknown", and mere information is "ok". Any other finding is "ongoing" or "over", or
+    "undated" if the data has no times.
+    """
+    incident = get_leading_incident(report)
+    if incident is not None:
         return "ongoing" if incident.until is None else "over"
-    if first.refuses or get_role(first) is Role.ABOUT_DATA:
+    first_finding = report.findings[0]
+    if first_finding.refuses or get_role(first_finding) is Role.ABOUT_DATA:
         return "unknown"
-    if first.severity is Severity.INFO:
+    if first_finding.severity is Severity.INFO:
         return "ok"
     if report.state is None:
         return "undated"
     return "ongoing" if report.state.is_ongoing else "over"
+
+
+def _make_label(report: Report, state: SummaryState) -> str:
+    """Return the word before the headline: "OK", or else the first finding's severity, such as "CRITICAL".
+
+    A problem that is over is labelled "WAS CRITICAL" or "WAS WARNING". Objects that have failed for good get no "WAS",
+    because they have not recovered. The state "unknown" is labelled "UNKNOWN" if the severity is only "info".
+    """
+    severity = report.findings[0].severity
+    if state == "ok":
+        return "OK"
+    if state == "unknown" and severity is Severity.INFO:
+        return "UNKNOWN"
+    reason = get_leading_reason(report)
+    has_failed_for_good = reason is not None and reason.has_failed
+    if state == "over" and not has_failed_for_good:
+        return f"WAS {severity.upper()}"
+    return severity.upper()

@@ -1,4 +1,17 @@
-"""The action of a report in words; `advisor.advice.action` decides it."""
+"""Puts the action of a report into words. The action is the line "Do": the one thing that the reader should do.
+
+`advisor.advice.action` decides the action. This module only chooses the sentences, and joins them in this order:
+
+1. an upgrade that fixes a known bug, if the other sentences are only for the time until then;
+2. what to find out about a few objects that occupy the reconcile workers, if there are such objects;
+3. the main sentence, which depends on the `Situation`;
+4. why a setting is not changed, or that no setting helps;
+5. what the recommended settings are for, if applying them is not the main action.
+
+Most actions have only the main sentence, such as "Set --reconcile-concurrency from 1 to 10." An action with parts 2
+and 3 reads: "Find out why the reconciles of RayJob a/b take so long. To protect the others, set
+--reconcile-concurrency from 1 to 4."
+"""
 
 import shlex
 from collections.abc import Iterable, Mapping
@@ -17,7 +30,7 @@ from advisor.model.reason import KnownBug
 from advisor.model.report import Report
 from advisor.report.summary.incident_wording import name_holders
 
-_NAMES: Final = {
+_SETTING_NAMES: Final = {
     "concurrency": "reconcile workers",
     "qps": "QPS",
     "burst": "burst",
@@ -34,44 +47,52 @@ _FIND_OUT_RECONCILES: Final = (
     "Find out whether reconciles have become slower or more frequent: compare "
     "controller_runtime_reconcile_time_seconds with the time before the incident."
 )
-_FIND_OUT: Final = {
+_FIND_OUT_BY_SETTING: Final = {
     "qps": "Find out whether the QPS limit is still reached: watch the rate of rest_client_requests_total.",
     "cpu_cores": "Find out whether the throttling goes on: watch container_cpu_cfs_throttled_periods_total.",
     "memory_bytes": "Find out how much memory the operator needs: watch container_memory_working_set_bytes.",
 }
-"""What to look at if the cause points to one of these settings, but the advice has no other value for it."""
+"""The action when the cause of an ongoing incident points to a setting, but no new value can be recommended for it.
+
+The reader is then told which metric to watch. A cause that points to none of these settings gets
+`_FIND_OUT_RECONCILES`.
+"""
 
 
 class ActionText(NamedTuple):
-    """An action in words, a command that shows more, and whether it is to change the advised settings."""
+    """An action in words, with the shell command that belongs to it."""
 
     text: str
-    command: str = ""
-    changes_settings: bool = False
+    command: str = ""  # "" if the action has no command
+    changes_settings: bool = False  # whether the action asks the reader to apply the recommended settings
 
 
 def describe_action(report: Report) -> ActionText:
-    """Put a report's action into words."""
+    """Return the line "Do" of a report, such as "Set --reconcile-concurrency from 1 to 10.", and its command."""
     action = decide_action(report)
     sentences = (
         _describe_situation(action, report),
-        _explain_setting(action.setting, report) if action.explains_setting else "",
+        _explain_unchanged_setting(action.setting, report) if action.explains_setting else "",
         "No operator setting helps." if action.is_beyond_settings else "",
         _describe_other_settings(action, report),
     )
-    step = ActionText(" ".join(filter(None, sentences)), action.command, action.changes_settings)
+    worded = ActionText(" ".join(filter(None, sentences)), action.command, action.changes_settings)
     if action.question is not None and action.question.is_scrape:
-        step = step._replace(command=action.question.how)
+        worded = worded._replace(command=action.question.how)
     if action.holding is not None and report.ongoing_incident is not None:
-        step = _add_holders(step, action.holding, report.ongoing_incident, report)
+        worded = _add_holders(worded, action.holding, report.ongoing_incident, report)
     if action.upgrade_to:
         upgrade = f"Upgrade KubeRay to {action.upgrade_to} or newer, which fixes the known bug."
-        step = step._replace(text=f"{upgrade} Until then, {uncapitalise(step.text)}")
-    return step
+        worded = worded._replace(text=f"{upgrade} Until then, {uncapitalise(worded.text)}")
+    return worded
 
 
 def _describe_situation(action: Action, report: Report) -> str:
-    """Return the action's main sentence; "" if it only says why the settings stay."""
+    """Return the main sentence of an action, such as "Go back: set --qps to 100".
+
+    `Situation.SETTINGS_STAY` has no main sentence, and gives "". That action consists only of the reason why the
+    settings stay, which the caller adds.
+    """
     match action.situation:
         case Situation.BEGAN_WITH_CHANGE if report.change is not None:
             text = describe_going_back(report, report.change.settings)
@@ -90,14 +111,18 @@ def _describe_situation(action: Action, report: Report) -> str:
         case Situation.CAUSE_IS_OPEN if action.question is not None:
             text = _describe_question(action.question)
         case Situation.FINDING_HAS_STEP:
-            text = _describe_own_step(action, report)
+            text = _describe_instruction(action, report)
         case _:
             text = _FIXED_TEXTS.get(action.situation) or _describe_lasting_incident(action, report)
     return text
 
 
 def _describe_lasting_incident(action: Action, report: Report) -> str:
-    """Return the main sentence for an incident that has neither new values nor a step; "" for any other situation."""
+    """Return the main sentence for an ongoing incident for which neither new settings nor another fix is known.
+
+    The sentence tells the reader to wait, to remove what stands in the way of higher settings, or to watch a metric.
+    Return "" if the action is about any other situation.
+    """
     match action.situation:
         case Situation.NO_LONGER_LATE if report.ongoing_incident is not None:
             clock = format_clock(format_instant(report.ongoing_incident.last_late), report.data_until)
@@ -110,23 +135,33 @@ def _describe_lasting_incident(action: Action, report: Report) -> str:
         case Situation.SERVER_IS_FULL:
             return make_sentence(report.advice.next_limit)
         case Situation.NO_KNOWN_FIX:
-            return _FIND_OUT.get(action.setting, _FIND_OUT_RECONCILES)
+            return _FIND_OUT_BY_SETTING.get(action.setting, _FIND_OUT_RECONCILES)
     return ""
 
 
 def _describe_new_settings(action: Action, report: Report) -> str:
-    first, lead = report.findings[0], ""
+    """Tell the reader to apply the recommended settings, and how urgent that is.
+
+    For an ongoing problem the text is "Set --qps from 5 to 20." During a backlog, a second sentence says whether a
+    restart now is quicker than waiting. For a problem that is over, the text begins with "For the next such load".
+    If nothing is wrong now, the text names the earlier load that was late, or else begins with "Nothing is urgent".
+    """
+    first_finding = report.findings[0]
+    is_over = first_finding.until is not None
     if action.load is not None:
-        lead = f"before the next load like {name_load(action.load)} at {format_time(action.load.worst.since)}, "
-    elif first.until is not None:
-        lead = "for the next such load, "
-    elif first.severity is Severity.INFO:
-        lead = "nothing is urgent; you may "
-    timing = report.advice.timing if first.until is None else ""
-    return f"{make_sentence(lead + describe_changes(report))} {timing}".strip()
+        urgency = f"before the next load like {name_load(action.load)} at {format_time(action.load.worst.since)}, "
+    elif is_over:
+        urgency = "for the next such load, "
+    elif first_finding.severity is Severity.INFO:
+        urgency = "nothing is urgent; you may "
+    else:
+        urgency = ""
+    timing = "" if is_over else report.advice.timing
+    return f"{make_sentence(urgency + describe_changes(report))} {timing}".strip()
 
 
 def _describe_bug_fix(bug: KnownBug) -> str:
+    """Name the KubeRay release that fixes a bug, or give the workaround if no release fixes the bug yet."""
     if not bug.fixed_in:
         return bug.workaround
     unless = "" if bug.is_in_release else ", unless you run that already"
@@ -134,27 +169,51 @@ def _describe_bug_fix(bug: KnownBug) -> str:
 
 
 def _describe_question(question: Question) -> str:
+    """Ask the reader for the figure that would decide between the possible causes, and say how to get that figure.
+
+    If the figure comes from scrapes of the operator's metrics, the text ends with "Save two scrapes:". The command that
+    saves them is shown separately, as the command of the action.
+    """
     text = f"Find out {question.text or question.figure} before you change a setting"
-    return f"{text}. Save two scrapes:" if question.is_scrape else f"{text}: {question.how}"
+    if question.is_scrape:
+        return f"{text}. Save two scrapes:"
+    return f"{text}: {question.how}"
 
 
-def _describe_own_step(action: Action, report: Report) -> str:
-    step = action.step or "run this command to see why"
-    if report.findings[0].until is not None:
-        step = f"it is over. If it happens again, {uncapitalise(step)}"
-    return make_sentence(step)
+def _describe_instruction(action: Action, report: Report) -> str:
+    """Return the instruction of the first finding as a sentence.
+
+    A finding that has a command but no instruction gives "Run this command to see why." If the finding is over, the
+    text begins with "It is over. If it happens again,".
+    """
+    instruction = action.step or "run this command to see why"
+    is_over = report.findings[0].until is not None
+    if is_over:
+        return make_sentence(f"it is over. If it happens again, {uncapitalise(instruction)}")
+    return make_sentence(instruction)
 
 
-def _explain_setting(name: str, report: Report) -> str:
-    """Say why a setting gets no other value, and what limits the operator instead."""
+def _explain_unchanged_setting(name: str, report: Report) -> str:
+    """Say why a setting gets no new value: "Do not change --qps: REASON", or "No value can be given for --qps: REASON".
+
+    A second sentence says what limits the operator instead. It is left out if it would repeat the reason.
+    """
     knob: KnobAdvice = getattr(report.advice, name)
-    verb = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
-    explanation = make_sentence(f"{verb} {name_setting(report, name)}: {knob.reason}")
-    is_repeated = knob.reason in report.advice.next_limit
-    return explanation if is_repeated else f"{explanation} {report.advice.next_limit}".strip()
+    opening = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
+    explanation = make_sentence(f"{opening} {name_setting(report, name)}: {knob.reason}")
+    would_repeat_reason = knob.reason in report.advice.next_limit
+    if would_repeat_reason:
+        return explanation
+    return f"{explanation} {report.advice.next_limit}".strip()
 
 
 def _describe_other_settings(action: Action, report: Report) -> str:
+    """Say what the recommended settings are for, during an incident whose main action is something else.
+
+    Suppose that the action is to fix a webhook, while the page also recommends more workers. The reader has to know
+    whether these workers help with the present backlog, or were recommended for a load of an earlier time. Return ""
+    if the action needs no such remark.
+    """
     if action.other_settings is OtherSettings.PRESENT_BACKLOG:
         return f"For the backlog, {describe_changes(report)}."
     if action.other_settings is OtherSettings.EARLIER_TIME:
@@ -162,69 +221,132 @@ def _describe_other_settings(action: Action, report: Report) -> str:
     return ""
 
 
-def _add_holders(step: ActionText, holding: Holding, incident: Incident, report: Report) -> ActionText:
-    """Name the few objects that hold up the others, and only then the settings that protect against such objects."""
+def _add_holders(worded: ActionText, holding: Holding, incident: Incident, report: Report) -> ActionText:
+    """Add the holders to an action. Holders are the few objects that occupy the reconcile workers, so that others wait.
+
+    New settings protect the other objects, but do not remove the cause. So the action first asks the reader to look
+    at the holders, and its command becomes a ``kubectl describe`` of the first holder. The settings come second.
+
+    One large scale-up is ordinary work, so there is nothing to look at. The action then keeps its text and command. If
+    it changes settings, it gains the warning that these do not speed up the scale-up itself.
+    """
     holders = name_holders(incident)
     if holding is Holding.LARGE_SCALE_UP:
-        effect = f"That lets the others pass, but does not speed up {holders}."
-        return step._replace(text=f"{step.text} {effect}") if step.changes_settings else step
+        if not worded.changes_settings:
+            return worded
+        return worded._replace(text=f"{worded.text} That lets the others pass, but does not speed up {holders}.")
+
     if holding is Holding.REPEATED_SCALE_UPS:
-        first = f"Find out what scales {holders} again and again, and stop it if that is a loop."
+        about_holders = f"Find out what scales {holders} again and again, and stop it if that is a loop."
     else:
-        first = f"Find out why the reconciles of {holders} take so long."
-    kind, _, key = incident.holders[0].partition(" ")
-    namespace, _, name = key.partition("/")
-    command = shlex.join(("kubectl", "describe", f"{kind.lower()}/{name}", f"--namespace={namespace}"))
-    then = f"To protect the others, {describe_changes(report)}." if step.changes_settings else step.text
-    return ActionText(f"{first} {then}", command, step.changes_settings)
+        about_holders = f"Find out why the reconciles of {holders} take so long."
+    rest = f"To protect the others, {describe_changes(report)}." if worded.changes_settings else worded.text
+    command = _make_describe_command(incident.holders[0])
+    return ActionText(f"{about_holders} {rest}", command, worded.changes_settings)
+
+
+def _make_describe_command(subject: str) -> str:
+    """Turn "RayJob team/a" into "kubectl describe rayjob/a --namespace=team", quoted for a shell."""
+    kind, _, full_name = subject.partition(" ")
+    namespace, _, name = full_name.partition("/")
+    return shlex.join(("kubectl", "describe", f"{kind.lower()}/{name}", f"--namespace={namespace}"))
 
 
 def make_sentence(text: str) -> str:
-    """Give a text its capital letter and full stop."""
-    return capitalise(text) + ("" if text.endswith((".", "?")) else ".")
+    """Turn "check the quota" into "Check the quota." A text that already ends with "." or "?" gets no full stop."""
+    if text.endswith((".", "?")):
+        return capitalise(text)
+    return f"{capitalise(text)}."
 
 
 def name_setting(report: Report, name: str) -> str:
-    """Return a setting's flag, or its name in words where that is not known."""
-    return FLAGS[name] if report.settings.is_kuberay and name in FLAGS else _NAMES.get(name, name)
+    """Return the name of a setting for the reader: KubeRay's flag, such as "--reconcile-concurrency".
+
+    The flags of other operators are not known, and CPU and memory limits have no flag. These settings are named in
+    words, such as "reconcile workers" or "the operator's CPU limit".
+    """
+    if report.settings.is_kuberay and name in FLAGS:
+        return FLAGS[name]
+    return _SETTING_NAMES.get(name, name)
 
 
 def describe_changes(report: Report) -> str:
-    """Describe the advised changes, as in ``set --qps from 5 to 20``; "" without any."""
-    values, directions = [], []
+    """Describe the recommended changes as a part of a sentence: "set --qps from 5 to 20 and --burst from 10 to 40".
+
+    If the running KubeRay release lacks a setting that would help, the text begins with the upgrade that adds the
+    setting. Return "" if no change is recommended.
+    """
+    changes = _describe_setting_changes(report)
     upgrade = report.advice.upgrade
-    for name, knob in report.advice.after_upgrade().knobs():
-        if upgrade is not None and name in ("qps", "burst"):
-            continue  # the newer release starts with these values
+    if upgrade is None:
+        return changes
+    if not changes:
+        return upgrade.summary
+    return f"{upgrade.summary}, and {changes}"
+
+
+def _describe_setting_changes(report: Report) -> str:
+    """Describe the settings to change, without a recommended upgrade of KubeRay; "" if there are none.
+
+    The settings with a new value come first: "set --qps from 5 to 20". A setting that has to change, but for which no
+    value can be given, follows with its reason: "raise the operator's CPU limit (REASON)".
+    """
+    advice = report.advice
+    new_values = []
+    changes_without_value = []
+    for name, knob in advice.after_upgrade().knobs():
+        if advice.upgrade is not None and name in ("qps", "burst"):
+            continue  # The newer release has the recommended QPS and burst by default, so nobody has to set them.
         if knob.moves:
-            now = "" if knob.current is None else f" from {format_setting(name, knob.current)}"
-            least = "at least " if name == "cpu_cores" and report.advice.min_cpu_cores else ""
-            values.append(f"{name_setting(report, name)}{now} to {least}{format_setting(name, knob.value)}")
+            new_values.append(_describe_new_value(report, name, knob))
         elif knob.should_change:
-            directions.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
-    if values and (cores := report.advice.min_cpu_cores) and not report.advice.cpu_cores.moves:  # a stored report
-        directions.append(f"make sure that {_NAMES['cpu_cores']} is at least {format_setting('cpu_cores', cores)}")
-    changes = _join([f"set {_join(values)}", *directions] if values else directions)
-    return changes if upgrade is None else ", and ".join(filter(None, (upgrade.summary, changes)))
+            changes_without_value.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
+    if not new_values:
+        return _join_with_and(changes_without_value)
+
+    # A report that an earlier release has stored may have the needed CPU limit only in `min_cpu_cores`, and not as
+    # the new value of `cpu_cores`. The loop above has then not mentioned that limit.
+    if advice.min_cpu_cores and not advice.cpu_cores.moves:
+        limit = format_setting("cpu_cores", advice.min_cpu_cores)
+        changes_without_value.append(f"make sure that {_SETTING_NAMES['cpu_cores']} is at least {limit}")
+    return _join_with_and([f"set {_join_with_and(new_values)}", *changes_without_value])
+
+
+def _describe_new_value(report: Report, name: str, knob: KnobAdvice) -> str:
+    """Describe the change of one setting: "--qps from 5 to 20", or "--qps to 20" if the present value is unknown.
+
+    An unknown CPU limit may already be higher than needed. The text then says "to at least 2 cores", so that the
+    reader does not lower the limit.
+    """
+    from_present = "" if knob.current is None else f" from {format_setting(name, knob.current)}"
+    is_minimum = name == "cpu_cores" and bool(report.advice.min_cpu_cores)
+    at_least = "at least " if is_minimum else ""
+    return f"{name_setting(report, name)}{from_present} to {at_least}{format_setting(name, knob.value)}"
 
 
 def describe_going_back(report: Report, settings: Iterable[ChangedSetting]) -> str:
-    """Say how to undo a change."""
-    releases, values = [], []
+    """Say how to undo some changes, as in "Go back: install release 1.4 again and set --qps to 100"."""
+    reversals = []
+    earlier_values = []
     for changed in settings:
-        if isinstance(changed.before, str):
-            releases.append(f"install release {changed.before} again")
+        if isinstance(changed.before, str):  # The release is a text, and all other settings are numbers.
+            reversals.append(f"install release {changed.before} again")
         else:
-            values.append(
-                f"{name_setting(report, changed.setting)} to {format_setting(changed.setting, changed.before)}"
-            )
-    return f"Go back: {_join([*releases, f'set {_join(values)}'] if values else releases)}."
+            earlier_value = format_setting(changed.setting, changed.before)
+            earlier_values.append(f"{name_setting(report, changed.setting)} to {earlier_value}")
+    if earlier_values:
+        reversals.append(f"set {_join_with_and(earlier_values)}")
+    return f"Go back: {_join_with_and(reversals)}."
 
 
 def describe_values(report: Report, values: Mapping[str, float]) -> str:
-    """Describe values of settings, as in ``--qps 5 and --burst 10``."""
-    return _join([f"{name_setting(report, name)} {format_setting(name, value)}" for name, value in values.items()])
+    """Describe values of settings, as in "--qps 5 and --burst 10"; "" without any."""
+    described = [f"{name_setting(report, name)} {format_setting(name, value)}" for name, value in values.items()]
+    return _join_with_and(described)
 
 
-def _join(parts: list[str]) -> str:
-    return " and ".join(filter(None, (", ".join(parts[:-1]), *parts[-1:])))
+def _join_with_and(parts: list[str]) -> str:
+    """Join the parts as in "a, b and c". A single part is returned as it is, and no parts give ""."""
+    if len(parts) <= 1:
+        return "".join(parts)
+    return f"{', '.join(parts[:-1])} and {parts[-1]}"

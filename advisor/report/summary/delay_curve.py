@@ -1,13 +1,20 @@
-"""The picture of a recommendation: the predicted operator delay along the setting that limits it.
+"""Draws the picture of a recommendation: the predicted operator delay for each value of the setting that limits it.
 
-Positions are percentages, so the picture takes any width and its text keeps its size.
+Suppose that the concurrency is 1, and 10 is recommended. The horizontal axis then shows the concurrency, and the
+vertical axis the delay; both are logarithmic. The picture has a line for the prediction, a horizontal line for the
+delay that the objective allows, a point "measured: 25 s" at 1, and a point "recommended: 2.4 s" at 10.
+
+A prediction is "unproven" if it assumes more parallel writes than the API server was ever seen to serve. That part of
+the line has its own style, and no band for its uncertainty.
+
+All positions are percentages, so the picture can take any width while its text keeps its size.
 """
 
-from collections.abc import Iterable, Iterator
-from typing import Final
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
 
 from advisor.advice.loads.naming import format_time, format_values
-from advisor.model.advice import DelayCurve, MeasuredDelay
+from advisor.model.advice import CurvePoint, DelayCurve, MeasuredDelay
 from advisor.model.formatting import format_setting, format_value, get_setting_name
 from advisor.model.signal import Unit
 from advisor.report.chart_axes import LogScale, log_ticks
@@ -15,113 +22,218 @@ from advisor.report.charts import draw_swatch
 from advisor.report.rendering.markup import Markup, blocks, element, number
 
 _MARGIN_FACTOR: Final = 1.08
+"""The horizontal axis reaches this factor beyond the lowest and the highest value, so no point lies on its edge."""
 _MIDDLE_PERCENT: Final = 50.0
-_LABEL_PERCENT: Final = 8.0
-"""Least distance between two labels of the horizontal axis."""
+_MIN_LABEL_DISTANCE_PERCENT: Final = 8.0
+"""A label of the horizontal axis is left out if it would be closer to another label than this share of the width."""
+
+
+class _Scales(NamedTuple):
+    """Turns values into percentages of the picture's size, counted from its left and its top edge."""
+
+    x: LogScale  # takes a value of the setting
+    y: LogScale  # takes a delay in seconds
 
 
 def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) -> Markup:
-    """Draw the prediction with its interval, the objective, the measured delays and the recommended value."""
-    # A QPS below zero turns the limiter off, and has no place on the axis.
+    """Draw the predicted delay with its interval, the objective, the measured delays and the recommended value.
+
+    Metrics give only a lower bound of a delay, so with ``is_from_metrics`` a measurement is labelled "at least 25 s".
+    Values of zero or less are left out, such as the QPS of -1 that turns the limiter off: a logarithmic axis has no
+    place for them. Return empty markup if no predicted point remains.
+    """
     points = [point for point in curve.points if point.value > 0.0]
-    measured = [seen for seen in curve.measured if seen.value > 0.0]
+    measurements = [measured for measured in curve.measured if measured.value > 0.0]
     if not points:
         return Markup()
-    values = [point.value for point in points] + [seen.value for seen in measured]
-    ends = (seconds for point in points for seconds in (point.low_seconds, point.high_seconds))
-    ticks = log_ticks([curve.allowed_seconds, *ends, *(seen.seconds for seen in measured)])
-    across = LogScale(min(values) / _MARGIN_FACTOR, max(values) * _MARGIN_FACTOR, 0.0, 100.0)
-    up = LogScale(ticks[0][0], ticks[-1][0], 100.0, 0.0)
 
-    def trace(pairs: Iterable[tuple[float, float]]) -> str:
-        return "L".join(f"{number(across(value))} {number(up(seconds))}" for value, seconds in pairs)
-
-    proven = [point for point in points if not point.is_unproven]
-    highs = trace((point.value, point.high_seconds) for point in proven)
-    lows = trace((point.value, point.low_seconds) for point in reversed(proven))
-    lines = {"first": proven, "first unproven": points[max(0, len(proven) - 1) :] if proven != points else []}
-    paths = [element("path", class_="area first", d=f"M{highs}L{lows}Z")] if proven[1:] else []
-    paths += (
-        element("path", class_=f"line {style}", d=f"M{trace((point.value, point.seconds) for point in part)}")
-        for style, part in lines.items()
-        if part
+    setting_values = [point.value for point in points] + [measured.value for measured in measurements]
+    interval_ends = (seconds for point in points for seconds in (point.low_seconds, point.high_seconds))
+    ticks = log_ticks([curve.allowed_seconds, *interval_ends, *(measured.seconds for measured in measurements)])
+    lowest_tick_seconds, _ = ticks[0]
+    highest_tick_seconds, _ = ticks[-1]
+    scales = _Scales(
+        x=LogScale(min(setting_values) / _MARGIN_FACTOR, max(setting_values) * _MARGIN_FACTOR, 0.0, 100.0),
+        y=LogScale(lowest_tick_seconds, highest_tick_seconds, 100.0, 0.0),
     )
-    objective = _percent(up(curve.allowed_seconds))
+
+    paths = _draw_prediction(points, scales)
+    objective_y = _format_percent(scales.y(curve.allowed_seconds))
     parts = [
-        *_draw_axes(curve, ticks, across, up),
+        *_draw_delay_axis(ticks, scales),
+        *_draw_setting_axis(curve, scales),
         element("svg", *paths, viewBox="0 0 100 100", preserveAspectRatio="none", aria_hidden="true"),
-        element("line", class_="line limit", x2="100%", y1=objective, y2=objective),
-        element("text", "objective", x="100%", y=objective, dy=-6, text_anchor="end"),
-        *_draw_points(curve, measured, across, up, "at least " if is_from_metrics else ""),
+        element("line", class_="line limit", x2="100%", y1=objective_y, y2=objective_y),
+        element("text", "objective", x="100%", y=objective_y, dy=-6, text_anchor="end"),
+        *_draw_points(curve, measurements, scales, is_from_metrics=is_from_metrics),
     ]
-    interval = "80% interval" if curve.is_simulated else "calculated range"
-    names = [("first", "predicted mean"), *([("interval", interval)] if proven[1:] else [])]
-    if proven != points:
-        names.insert(1, ("first unproven", "best case: beyond what was measured"))
-    legend = element(
+    picture = element("svg", blocks(parts), class_="chart", role="img", aria_label=_describe_for_screen_readers(curve))
+    return element("figure", _draw_legend(curve, points, title), element("div", picture, class_="curve"))
+
+
+def _draw_prediction(points: Sequence[CurvePoint], scales: _Scales) -> Iterator[Markup]:
+    """Yield the SVG paths of the prediction: the band of its interval, its proven line and its unproven line.
+
+    The band covers only the proven points, and needs at least two of them. The unproven line begins at the last proven
+    point, so that the two lines are connected.
+    """
+    proven = [point for point in points if not point.is_unproven]
+    if len(proven) > 1:
+        upper_edge = _trace(((point.value, point.high_seconds) for point in proven), scales)
+        lower_edge = _trace(((point.value, point.low_seconds) for point in reversed(proven)), scales)
+        yield element("path", class_="area first", d=f"M{upper_edge}L{lower_edge}Z")
+    if proven:
+        yield _draw_line(proven, "first", scales)
+    if len(proven) < len(points):
+        last_proven_index = max(0, len(proven) - 1)
+        yield _draw_line(points[last_proven_index:], "first unproven", scales)
+
+
+def _draw_line(points: Iterable[CurvePoint], style: str, scales: _Scales) -> Markup:
+    path = _trace(((point.value, point.seconds) for point in points), scales)
+    return element("path", class_=f"line {style}", d=f"M{path}")
+
+
+def _trace(pairs: Iterable[tuple[float, float]], scales: _Scales) -> str:
+    """Turn pairs of a setting's value and a delay into the coordinates of an SVG path, such as "4 20L96 75"."""
+    return "L".join(f"{number(scales.x(value))} {number(scales.y(seconds))}" for value, seconds in pairs)
+
+
+def _draw_legend(curve: DelayCurve, points: Sequence[CurvePoint], title: str) -> Markup:
+    """Draw the title and the legend. The legend names the unproven line and the band only if the picture has them."""
+    proven = [point for point in points if not point.is_unproven]
+    names_by_style = {"first": "predicted mean"}
+    if len(proven) < len(points):
+        names_by_style["first unproven"] = "best case: beyond what was measured"
+    if len(proven) > 1:
+        names_by_style["interval"] = "80% interval" if curve.is_simulated else "calculated range"
+    return element(
         "figcaption",
         element("span", title, class_="legend"),
-        *(element("span", draw_swatch(style), name, class_="legend") for style, name in names),
+        *(element("span", draw_swatch(style), name, class_="legend") for style, name in names_by_style.items()),
     )
-    picture = element("svg", blocks(parts), class_="chart", role="img", aria_label=_describe(curve))
-    return element("figure", legend, element("div", picture, class_="curve"))
 
 
-def _draw_axes(
-    curve: DelayCurve, ticks: Iterable[tuple[float, str]], across: LogScale, up: LogScale
-) -> Iterator[Markup]:
+def _draw_delay_axis(ticks: Iterable[tuple[float, str]], scales: _Scales) -> Iterator[Markup]:
+    """Yield a horizontal grid line and a label for each tick, which is a delay in seconds with its text."""
     for seconds, label in ticks:
-        height = _percent(up(seconds))
-        yield element("line", class_="grid", x2="100%", y1=height, y2=height)
-        yield element("text", label, class_="tick value", x=-8, y=height, dy=4)
-    taken: list[float] = []
-    values = [seen.value for seen in curve.measured] + [point.value for point in curve.points]
-    for value in (curve.recommended, curve.current, *values):
-        if value > 0.0 and all(abs(across(value) - other) >= _LABEL_PERCENT for other in taken):
-            taken.append(across(value))
-            yield element("text", f"{value:g}", class_="tick time", x=_percent(taken[-1]), y="100%", dy=18)
+        y = _format_percent(scales.y(seconds))
+        yield element("line", class_="grid", x2="100%", y1=y, y2=y)
+        yield element("text", label, class_="tick value", x=-8, y=y, dy=4)
+
+
+def _draw_setting_axis(curve: DelayCurve, scales: _Scales) -> Iterator[Markup]:
+    """Yield the labels of the horizontal axis, and below them the name of the setting.
+
+    Where two labels would overlap, the more important value keeps its label. The recommended value is the most
+    important. The present value, the measured values and the other predicted values follow in this order.
+    """
+    values_by_importance = (
+        curve.recommended,
+        curve.current,
+        *(measured.value for measured in curve.measured),
+        *(point.value for point in curve.points),
+    )
+    labelled_positions: list[float] = []
+    for value in values_by_importance:
+        if value <= 0.0:
+            continue
+        x = scales.x(value)
+        has_room = all(abs(x - labelled) >= _MIN_LABEL_DISTANCE_PERCENT for labelled in labelled_positions)
+        if has_room:
+            labelled_positions.append(x)
+            yield element("text", f"{value:g}", class_="tick time", x=_format_percent(x), y="100%", dy=18)
     yield element("text", get_setting_name(curve.setting), class_="tick time", x="50%", y="100%", dy=36)
 
 
 def _draw_points(
-    curve: DelayCurve, measured: list[MeasuredDelay], across: LogScale, up: LogScale, bound: str
+    curve: DelayCurve, measurements: Sequence[MeasuredDelay], scales: _Scales, *, is_from_metrics: bool
 ) -> Iterator[Markup]:
-    """Draw all points; of those measured with one value, the latest has the label."""
-    latest = {seen.value: seen for seen in sorted(measured, key=lambda seen: seen.time)}
-    chosen = next((point for point in curve.points if 0.0 < point.value == curve.recommended), None)
-    if curve.recommended == curve.current and curve.current in latest:
-        chosen = None  # the measurement takes the place of the forecast
-    if chosen is not None:
-        word = "predicted" if curve.recommended == curve.current else "recommended"
-        is_below = chosen.value not in latest or latest[chosen.value].seconds >= chosen.seconds
-        label = f"{word}: {_format(chosen.seconds)}{' at best' if chosen.is_unproven else ''}"
-        yield _draw_point((across(chosen.value), up(chosen.seconds)), "chosen", label, label, is_below=is_below)
-    for seen in measured:
-        label = f"measured: {bound}{_format(seen.seconds)}"
+    """Yield a point for the prediction at the recommended value, and a point for each measured delay.
+
+    If several delays were measured with the same value of the setting, only the latest has a label. The others show
+    their text as a tooltip. If a measurement and the prediction are at the same value, the lower point has its label
+    below it and the upper point above it, so that the labels do not overlap.
+    """
+    in_order_of_time = sorted(measurements, key=lambda measured: measured.time)
+    latest_by_value = {measured.value: measured for measured in in_order_of_time}
+    predicted = _find_recommended_point(curve, latest_by_value)
+    if predicted is not None:
+        yield _draw_recommended_point(curve, predicted, latest_by_value.get(predicted.value), scales)
+
+    at_least = "at least " if is_from_metrics else ""
+    for measured in measurements:
+        label = f"measured: {at_least}{_format_seconds(measured.seconds)}"
+        is_latest = latest_by_value[measured.value] is measured
+        is_below_prediction = (
+            predicted is not None and predicted.value == measured.value and measured.seconds < predicted.seconds
+        )
         yield _draw_point(
-            (across(seen.value), up(seen.seconds)),
-            "late" if seen.is_late else "timely",
-            label if latest[seen.value] is seen else "",
-            f"{label} at {format_time(seen.time)}; {format_values(seen.settings)}",
-            is_below=chosen is not None and chosen.value == seen.value and seen.seconds < chosen.seconds,
+            scales.x(measured.value),
+            scales.y(measured.seconds),
+            style="late" if measured.is_late else "timely",
+            label=label if is_latest else "",
+            tooltip=f"{label} at {format_time(measured.time)}; {format_values(measured.settings)}",
+            is_label_below=is_below_prediction,
         )
 
 
-def _draw_point(place: tuple[float, float], style: str, label: str, title: str, *, is_below: bool) -> Markup:
-    x, y = map(_percent, place)
-    anchor = "start" if place[0] < _MIDDLE_PERCENT else "end"
-    text = element("text", label, x=x, y=y, dy=22 if is_below else -12, text_anchor=anchor)
-    return element("g", element("title", title), element("circle", cx=x, cy=y, r=6), text, class_=f"point {style}")
+def _find_recommended_point(curve: DelayCurve, latest_by_value: Mapping[float, MeasuredDelay]) -> CurvePoint | None:
+    """Return the predicted point at the recommended value of the setting, which the picture marks.
+
+    Return None if the operator already runs with that value and a delay was measured with it: the measurement then
+    takes the place of the prediction. Also return None if the curve has no point at that value, or the value is not
+    positive.
+    """
+    is_applied_and_measured = curve.recommended == curve.current and curve.current in latest_by_value
+    if is_applied_and_measured or curve.recommended <= 0.0:
+        return None
+    return next((point for point in curve.points if point.value == curve.recommended), None)
 
 
-def _describe(curve: DelayCurve) -> str:
-    points = (f"{_format(point.seconds)} with {format_setting(curve.setting, point.value)}" for point in curve.points)
+def _draw_recommended_point(
+    curve: DelayCurve, point: CurvePoint, measured: MeasuredDelay | None, scales: _Scales
+) -> Markup:
+    """Draw the point "recommended: 2.4 s", which says "predicted" if the operator already runs with that value.
+
+    ``measured`` is the latest measurement at the same value. The label stands below the point, unless that measurement
+    lies below the point.
+    """
+    word = "predicted" if curve.recommended == curve.current else "recommended"
+    at_best = " at best" if point.is_unproven else ""
+    label = f"{word}: {_format_seconds(point.seconds)}{at_best}"
+    return _draw_point(
+        scales.x(point.value),
+        scales.y(point.seconds),
+        style="chosen",
+        label=label,
+        tooltip=label,
+        is_label_below=measured is None or measured.seconds >= point.seconds,
+    )
+
+
+def _draw_point(
+    x_percent: float, y_percent: float, *, style: str, label: str, tooltip: str, is_label_below: bool
+) -> Markup:
+    """Draw a circle with its label. The label extends towards the middle of the picture, so that it is not cut off."""
+    x = _format_percent(x_percent)
+    y = _format_percent(y_percent)
+    anchor = "start" if x_percent < _MIDDLE_PERCENT else "end"
+    text = element("text", label, x=x, y=y, dy=22 if is_label_below else -12, text_anchor=anchor)
+    return element("g", element("title", tooltip), element("circle", cx=x, cy=y, r=6), text, class_=f"point {style}")
+
+
+def _describe_for_screen_readers(curve: DelayCurve) -> str:
+    """Return the curve as text: "Predicted operator delay by concurrency: 24 s with 1, 2.4 s with 10"."""
+    points = (
+        f"{_format_seconds(point.seconds)} with {format_setting(curve.setting, point.value)}" for point in curve.points
+    )
     return f"Predicted operator delay by {get_setting_name(curve.setting)}: {', '.join(points)}."
 
 
-def _format(seconds: float) -> str:
+def _format_seconds(seconds: float) -> str:
     return format_value(seconds, Unit.SECONDS)
 
 
-def _percent(value: float) -> str:
+def _format_percent(value: float) -> str:
     return f"{number(value)}%"

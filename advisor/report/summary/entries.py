@@ -1,4 +1,15 @@
-"""The labelled lines below a report's headline: all that a terminal shows without ``--verbose``."""
+"""The short report: the labelled entries below the headline. A terminal shows no more than these without ``--verbose``.
+
+An entry is a label with a few lines, for example:
+
+    Affected   RayCluster team-a/rc-099, RayCluster team-c/rc-098, RayCluster team-b/rc-097 and 94 more
+    Cause      workers-saturated, high confidence.
+    Evidence   reconcile workers busy: 96%; time of one reconcile, mean: 98.6 ms; longest wait in the queue: 22 s
+    Do         For the next such load, set --reconcile-concurrency from 1 to 10.
+
+The renderers drop empty paragraphs, and entries that have nothing else. So many entries are yielded here even if their
+text is "". The entries "Also" and "Earlier" are made in `advisor.report.summary.other_problems`.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -9,297 +20,368 @@ from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, get_measured_period, has_own_figures
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch, Prediction
-from advisor.model.finding import FindingCode, Question, Severity
-from advisor.model.formatting import capitalise, describe_quantity, format_instant, format_value
-from advisor.model.reason import Reason, ReasonKind
-from advisor.model.report import EpisodeReport, Report
+from advisor.model.finding import Question, Severity
+from advisor.model.formatting import capitalise, describe_quantity, format_value
+from advisor.model.incident import Incident
+from advisor.model.reason import Reason
+from advisor.model.report import Report
 from advisor.model.signal import Unit
 from advisor.model.steps import is_command, list_steps
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Bullets, Code, Entry, Line, Paragraph, Span, View
-from advisor.report.reason_wording import describe_time, name_objects
-from advisor.report.summary import action_wording as steps
-from advisor.report.summary import headline
-from advisor.report.summary.incident_wording import describe_delay, describe_incident
+from advisor.report.summary.action_wording import (
+    ActionText,
+    describe_action,
+    describe_changes,
+    describe_values,
+    make_sentence,
+    name_setting,
+)
+from advisor.report.summary.entry_parts import (
+    EXTRA_RANK,
+    IMPORTANT_RANK,
+    MAX_LISTED,
+    USEFUL_RANK,
+    describe_period,
+    find_unexplained_error,
+    make_shortened_list,
+    quote_message,
+    quote_reason,
+)
+from advisor.report.summary.headline import describe_affected, get_stuck_clusters
+from advisor.report.summary.incident_wording import describe_delay
 from advisor.report.summary.load_wording import describe_assumed, describe_headroom, describe_status
+from advisor.report.summary.other_problems import make_past_problems, make_simultaneous_problems
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 
-_LANGUAGES: Final = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
-_MAX_MESSAGE_LINES: Final = 2
-"""A longer message is run together, so that the report stays short."""
-_MAX_MESSAGE_CHARACTERS: Final = 1200
-"""A longer message would push the next step off the screen; ``--verbose`` shows all of it."""
+_LANGUAGE_BY_PATCH_KIND: Final = {
+    "helm-values": "yaml",
+    "kustomize": "yaml",
+    "configuration": "yaml",
+    "deployment-args": "json",
+}
 _FLAG: Final = re.compile(r"(--[a-z-]{1,30})")
 _MAX_EVIDENCE: Final = 3
+"""The entry "Evidence" shows at most this many figures, and at most this many pieces of evidence without a number."""
 _MAX_BUGS: Final = 2
-_MAX_LISTED: Final = 3
 _MAX_PHASES: Final = 4
-_USER_QUANTITIES: Final = ("ready_seconds_mean", "queue_wait_seconds_mean", "limiter_wait_seconds_mean")
-"""Predicted quantities, the most noticeable first."""
+_NOTICEABLE_QUANTITIES: Final = ("ready_seconds_mean", "queue_wait_seconds_mean", "limiter_wait_seconds_mean")
+"""The predicted quantities that the entry "Expect" can fall back on, beginning with the one that users notice most."""
 _ASSUMED_OPERATOR: Final = (
     "The input does not name its operator, and these flags and values are KubeRay's. For another operator, add "
     "--profile generic."
 )
-# Ranks of the entries that a terminal may leave out; it begins with the highest.
-_IMPORTANT, _USEFUL, _EXTRA = 1, 2, 3
 
 
 def make_entries(report: Report) -> Iterator[Block]:
-    """Yield impact, cause, next step, and what else is going on."""
-    step, reason = steps.describe_action(report), get_leading_reason(report)
-    yield Entry(
-        "Affected", [Paragraph(line) for line in headline.describe_affected(report) if not _is_named(line, reason)]
-    )
+    """Yield the entries of the short report in order: the problem, the action, other problems, and the input data."""
+    action = describe_action(report)
+    # The report may recommend settings although its action is something else, for example to raise a quota.
+    unmentioned_changes = "" if action.changes_settings else describe_changes(report)
+
+    yield from _make_problem(report)
+    yield from _make_action(report, action)
+    # If changes are recommended, they are shown under "Do", or beside the earlier load that they are meant for.
+    if not action.changes_settings and not unmentioned_changes:
+        yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=USEFUL_RANK)
+    room = describe_room(report.poll_loads) if report.ongoing_incident is None else ""
+    yield Entry("Room", [Paragraph(room)], rank=USEFUL_RANK)
+    incident = get_leading_incident(report)
+    if incident is not None:
+        yield _make_past_phases(incident, report.data_until)
+    yield from make_simultaneous_problems(report)
+    yield from make_past_problems(report, unmentioned_changes)
+    yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=EXTRA_RANK)
+    yield from _make_input(report)
+
+
+def _make_problem(report: Report) -> Iterator[Block]:
+    """Yield the entries on the headline's problem: who is affected, when it will be over, its cause, and known bugs.
+
+    If Kubernetes or the operator has stated the failure, "Cause" quotes that message, and no other evidence is shown.
+    """
+    reason = get_leading_reason(report)
+    affected = [line for line in describe_affected(report) if not _is_named_in_headline(line, reason)]
+    yield Entry("Affected", [Paragraph(line) for line in affected])
     incident = get_leading_incident(report)
     yield Entry("Outlook", [Paragraph("" if incident is None else describe_outlook(incident.outlook))])
-    yield Entry("Cause", _quote_reason(reason)) if reason else _make_cause(report)
-    yield Entry("Evidence", [Paragraph("" if reason else _describe_evidence(report))])
-    if error := _get_unexplained_error(report):
-        yield Entry("Error", _quote_reason(error)[1:])
+    if reason is None:
+        yield _make_cause(report)
+    else:
+        yield Entry("Cause", quote_reason(reason))
+    yield Entry("Evidence", [Paragraph(_describe_evidence(report) if reason is None else "")])
+    error = find_unexplained_error(report)
+    if error is not None:
+        yield Entry("Error", [quote_message(error)])
     yield Entry("Known bug", [Paragraph(bug.text) for bug in report.known_bugs[:_MAX_BUGS]])
-    yield Entry("Do", make_step_blocks(step), views=~View.HTML)
-    if step.changes_settings:
+
+
+def _is_named_in_headline(objects: str, reason: Reason | None) -> bool:
+    """Whether the summary of a stated failure, which is the headline, already contains the text ``objects``."""
+    return reason is not None and objects.lower() in reason.summary.lower()
+
+
+def _make_cause(report: Report) -> Entry:
+    """Return the entry with the code and confidence of the first finding, such as "hot-key, high confidence".
+
+    If no cause is proven, up to three possible causes follow. The label is "Cause", or "Finding" if the first finding
+    is no problem and no cause is suspected.
+    """
+    finding = report.findings[0]
+    confidence = "" if finding.refuses else f", {finding.confidence.value} confidence"
+    summary = finding.summary if _is_summary_shown(report) else ""
+    title = (Span(finding.code.value, "code"), f"{confidence}. {summary}".rstrip())
+    possible_causes = () if finding.severity is Severity.INFO else report.candidates[:MAX_LISTED]
+    lines: list[Line] = [(Span(cause.code.value, "code"), f": {cause.reason}") for cause in possible_causes]
+    label = "Cause" if is_cause(finding) or report.candidates else "Finding"
+    return Entry(label, [Paragraph(title), Bullets(lines)])
+
+
+def _is_summary_shown(report: Report) -> bool:
+    """Whether the entry "Cause" includes the summary of the report's first finding.
+
+    Summaries are written in the present tense, so a finding that is over goes without its summary. The exception is the
+    finding about RayClusters that are not ready. Its summary is shown at any time, unless "Affected" already lists
+    these RayClusters.
+    """
+    finding = report.findings[0]
+    if rule_for(finding.code).lists_unready_clusters:
+        return not get_stuck_clusters(report).groups
+    return finding.until is None
+
+
+def _describe_evidence(report: Report) -> str:
+    """Return the evidence for the first finding in one line: "reconcile workers busy: 96%; longest wait ...: 22 s".
+
+    If the evidence is from another time than the headline, the line begins with that time: "At 10:15:00 UTC, for 4 min,
+    when it was worst: ...". Return "" without evidence. Also return "" if the finding is about RayClusters that are not
+    ready, and "Affected" already lists their state.
+    """
+    finding = report.findings[0]
+    if rule_for(finding.code).lists_unready_clusters and get_stuck_clusters(report).groups:
+        return ""
+    text = "; ".join(_select_evidence_texts(report))
+    period = get_measured_period(report)
+    if not text or period is None or has_own_figures(report):
+        return text
+    is_from_that_period = any(other.evidence == finding.evidence for other in period.findings)
+    if is_from_that_period:
+        return f"{describe_period(report, period)}, when it was worst: {text}"
+    return text
+
+
+def _select_evidence_texts(report: Report) -> list[str]:
+    """Return the first three figures of the first finding that are not zero, and its first three other pieces of text.
+
+    A text that only repeats one of the possible causes under "Cause" is left out. So is a time that is summed over many
+    objects: it may be longer than the whole observation, which confuses readers.
+    """
+    all_evidence = wording.select_evidence(report.findings[0])
+    usable_evidence = [evidence for evidence in all_evidence if ", summed" not in evidence.text]
+    figures = [evidence.text for evidence in usable_evidence if evidence.value]
+    without_number = [evidence.text for evidence in usable_evidence if evidence.value is None]
+    possible_causes = {f"{cause.code.value}: {cause.reason}" for cause in report.candidates}
+    quotes = [text for text in without_number if text not in possible_causes]
+    return [*figures[:_MAX_EVIDENCE], *quotes[:_MAX_EVIDENCE]]
+
+
+def _make_action(report: Report, action: ActionText) -> Iterator[Block]:
+    """Yield the entry "Do", and the entries that the reader needs to carry it out.
+
+    For a change of settings these are its gain, its risk and the patch. If the report asks for a missing figure
+    instead, an entry "Then" says how to analyse that figure. A web page shows "Do" in its headline, and not here.
+    """
+    yield Entry("Do", make_step_blocks(action), views=~View.HTML)
+    if action.changes_settings:
         yield from _make_change(report)
     elif question := get_question(report):
         yield Entry("Then", [_describe_next_analysis(question)])
-    changes = steps.describe_changes(report)
-    if not (step.changes_settings or changes):  # changes stand beside the load that they are for
-        yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=_USEFUL)
-    yield Entry("Room", [Paragraph("" if report.ongoing_incident else describe_room(report.poll_loads))], rank=_USEFUL)
-    if incident is not None:
-        phases: list[Line] = [*list_past_phases(incident, report.data_until)]
-        label = "Before" if incident.until is None else "Phases"
-        yield Entry(label, _list_lines(phases[-_MAX_PHASES:], len(phases), "phases"), rank=_IMPORTANT)
-    yield from _make_others(report)
-    yield from _make_past(report, "" if step.changes_settings else changes)
-    yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=_EXTRA)
-    notes = report.source.notes
-    lines: list[Line] = [f"{note.where}: {note.message}" for note in notes[:_MAX_LISTED]]
-    yield Entry("Input", _list_lines(lines, len(notes), "notes"), rank=_IMPORTANT)
-    about = (wording.source_line(report, has_counts=False), wording.profile_line(report))
-    yield Entry("Data", [Paragraph(line, is_note=True) for line in about], views=View.BRIEF)
-    about = (wording.source_line(report), wording.profile_line(report, verbose=True))
-    yield Entry("Data", [Paragraph(line, is_note=True) for line in about], views=View.VERBOSE | View.MARKDOWN)
+
+
+def make_step_blocks(step: ActionText) -> list[Block]:
+    """Return an action's text as a paragraph, and its shell command as a block of code.
+
+    Each flag in the text, such as "--qps", is marked as one word. A browser could otherwise break the line after the
+    flag's dashes.
+    """
+    parts = tuple(Span(part, "word") if _FLAG.fullmatch(part) else part for part in _FLAG.split(step.text))
+    return [Paragraph(parts), Code(step.command, "sh")]
 
 
 def _describe_next_analysis(question: Question) -> Paragraph:
+    """Say how to give the advisor the figure that it has asked for: as new scrapes, or in a facts file."""
     if question.is_scrape:
         return Paragraph("Analyse metrics.txt in the place of the scrapes that you gave.")
     return Paragraph(("Add it to a facts file as ", Span(question.figure, "code"), ", and analyse again with --facts."))
 
 
-def make_step_blocks(step: steps.ActionText) -> list[Block]:
-    """Build the next step and its command."""
-    # A page would break a flag's line after its dashes.
-    parts = tuple(Span(part, "word") if _FLAG.fullmatch(part) else part for part in _FLAG.split(step.text))
-    return [Paragraph(parts), Code(step.command, "sh")]
-
-
-def choose_patches(patches: Sequence[Patch]) -> Sequence[Patch]:
-    """Return the preferred patches, or else the first."""
-    return [patch for patch in patches if patch.is_preferred] or patches[:1]
-
-
-def make_patch_code(patch: Patch) -> Code:
-    """Build the text of a patch."""
-    return Code(patch.text, _LANGUAGES.get(patch.kind, ""))
-
-
-def _describe_recommendation(report: Report) -> str:
-    """Give the advisory report in a line, for a terminal."""
-    standing = report.recommendation
-    # Beside a problem that is no load, "the settings suffice" would read as a denial of it.
-    is_calm = report.findings[0].severity is Severity.INFO and not report.findings[0].refuses
-    if standing is None or not any(is_calm or load.worst.is_late for load in standing.loads):
-        return ""
-    parts = (describe_status(standing), describe_headroom(standing), standing.why if standing.revision else "")
-    return " ".join(filter(None, parts))
-
-
-def _is_named(objects: str, reason: Reason | None) -> bool:
-    """Whether the headline names these objects already."""
-    return reason is not None and objects.lower() in reason.summary.lower()
-
-
-def _get_unexplained_error(report: Report) -> Reason | None:
-    """Return the message behind failing reconciles, where it is of no known kind and so does not lead."""
-    first = report.findings[0]
-    is_failing = first.code is FindingCode.ERROR_RETRIES and first.until is None and not first.is_stated
-    errors = (
-        reason for reason in report.reasons if reason.is_ongoing and reason.kind is ReasonKind.OTHER and reason.is_vague
-    )
-    return next(errors, None) if is_failing else None
-
-
-def _list_lines(lines: list[Line], total: int, noun: str) -> list[Block]:
-    omitted = total - len(lines)
-    return [*map(Paragraph, lines), Paragraph(f"Further {noun}: {omitted}." if omitted else "", is_note=True)]
-
-
-def _quote_reason(reason: Reason, time: str | None = None) -> list[Block]:
-    """Build a reason's kind and message; with a time, also its summary and objects."""
-    lines = [" ".join(line.split()) for line in reason.message.splitlines() if line.strip()]
-    message = ("\n" if len(lines) <= _MAX_MESSAGE_LINES else " ").join(lines)
-    if len(message) > _MAX_MESSAGE_CHARACTERS:
-        message = f"{message[:_MAX_MESSAGE_CHARACTERS]} [...]"
-    kind = Span(reason.kind.value, "code")
-    names = f". {name_objects(reason)}" if reason.object_count > 1 else ""
-    title = (kind, ", with this message:") if time is None else (f"{reason.summary} (", kind, f"; {time}){names}:")
-    return [Paragraph(title), Code(message, "text")]
-
-
-def _make_cause(report: Report) -> Entry:
-    """Build the first finding, or the causes that are possible."""
-    first = report.findings[0]
-    rule = rule_for(first.code)
-    # Summaries are in the present tense, except that of unready clusters, which may repeat "Affected".
-    is_shown = not headline.get_stuck_clusters(report).groups if rule.lists_unready_clusters else first.until is None
-    about = "" if first.refuses else f", {first.confidence.value} confidence"
-    title = (Span(first.code.value, "code"), f"{about}. {first.summary if is_shown else ''}".rstrip())
-    label = "Cause" if is_cause(first) or report.candidates else "Finding"
-    causes = () if first.severity is Severity.INFO else report.candidates
-    lines: list[Line] = [(Span(cause.code.value, "code"), f": {cause.reason}") for cause in causes[:_MAX_LISTED]]
-    return Entry(label, [Paragraph(title), Bullets(lines)])
-
-
-def _describe_evidence(report: Report) -> str:
-    """Join the first figures that are not zero and all quoted text, with their time if that is not the headline's."""
-    finding = report.findings[0]
-    if rule_for(finding.code).lists_unready_clusters and headline.get_stuck_clusters(report).groups:
-        return ""  # their state is listed under "Affected"
-    # Time that is summed over objects exceeds the data's length, which confuses readers.
-    known = [evidence for evidence in wording.select_evidence(finding) if ", summed" not in evidence.text]
-    figures = [evidence for evidence in known if evidence.value][:_MAX_EVIDENCE]
-    listed = {f"{cause.code.value}: {cause.reason}" for cause in report.candidates}
-    quoted = [evidence for evidence in known if evidence.value is None and evidence.text not in listed][:_MAX_EVIDENCE]
-    text = "; ".join(evidence.text for evidence in (*figures, *quoted))
-    period = get_measured_period(report)
-    is_measured = period is not None and any(other.evidence == finding.evidence for other in period.findings)
-    if text and period and is_measured and not has_own_figures(report):
-        return f"{_describe_period(report, period)}, when it was worst: {text}"
-    return text
-
-
-def _describe_period(report: Report, period: EpisodeReport) -> str:
-    window = period.episode.window
-    return headline.describe_past(window.start, window.end, report.source.window.end)
-
-
 def _make_change(report: Report) -> Iterator[Block]:
-    """Yield gain, risk and patch of the advised settings."""
+    """Yield the entries on the recommended settings: why these values, what they gain and risk, and the patch."""
     advice = report.advice
-    parts = "; of ".join(
-        f"{steps.name_setting(report, part.setting)}: {format_value(part.without_seconds, Unit.SECONDS)}"
-        for part in advice.contributions
-    )
-    yield Entry("Why", [Paragraph(advice.arithmetic)], rank=_IMPORTANT)
+    yield Entry("Why", [Paragraph(advice.arithmetic)], rank=IMPORTANT_RANK)
     yield Entry("Expect", [Paragraph(_describe_gain(report))])
-    yield Entry("Needed", [Paragraph(parts and f"Without the change of {parts}.")], rank=_EXTRA)
-    limit = Paragraph(advice.next_limit and steps.make_sentence(advice.next_limit))
-    yield Entry("Limit", [limit], rank=_IMPORTANT if is_step_back(report) else _EXTRA)
+    yield Entry("Needed", [Paragraph(_describe_contributions(report))], rank=EXTRA_RANK)
+    # When the workers are lowered because the API server is at its capacity, the limit is the reason for the change.
+    limit_rank = IMPORTANT_RANK if is_step_back(report) else EXTRA_RANK
+    limit = make_sentence(advice.next_limit) if advice.next_limit else ""
+    yield Entry("Limit", [Paragraph(limit)], rank=limit_rank)
     if risk := describe_risk(report):
-        yield Entry("Risk", [Paragraph(risk)], rank=_USEFUL)
+        yield Entry("Risk", [Paragraph(risk)], rank=USEFUL_RANK)
     if report.profile is not None and report.profile.is_assumed:
         yield Entry("Assumed", [Paragraph(_ASSUMED_OPERATOR)])
-    blocks: list[Block] = []
-    for patch in choose_patches(advice.patches):
-        title = Paragraph(patch.title, is_note=True)
-        blocks += [Code(patch.command, "sh")] if patch.command else [title, make_patch_code(patch)]
-    yield Entry("Patch", blocks, rank=_IMPORTANT)
-    if advice.upgrade is not None:  # its last action is what the upgrade needs
-        yield Entry("Note", [Paragraph(steps.make_sentence(action)) for action in advice.actions[-1:]], rank=_IMPORTANT)
-    first = report.findings[0]
-    further = [step for step in list_steps(first.next_steps) if not (first.is_stated or is_command(step))]
-    yield Entry("Then", [Paragraph(steps.make_sentence(step)) for step in further[:1]], rank=_USEFUL)
-
-
-def describe_risk(report: Report) -> str:
-    """Say what the advised settings may harm, what shows that, and how to go back; "" without such settings."""
-    if (risk := report.advice.risk) is None:
-        return ""
-    back = steps.describe_values(report, risk.rollback)
-    return f"{steps.make_sentence(risk.summary)} Watch {risk.watch}{back and '; to go back, set '}{back}."
+    yield Entry("Patch", _make_patch_blocks(advice.patches), rank=IMPORTANT_RANK)
+    if advice.upgrade is not None:
+        # When an upgrade of KubeRay is recommended, the last of `advice.actions` says what that upgrade requires.
+        yield Entry("Note", [Paragraph(make_sentence(text)) for text in advice.actions[-1:]], rank=IMPORTANT_RANK)
+    yield Entry("Then", _make_further_instruction(report), rank=USEFUL_RANK)
 
 
 def _describe_gain(report: Report) -> str:
-    """Describe the prediction that the settings were chosen for, or else the one that users notice most."""
-    by_quantity: dict[str, Prediction] = {}
-    for prediction in report.predictions:
-        by_quantity.setdefault(prediction.quantity, prediction)
-    gain = next((by_quantity[name] for name in (report.advice.goal, *_USER_QUANTITIES) if name in by_quantity), None)
-    if gain is None:
+    """Say what the recommended settings will gain, such as "Mean operator delay 24 s -> 2.4 s at best, if ...".
+
+    A simulated prediction comes with its 80% interval, and a prediction from formulas is only a range. A prediction
+    that assumes more of the API server than was ever measured is called "at best" instead, and names its condition.
+    Return "" without a suitable prediction.
+    """
+    prediction = _choose_prediction(report)
+    if prediction is None:
         return ""
-    now, then, low, high = (format_value(value, gain.unit) for value in (gain.now, gain.then, gain.low, gain.high))
-    effect = f"{then} (simulated, 80 % interval {low} to {high})"
-    effect = effect if gain.simulated else f"between {low} and {high} (a range from formulas)"
-    if gain.condition:  # simulated runs say nothing about a server that was never tried
-        effect = f"{then} at best, {gain.condition}"
-    return capitalise(f"{describe_quantity(gain.quantity)} {now} -> {effect}{describe_assumed(report.recommendation)}.")
+    before = format_value(prediction.now, prediction.unit)
+    after = format_value(prediction.then, prediction.unit)
+    low = format_value(prediction.low, prediction.unit)
+    high = format_value(prediction.high, prediction.unit)
+    if prediction.condition:
+        # The spread of simulated runs says nothing about an API server that was never tried, so no interval is given.
+        result = f"{after} at best, {prediction.condition}"
+    elif prediction.simulated:
+        result = f"{after} (simulated, 80 % interval {low} to {high})"
+    else:
+        result = f"between {low} and {high} (a range from formulas)"
+    quantity = describe_quantity(prediction.quantity)
+    return capitalise(f"{quantity} {before} -> {result}{describe_assumed(report.recommendation)}.")
 
 
-def _make_others(report: Report) -> Iterator[Block]:
-    """Yield the further reasons and findings of the headline's time."""
-    first, leading = report.findings[0], get_leading_reason(report) or _get_unexplained_error(report)
-    reasons = [reason for reason in report.reasons if reason.is_ongoing and reason is not leading]
-    for place, reason in enumerate(reasons[:_MAX_LISTED]):
-        blocks = _quote_reason(reason, describe_time(reason, report))
-        yield Entry("Also", blocks, rank=_USEFUL if place else _IMPORTANT)
-    lines: list[Line] = [
-        (f"{capitalise(headline.describe_cause(finding))} (", Span(finding.code.value, "code"), ").")
-        for finding in report.findings[1:]
-        if finding.severity is not Severity.INFO and not finding.is_stated and finding.until in (None, first.until)
+def _choose_prediction(report: Report) -> Prediction | None:
+    """Return the prediction of the quantity for which the settings were chosen.
+
+    If that quantity has no prediction, fall back on the time until ready, then the queue wait, then the limiter wait.
+    Return None if none of these is predicted.
+    """
+    for quantity in (report.advice.goal, *_NOTICEABLE_QUANTITIES):
+        for prediction in report.predictions:
+            if prediction.quantity == quantity:
+                return prediction
+    return None
+
+
+def _describe_contributions(report: Report) -> str:
+    """Show that each of several changes is needed, by the predicted time if that one change is left out.
+
+    An example is "Without the change of --reconcile-concurrency: 24 s; of --qps: 12 s." Return "" unless several
+    settings change.
+    """
+    parts = [
+        f"{name_setting(report, contribution.setting)}: {format_value(contribution.without_seconds, Unit.SECONDS)}"
+        for contribution in report.advice.contributions
     ]
-    yield Entry("Also", _list_lines(lines, len(lines) + len(reasons[_MAX_LISTED:]), "reasons"), rank=_IMPORTANT)
+    if not parts:
+        return ""
+    return f"Without the change of {'; of '.join(parts)}."
 
 
-def _make_past(report: Report, changes: str) -> Iterator[Block]:
-    """Yield the worst other incident or period, the settings advised for it, and the first reason that is over."""
-    advised = Paragraph(changes and f"For the next such load, {changes}.")
-    incidents = [incident for incident in report.incidents if incident is not get_leading_incident(report)]
-    periods = sorted(_list_other_periods(report), key=lambda period: (not period.is_verdict, -period.lost_seconds))
-    if incidents:
-        worst = max(incidents, key=lambda incident: incident.total_seconds or incident.longest_seconds)
-        more = f" Further incidents: {len(incidents) - 1}." if incidents[1:] else ""
-        described = Paragraph(describe_incident(worst, report.data_until) + more)
-        yield Entry(_label_past(report, worst.since), [described, advised], rank=_IMPORTANT)
-    elif periods:
-        label = _label_past(report, periods[0].episode.window.start)
-        yield Entry(label, [_describe_periods(report, periods), advised], rank=_IMPORTANT)
-    elif changes:
-        yield Entry("Also", [Paragraph(f"For the operator itself, {changes}.")], rank=_IMPORTANT)
-    leading = get_leading_reason(report)  # of a paste, it may be over
-    past = [reason for reason in report.reasons if not reason.is_ongoing and reason is not leading]
-    for reason in past[:1]:
-        quoted = _quote_reason(reason, describe_time(reason, report))
-        yield Entry("Earlier", [*quoted, *_list_lines([], len(past) - 1, "reasons that are over")], rank=_USEFUL)
+def describe_risk(report: Report) -> str:
+    """Say what the recommended settings may harm, which figures would show that, and how to go back.
+
+    The form is "RISK. Watch FIGURES; to go back, set --reconcile-concurrency 1." The part on going back is left out if
+    the earlier values are unknown. Return "" if the report has no risk, as when it recommends no change.
+    """
+    risk = report.advice.risk
+    if risk is None:
+        return ""
+    earlier_values = describe_values(report, risk.rollback)
+    going_back = f"; to go back, set {earlier_values}" if earlier_values else ""
+    return f"{make_sentence(risk.summary)} Watch {risk.watch}{going_back}."
 
 
-def _label_past(report: Report, start: float) -> str:
-    return "Earlier" if report.state is None or format_instant(start) < report.state.since else "Also"
+def _make_patch_blocks(patches: Sequence[Patch]) -> list[Block]:
+    """Show each chosen patch as the command that applies it, or with its title and text if there is no such command."""
+    blocks: list[Block] = []
+    for patch in choose_patches(patches):
+        if patch.command:
+            blocks.append(Code(patch.command, "sh"))
+        else:
+            blocks += [Paragraph(patch.title, is_note=True), make_patch_code(patch)]
+    return blocks
 
 
-def _describe_periods(report: Report, periods: Sequence[EpisodeReport]) -> Paragraph:
-    """Describe the first of some periods with a finding, and count the others."""
-    period, finding = periods[0], periods[0].findings[0]
-    wait = headline.describe_wait(report, is_over=True) if period.is_verdict else ""
-    cause = rule_for(finding.code).past_title or finding.title
-    text = f"{_describe_period(report, period)}, {wait}{wait and ': '}{cause} ("
-    more = f" Further periods with a finding: {len(periods) - 1}." if periods[1:] else ""
-    return Paragraph((text, Span(finding.code.value, "code"), f").{more}"))
+def choose_patches(patches: Sequence[Patch]) -> Sequence[Patch]:
+    """Return the patches that fit how the operator is installed, such as Helm values for a Helm release.
+
+    These patches are marked as preferred. If no patch is preferred, return only the first; without patches, none.
+    """
+    preferred = [patch for patch in patches if patch.is_preferred]
+    return preferred or patches[:1]
 
 
-def _list_other_periods(report: Report) -> Iterator[EpisodeReport]:
-    """Yield the periods with a cause that are over, apart from the headline's and from what is still stuck."""
-    stuck = {
-        finding.code
-        for finding in report.findings
-        if finding.until is None and (finding.is_stated or rule_for(finding.code).is_about_stuck_objects)
-    }
-    for period in report.episodes:
-        finding = period.findings[0]
-        is_headline = period.is_verdict and has_own_figures(report)
-        is_headline |= any(period.episode.window.overlap(own.since, own.last_late) for own in report.incidents)
-        is_headline |= finding.since is not None and finding.summary == report.findings[0].summary
-        is_over = period.episode.window.end < report.source.window.end
-        if is_cause(finding) and is_over and not is_headline and finding.code not in stuck:
-            yield period
+def make_patch_code(patch: Patch) -> Code:
+    """Return the text of a patch as a block of code, marked as YAML or JSON if it is one of these."""
+    return Code(patch.text, _LANGUAGE_BY_PATCH_KIND.get(patch.kind, ""))
+
+
+def _make_further_instruction(report: Report) -> list[Block]:
+    """Return a paragraph with the first thing that the first finding says to do besides changing the settings.
+
+    Commands are skipped. The list is empty if no instruction remains, or if the finding follows from a failure that
+    Kubernetes or the operator has stated.
+    """
+    finding = report.findings[0]
+    if finding.is_stated:
+        return []
+    for instruction in list_steps(finding.next_steps):
+        if not is_command(instruction):
+            return [Paragraph(make_sentence(instruction))]
+    return []
+
+
+def _describe_recommendation(report: Report) -> str:
+    """Summarise a recommendation without changes for a terminal: "Change nothing: the present settings suffice ...".
+
+    Suppose that the report is about an exceeded quota, and no load was late. "The settings suffice" would then read as
+    if the report denied the problem. So return "" unless the report found no problem at all, or some load (such as a
+    burst of jobs) was late. Also return "" if the report has no recommendation, or that has no loads.
+    """
+    recommendation = report.recommendation
+    if recommendation is None or not recommendation.loads:
+        return ""
+    first_finding = report.findings[0]
+    is_all_well = first_finding.severity is Severity.INFO and not first_finding.refuses
+    has_late_load = any(load.worst.is_late for load in recommendation.loads)
+    if not (is_all_well or has_late_load):
+        return ""
+    reason_for_last_change = recommendation.why if recommendation.revision else ""
+    sentences = (describe_status(recommendation), describe_headroom(recommendation), reason_for_last_change)
+    return " ".join(filter(None, sentences))
+
+
+def _make_past_phases(incident: Incident, now: float) -> Entry:
+    """Return the entry that lists the last four past phases of an incident, and counts the earlier ones.
+
+    A phase is a part of an incident with one cause. The label is "Before" while the incident lasts, and then "Phases".
+    """
+    phases = list_past_phases(incident, now)
+    label = "Before" if incident.until is None else "Phases"
+    return Entry(label, make_shortened_list(phases[-_MAX_PHASES:], len(phases), "phases"), rank=IMPORTANT_RANK)
+
+
+def _make_input(report: Report) -> Iterator[Block]:
+    """Yield "Input", with the first three notes on problems in reading the data, and "Data", which says what was read.
+
+    "Data" is yielded twice: in a short form for a terminal, and in full for ``--verbose`` and Markdown.
+    """
+    notes = report.source.notes
+    note_lines = [f"{note.where}: {note.message}" for note in notes[:MAX_LISTED]]
+    yield Entry("Input", make_shortened_list(note_lines, len(notes), "notes"), rank=IMPORTANT_RANK)
+    short_lines = (wording.source_line(report, has_counts=False), wording.profile_line(report))
+    yield Entry("Data", [Paragraph(line, is_note=True) for line in short_lines], views=View.BRIEF)
+    full_lines = (wording.source_line(report), wording.profile_line(report, verbose=True))
+    yield Entry("Data", [Paragraph(line, is_note=True) for line in full_lines], views=View.VERBOSE | View.MARKDOWN)

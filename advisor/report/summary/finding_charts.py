@@ -1,9 +1,16 @@
-"""The pictures of a report's first finding, each beside what is usual for this operator."""
+"""Builds the pictures that show a report's first finding: tables with bars, and curves over time.
+
+A number alone does not tell the reader whether it is high, so each picture also shows what is usual for this operator.
+For example, the table of an object that is reconciled far too often has these rows:
+
+    team-a/loop                    ##############   70%   4,200
+    usual: median of the next 9    #                 2%      31
+"""
 
 from collections.abc import Iterator, Sequence
 from functools import partial
 from statistics import median
-from typing import Final
+from typing import Final, NamedTuple
 
 from advisor.diagnosis.leading import has_own_figures
 from advisor.model.finding import FindingCode
@@ -17,10 +24,22 @@ from advisor.report.summary.headline import get_stuck_clusters
 from advisor.report.timeline_charts import draw_charts, make_charts, make_delay_charts, make_finding_charts
 
 _MAX_BARS: Final = 5
+"""A table shows only its first five bars. The bar for what is usual comes in addition to them."""
+
+
+class _Bar(NamedTuple):
+    """One row of a table with bars."""
+
+    name: Line
+    size: float  # in any unit, since the bars of a table are drawn relative to the largest
+    figures: Sequence[str]  # the cells to the right of the bar
 
 
 def make_chart_blocks(report: Report) -> Iterator[Block]:
-    """Yield the bars and curves that show the first finding, then all curves in a fold."""
+    """Yield the tables and curves that show the first finding.
+
+    If the report has samples over time, the last block has all its curves. A page shows that block folded.
+    """
     yield from _make_held_objects(report)
     if report.findings[0].code is FindingCode.HOT_KEY and has_own_figures(report):
         yield from _make_busy_objects(report)
@@ -32,50 +51,79 @@ def make_chart_blocks(report: Report) -> Iterator[Block]:
 
 
 def _make_held_objects(report: Report) -> Iterator[Block]:
-    """Yield the objects by the reason that holds them up, or by what they are seen to wait for."""
-    counts: list[tuple[Line, int]] = [
-        (Span(reason.kind.value, "code"), reason.object_count)
-        for reason in report.reasons
-        if reason.is_ongoing and not reason.is_operator
-    ]
-    counts = counts or [(group.describe_wait(), group.count) for group in get_stuck_clusters(report).groups]
-    if not counts:
+    """Yield a table that counts the objects that cannot start, and for comparison the RayClusters that are ready.
+
+    A note below the table says how long new RayClusters took to get ready, if that is known. Yield nothing if no object
+    is held up.
+    """
+    bars = _count_held_objects(report)
+    if not bars:
         return
-    bars: list[tuple[Line, float, Sequence[str]]] = [(name, count, (f"{count:,}",)) for name, count in counts]
-    ready = report.unready.total - report.unready.count
-    usual = ("RayClusters that are ready", ready, (f"{ready:,}",)) if report.unready.total else None
-    yield from _make_bars("Objects that are held up", ("reason", "", "objects"), bars, usual)
-    if start := report.figures.get("demand.ready_seconds_mean"):
-        seconds = format_value(start.value, Unit.SECONDS)
-        yield Paragraph(f"New RayClusters that got ready took {seconds} on average.", is_note=True)
+    usual = None
+    if report.unready.total:
+        ready_count = report.unready.total - report.unready.count
+        usual = _make_count_bar("RayClusters that are ready", ready_count)
+    yield from _make_bar_table("Objects that are held up", ("reason", "", "objects"), bars, usual)
+
+    time_until_ready = report.figures.get("demand.ready_seconds_mean")
+    if time_until_ready is not None:
+        duration = format_value(time_until_ready.value, Unit.SECONDS)
+        yield Paragraph(f"New RayClusters that got ready took {duration} on average.", is_note=True)
+
+
+def _count_held_objects(report: Report) -> list[_Bar]:
+    """Return a bar for each ongoing reason that Kubernetes states, such as a quota, with the number of its objects.
+
+    A failure of the operator itself gets no bar, because it holds up every object. If no reason gets a bar, the bars
+    count the stuck RayClusters by what they are seen to wait for. The list is empty if there are none of these either.
+    """
+    reasons = [reason for reason in report.reasons if reason.is_ongoing and not reason.is_operator]
+    if reasons:
+        return [_make_count_bar(Span(reason.kind.value, "code"), reason.object_count) for reason in reasons]
+    return [_make_count_bar(group.describe_wait(), group.count) for group in get_stuck_clusters(report).groups]
+
+
+def _make_count_bar(name: Line, count: int) -> _Bar:
+    return _Bar(name, count, (f"{count:,}",))
 
 
 def _make_busy_objects(report: Report) -> Iterator[Block]:
-    keys = [key for key in report.keys if key.name]
-    bars: list[tuple[Line, float, Sequence[str]]] = [
-        (Span(f"{key.namespace}/{key.name}", "code"), key.busy_share, (f"{key.busy_share:.0%}", f"{key.reconciles:,}"))
-        for key in keys
-        if key.hot_share or key.busy_share >= MIN_HOT_SHARE
-    ]
+    """Yield a table of the objects that take much of the reconcile workers' time; nothing if no object does.
+
+    An object is listed if it takes at least 10% of that time, or was found to be hot (reconciled far too often) for a
+    while. The last row shows what is usual: the median of all the report's objects except the busiest.
+    """
+    named_keys = [key for key in report.keys if key.name]
+    bars = []
+    for key in named_keys:
+        if key.hot_share or key.busy_share >= MIN_HOT_SHARE:
+            name = Span(f"{key.namespace}/{key.name}", "code")
+            bars.append(_Bar(name, key.busy_share, (f"{key.busy_share:.0%}", f"{key.reconciles:,}")))
+    if not bars:
+        return
+
     usual = None
-    if others := keys[1:]:
-        share, count = median(key.busy_share for key in others), median(key.reconciles for key in others)
-        usual = (f"usual: median of the next {len(others)}", share, (f"{share:.0%}", f"{count:,.0f}"))
-    if bars:
-        yield from _make_bars("Reconciles by object", ("object", "", "share of time", "reconciles"), bars, usual)
+    other_keys = named_keys[1:]
+    if other_keys:
+        usual_share = median(key.busy_share for key in other_keys)
+        usual_reconciles = median(key.reconciles for key in other_keys)
+        figures = (f"{usual_share:.0%}", f"{usual_reconciles:,.0f}")
+        usual = _Bar(f"usual: median of the next {len(other_keys)}", usual_share, figures)
+    yield from _make_bar_table("Reconciles by object", ("object", "", "share of time", "reconciles"), bars, usual)
 
 
-def _make_bars(
-    title: str,
-    heads: Sequence[str],
-    bars: Sequence[tuple[Line, float, Sequence[str]]],
-    usual: tuple[Line, float, Sequence[str]] | None,
-) -> Iterator[Block]:
-    """Yield a table with a bar in each row; a bar is its name, its size and its further cells."""
-    shown = [(*bar, "first") for bar in bars[:_MAX_BARS]] + ([(*usual, "usual")] if usual else [])
-    largest = max(size for _, size, _, _ in shown) or 1.0
+def _make_bar_table(title: str, heads: Sequence[str], bars: Sequence[_Bar], usual: _Bar | None) -> Iterator[Block]:
+    """Yield a heading and a table with a row for each of the first five bars, and a last row for ``usual`` if given.
+
+    The largest bar in the table has the full width.
+    """
+    styled_bars = [(bar, "first") for bar in bars[:_MAX_BARS]]
+    if usual is not None:
+        styled_bars.append((usual, "usual"))
+    largest_size = max(bar.size for bar, _ in styled_bars) or 1.0
     rows: list[Row] = [
-        (name, Chart(partial(draw_bar, size / largest, style)), *cells) for name, size, cells, style in shown
+        (bar.name, Chart(partial(draw_bar, bar.size / largest_size, style)), *bar.figures) for bar, style in styled_bars
     ]
+    figure_columns = range(2, len(heads))
     yield Heading(title)
-    yield Table(title, heads, rows, range(2, len(heads)))
+    yield Table(title, heads, rows, figure_columns)

@@ -1,4 +1,16 @@
-"""The first sentence of a report, and who is affected."""
+"""Writes the headline of a report, and the list of who is affected.
+
+The headline is about the report's first finding. It says when the problem happened, who waited, and why. Its form
+depends on what that finding follows from:
+
+- An incident, which is a time in which jobs waited too long for the operator: "At 19:31:31 UTC, for 27 s, 97
+  RayClusters waited 25 s for the operator: all reconcile workers were busy."
+- A reason that Kubernetes or the operator has stated, such as an exceeded quota. The headline is the reason's summary.
+- Only figures: "Since 19:31:31 UTC (4 min, ongoing), up to 97 RayClusters wait 5 s on average for each reconcile: all
+  reconcile workers are busy."
+
+If the problem began with a change of the settings, a sentence about that change comes first.
+"""
 
 from datetime import datetime
 from typing import Final
@@ -15,163 +27,338 @@ from advisor.model.formatting import (
     format_value,
     uncapitalise,
 )
+from advisor.model.incident import Incident
+from advisor.model.inputs.change import CausingChange
+from advisor.model.reason import Reason, State
 from advisor.model.report import Report
 from advisor.model.signal import Unit
-from advisor.model.start import UnreadyClusters
+from advisor.model.signals import KeyLoad
+from advisor.model.start import UnreadyClusters, UnreadyGroup
 from advisor.reasons.grouping import UNNAMED
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary.incident_wording import describe_incident, name_late_requests
 
-_NOTICEABLE_WAIT_SECONDS: Final = 0.5
-_NOTICEABLE_START_SECONDS: Final = 2.0
-_STANDOUT_SHARE: Final = 2.0 / 3.0
-"""With this share of the load, an object or namespace causes twice as much as all others together."""
-_MAX_GROUPS: Final = 4
-_NOTICEABLE_DEPTH: Final = 2.0
-_WAIT: Final = ".queue_wait_seconds_mean"
-_DEPTH: Final = ".depth_mean"
+_MIN_NOTICEABLE_WAIT_SECONDS: Final = 0.5
+"""The headline mentions the mean wait in a controller's queue only if that wait is at least this long."""
+_MIN_NOTICEABLE_DEPTH: Final = 2.0
+"""The headline mentions the length of a queue only if the queue has at least this many objects on average."""
+_MIN_NOTICEABLE_START_SECONDS: Final = 2.0
+"""New RayClusters are listed as affected only if they took at least this long on average to get ready."""
+_MIN_STANDOUT_SHARE: Final = 2.0 / 3.0
+"""The headline names an object or a namespace that takes at least this share of the reconcile workers' busy time.
+
+Such an object or namespace causes twice as much work as all others together.
+"""
+_MAX_LISTED_GROUPS: Final = 4
+"""Stuck RayClusters are grouped by what they wait for. This many groups get a line, and the rest are only counted."""
 
 
 def make_headline(report: Report) -> str:
-    """Say what changed, since when or when it happened, who waited, and why; in the past tense if it is over."""
-    if (change := report.change) is None:
-        return _describe_problem(report)
+    """Say when the report's main problem happened, who waited, and why; in the past tense if the problem is over.
+
+    If the problem began with a change of the settings, the headline opens with that change.
+    """
+    problem = _describe_problem(report)
+    if report.change is None:
+        return problem
+    return f"{_describe_change(report.change, report.source.window.end)} {problem}"
+
+
+def _describe_change(change: CausingChange, now: float) -> str:
+    """Say what was changed, when, and how the operator was doing before.
+
+    An example is "Concurrency changed from 8 to 1 around 10:15:00 UTC; before that the operator was OK." If the state
+    was already critical before the change, the sentence ends with "during this incident".
+    """
     what = capitalise(" and ".join(setting.describe() for setting in change.settings))
-    clock = format_clock(format_instant(change.time), report.source.window.end)
+    clock = format_clock(format_instant(change.time), now)
     if change.severity_before is Severity.CRITICAL:
-        return f"{what} around {clock}, during this incident. {_describe_problem(report)}"
-    was = "was OK" if change.severity_before is Severity.INFO else f"had only a {change.severity_before.value}"
-    return f"{what} around {clock}; before that the operator {was}. {_describe_problem(report)}"
+        return f"{what} around {clock}, during this incident."
+    if change.severity_before is Severity.INFO:
+        return f"{what} around {clock}; before that the operator was OK."
+    return f"{what} around {clock}; before that the operator had only a {change.severity_before.value}."
 
 
 def _describe_problem(report: Report) -> str:
-    first, state, end = report.findings[0], report.state, report.data_until
-    if state is None and report.timeline is not None and report.verdict:
-        return report.verdict  # a report of an earlier version, which did not record what is over
+    """Describe the report's first finding, with its time if the finding is a problem and the data has times.
+
+    The text is the first of these that the report has: a known bug when nothing else was found, the finding's incident,
+    the finding's stated reason, and the finding itself.
+    """
+    # Earlier releases did not store whether a problem is over. The right tense is then unknown, so a report that such a
+    # release has stored keeps the headline that it was stored with.
+    is_from_earlier_release = report.state is None and report.timeline is not None
+    if is_from_earlier_release and report.verdict:
+        return report.verdict
     if has_only_bug(report):
         fixed_in = report.known_bugs[0].fixed_in
-        return f"The input fits a known bug of KubeRay{f', fixed in {fixed_in}' if fixed_in else ''}."
-    if (incident := get_leading_incident(report)) is not None:
-        is_explained = incident.holders or incident.reason or not has_own_figures(report)
-        standout = "" if is_explained else _describe_standout(report, is_over=incident.until is not None)
-        return describe_incident(incident, end) + standout
+        fix = f", fixed in {fixed_in}" if fixed_in else ""
+        return f"The input fits a known bug of KubeRay{fix}."
+    incident = get_leading_incident(report)
+    if incident is not None:
+        return _describe_leading_incident(report, incident)
+
+    first_finding = report.findings[0]
     reason = get_leading_reason(report)
-    if reason is not None and reason.when:
+    if reason is None:
+        text = _describe_finding(report, first_finding)
+    elif reason.when:
+        # The reason comes from text that a user has pasted, and has its time in words instead of an exact time.
         return capitalise(f"{reason.summary} ({reason.when}).")
-    text = f"{reason.summary}." if reason else _describe_finding(report, first)
-    if state is None or not is_cause(first):
+    else:
+        text = f"{reason.summary}."
+    if report.state is None or not is_cause(first_finding):
         return capitalise(text)
+    return f"{_describe_time(report.state, report.data_until)}, {uncapitalise(text)}"
+
+
+def _describe_leading_incident(report: Report, incident: Incident) -> str:
+    """Describe an incident, and add the object or namespace that causes most of the load, if there is one.
+
+    Nothing is added if the incident already names the objects that occupy the workers, or has a stated reason. Nothing
+    is added either if the report's figures were measured during another problem.
+    """
+    text = describe_incident(incident, report.data_until)
+    if incident.holders or incident.reason or not has_own_figures(report):
+        return text
+    return text + _describe_standout(report, is_over=incident.until is not None)
+
+
+def _describe_time(state: State, now: float) -> str:
+    """Return "Since 10:15:00 UTC (4 min, ongoing)", or "At 10:15:00 UTC, for 4 min" if the problem is over."""
     since = datetime.fromisoformat(state.since).timestamp()
     if state.until is None:
-        return f"Since {format_clock(state.since, end)} ({format_age(end - since)}, ongoing), {uncapitalise(text)}"
-    return f"{describe_past(since, datetime.fromisoformat(state.until).timestamp(), end)}, {uncapitalise(text)}"
+        return f"Since {format_clock(state.since, now)} ({format_age(now - since)}, ongoing)"
+    until = datetime.fromisoformat(state.until).timestamp()
+    return describe_past(since, until, now)
 
 
 def describe_past(start: float, end: float, now: float) -> str:
-    """Say when something began and how long it took; all are Unix times."""
+    """Say when something began and how long it took, as in "At 10:15:00 UTC, for 4 min".
+
+    All arguments are Unix times. The text includes the date if ``start`` is on another day than ``now``.
+    """
     return f"At {format_clock(format_instant(start), now)}, for {format_age(end - start)}"
 
 
 def describe_cause(finding: Finding) -> str:
-    """Return a finding's title as a part of a sentence, in the past tense if it is over."""
-    return (finding.until is not None and rule_for(finding.code).past_title) or uncapitalise(finding.title)
+    """Return a finding's title as a part of a sentence, such as "all reconcile workers are busy".
+
+    A finding that is over gives its title in the past tense, if its rule has such a title.
+    """
+    if finding.until is not None:
+        past_title = rule_for(finding.code).past_title
+        if past_title:
+            return past_title
+    return uncapitalise(finding.title)
 
 
 def get_stuck_clusters(report: Report) -> UnreadyClusters:
-    """Return the RayClusters that are not ready at the end, if the first finding is about them."""
-    first = report.findings[0]
-    is_about_them = first.until is None and rule_for(first.code).is_about_stuck_objects
-    groups = tuple(group for group in report.unready.groups if is_about_them and not group.is_suspended)
+    """Return the RayClusters that are not ready at the end of the data, without those that are suspended.
+
+    The result has no groups unless the report's first finding is ongoing and is about stuck objects. Its ``total``
+    always counts all RayClusters.
+    """
+    first_finding = report.findings[0]
+    is_about_stuck_objects = first_finding.until is None and rule_for(first_finding.code).is_about_stuck_objects
+    if not is_about_stuck_objects:
+        return UnreadyClusters(total=report.unready.total, groups=())
+    groups = tuple(group for group in report.unready.groups if not group.is_suspended)
     return UnreadyClusters(total=report.unready.total, groups=groups)
 
 
 def _describe_finding(report: Report, finding: Finding) -> str:
-    cause, stuck = describe_cause(finding), get_stuck_clusters(report)
-    if stuck.groups:
-        cause = "the cause is outside of the operator" if rule_for(finding.code).lists_unready_clusters else cause
-        return f"{stuck.describe_count()} {'is' if stuck.count == 1 else 'are'} not ready: {cause}."
-    if not has_own_figures(report) or not (is_cause(finding) or report.candidates):
+    """Describe a finding that has neither an incident nor a stated reason, in the form "EFFECT: CAUSE".
+
+    The effect is the number of RayClusters that are stuck, or else the wait in the operator's queue. The text is only
+    "CAUSE" if there is no noticeable effect, if the finding is no problem, or if the report's figures were measured
+    during another problem. A further sentence may name the object or namespace that causes most of the load.
+    """
+    rule = rule_for(finding.code)
+    cause = describe_cause(finding)
+    stuck_clusters = get_stuck_clusters(report)
+    if stuck_clusters.groups:
+        if rule.lists_unready_clusters:
+            cause = "the cause is outside of the operator"
+        verb = "is" if stuck_clusters.count == 1 else "are"
+        return f"{stuck_clusters.describe_count()} {verb} not ready: {cause}."
+
+    may_be_problem = is_cause(finding) or bool(report.candidates)
+    if not (has_own_figures(report) and may_be_problem):
         return f"{cause}."
     is_over = finding.until is not None
-    wait = "" if rule_for(finding.code).has_unrelated_waits else describe_wait(report, is_over=is_over)
-    if not wait and report.candidates:
-        wait = _describe_queue(report)
-    return f"{wait}{wait and ': '}{cause}.{_describe_standout(report, is_over=is_over)}"
+    effect = "" if rule.has_unrelated_waits else describe_wait(report, is_over=is_over)
+    if not effect and report.candidates:
+        effect = _describe_queue(report)
+    sentence = f"{effect}: {cause}." if effect else f"{cause}."
+    return sentence + _describe_standout(report, is_over=is_over)
 
 
 def _describe_queue(report: Report) -> str:
-    """Say how many objects are in the longest queue, for figures without times; "" if hardly any is."""
-    depths = {
-        name.removesuffix(_DEPTH): figure.value for name, figure in report.figures.items() if name.endswith(_DEPTH)
-    }
-    longest = max(depths, key=depths.__getitem__, default=None)
-    if longest is None or report.state is not None or depths[longest] < _NOTICEABLE_DEPTH:
+    """Say how many objects are in the longest queue of the operator, as in "40 RayClusters are in the queue".
+
+    This is only for data without times, such as a file of figures. Return "" if the data has times, or if no queue has
+    at least two objects on average.
+    """
+    depths = _get_figure_by_controller(report, "depth_mean")
+    if report.state is not None or not depths:
         return ""
-    return f"{depths[longest]:,.0f} {format_kind(longest.removeprefix('controllers.'))}s are in the queue"
+    controller = max(depths, key=lambda name: depths[name])
+    if depths[controller] < _MIN_NOTICEABLE_DEPTH:
+        return ""
+    return f"{depths[controller]:,.0f} {_name_kind(controller)}s are in the queue"
 
 
 def describe_wait(report: Report, *, is_over: bool) -> str:
-    """Say how many objects wait how long in the operator's queue; "" if none waits noticeably."""
+    """Describe the wait in the operator's queue: "up to 97 RayClusters wait 5 s on average for each reconcile".
 
-    def get(controller: str, name: str) -> float:
-        figure = report.figures.get(f"{controller}.{name}")
-        return 0.0 if figure is None else figure.value
-
-    waits = {
-        name.removesuffix(_WAIT): figure.value
-        for name, figure in report.figures.items()
-        if name.endswith(_WAIT) and figure.value >= _NOTICEABLE_WAIT_SECONDS
-    }
-    if not waits:
+    Only controllers with a mean wait of at least 0.5 s count. Among these, the text is about the controller whose
+    objects have waited longest in total. Return "" if no controller has such a wait.
+    """
+    mean_waits = _get_figure_by_controller(report, "queue_wait_seconds_mean")
+    total_waits = _get_figure_by_controller(report, "waiting_key_seconds")
+    noticeable = [name for name, seconds in mean_waits.items() if seconds >= _MIN_NOTICEABLE_WAIT_SECONDS]
+    if not noticeable:
         return ""
-    worst = max(waits, key=lambda controller: (get(controller, "waiting_key_seconds"), waits[controller]))
-    count = round(get(worst, "depth_peak"))
-    who = f"{f'up to {count:,} ' if count > 1 else ''}{format_kind(worst.removeprefix('controllers.'))}s"
-    seconds = format_value(waits[worst], Unit.SECONDS)
-    return f"{who} {'waited' if is_over else 'wait'} {seconds} on average for each reconcile"
+    controller = max(noticeable, key=lambda name: (total_waits.get(name, 0.0), mean_waits[name]))
+    peak_depth = round(_get_figure_by_controller(report, "depth_peak").get(controller, 0.0))
+    how_many = f"up to {peak_depth:,} " if peak_depth > 1 else ""
+    verb = "waited" if is_over else "wait"
+    duration = format_value(mean_waits[controller], Unit.SECONDS)
+    return f"{how_many}{_name_kind(controller)}s {verb} {duration} on average for each reconcile"
+
+
+def _get_figure_by_controller(report: Report, quantity: str) -> dict[str, float]:
+    """Return one quantity for each controller that has it: "depth_mean" gives ``{"controllers.rayjob": 40.0}``."""
+    suffix = f".{quantity}"
+    return {name.removesuffix(suffix): figure.value for name, figure in report.figures.items() if name.endswith(suffix)}
+
+
+def _name_kind(controller: str) -> str:
+    """Turn "controllers.rayjob" into "RayJob"."""
+    return format_kind(controller.removeprefix("controllers."))
 
 
 def _describe_standout(report: Report, *, is_over: bool) -> str:
-    """Name the object with its writer, or the namespace, that causes most of the load, as a further sentence."""
+    """Return a sentence that names who causes most of the load, with a space before it; "" if nobody stands out.
+
+    If the first finding is about a hot object (one that is reconciled far too often), the sentence names that object.
+    Otherwise it names an object, or else a namespace, that takes at least two thirds of the workers' busy time:
+    " Namespace team-a causes 80% of the load." An object or namespace that is the only one does not stand out.
+    """
+    subject = report.findings[0].subject
+    hot_keys = [key for key in report.keys if key.hot_share and key.full_name == subject]
+    for key in hot_keys:
+        if key.name:
+            controller = format_kind(key.controller).removesuffix(" object")
+            share = f"{key.hot_share:.0%} of the {controller} controller's load"
+            return _describe_busy_object(key, share, is_over=is_over)
+    if not hot_keys and len(report.keys) > 1:
+        busiest = report.keys[0]
+        if busiest.name and busiest.busy_share >= _MIN_STANDOUT_SHARE:
+            return _describe_busy_object(busiest, f"{busiest.busy_share:.0%} of the load", is_over=is_over)
+    return _describe_busy_namespace(report, is_over=is_over)
+
+
+def _describe_busy_object(key: KeyLoad, share: str, *, is_over: bool) -> str:
+    """Return " RayCluster a/b causes SHARE; most of its changes come from WRITER.", with a space before it.
+
+    The writer is the field manager that changes the object most often. That part is left out if the writer is unknown.
+    """
     verb = "caused" if is_over else "causes"
-    first = report.findings[0]
-    hot = [key for key in report.keys if key.hot_share and first.subject == key.full_name]
-    for key in hot or report.keys[:1]:
-        if key.name and (key in hot or (key.busy_share >= _STANDOUT_SHARE and len(report.keys) > 1)):
-            kind = format_kind(key.controller)
-            own = kind.removesuffix(" object")
-            share = f"{key.hot_share:.0%} of the {own} controller's" if key in hot else f"{key.busy_share:.0%} of the"
-            writer = key.writer and f"; most of its changes {'came' if is_over else 'come'} from {key.writer}"
-            return f" {capitalise(kind)} {key.full_name} {verb} {share} load{writer}."
-    for load in report.namespaces[:1]:
-        if load.busy_share >= _STANDOUT_SHARE and len(report.namespaces) > 1:
-            return f" Namespace {load.namespace} {verb} {load.busy_share:.0%} of the load."
-    return ""
+    text = f" {capitalise(format_kind(key.controller))} {key.full_name} {verb} {share}"
+    if not key.writer:
+        return f"{text}."
+    return f"{text}; most of its changes {'came' if is_over else 'come'} from {key.writer}."
+
+
+def _describe_busy_namespace(report: Report, *, is_over: bool) -> str:
+    """Return " Namespace team-a causes 80% of the load.", with a space before it.
+
+    Return "" if no namespace takes two thirds of the workers' busy time, or if there is only one namespace.
+    """
+    if len(report.namespaces) <= 1:
+        return ""
+    busiest = report.namespaces[0]
+    if busiest.busy_share < _MIN_STANDOUT_SHARE:
+        return ""
+    verb = "caused" if is_over else "causes"
+    return f" Namespace {busiest.namespace} {verb} {busiest.busy_share:.0%} of the load."
 
 
 def describe_affected(report: Report) -> list[str]:
-    """Name the objects that are held up, or say what the first finding costs new RayClusters."""
-    if reason := get_leading_reason(report):
-        if reason.is_operator:
-            pods = name_objects(reason)
-            return ["every object that the operator manages" + (f" (it runs as {pods})" if "/" in pods else "")]
-        if reason.objects == (UNNAMED,):
-            return []
-        namespaces = {name.partition(" ")[2].partition("/")[0] for name in reason.objects if "/" in name}
-        bound = "at least " if reason.object_count > len(reason.objects) else ""
-        return [name_objects(reason) + (f", in {bound}{len(namespaces)} namespaces" if len(namespaces) > 1 else "")]
-    if (incident := get_leading_incident(report)) is not None and incident.objects:
+    """Return the lines that say who suffers from the report's first finding; an empty list if that is not known.
+
+    The lines name the first of these that the finding has: the objects of its stated reason, the objects that waited
+    longest in its incident, and the RayClusters that are stuck. Without any of these, a line may say how long new
+    RayClusters took to get ready.
+    """
+    reason = get_leading_reason(report)
+    if reason is not None:
+        return _describe_objects_of_reason(reason)
+    incident = get_leading_incident(report)
+    if incident is not None and incident.objects:
         return [name_late_requests(incident)]
-    if groups := get_stuck_clusters(report).groups:
-        lines = [
-            f"{group.describe_names()}: {group.describe_wait()} (not ready for {'up to ' * (group.count > 1)}"
-            f"{format_age(group.seconds)})"
-            for group in groups[:_MAX_GROUPS]
-        ]
-        others = sum(group.count for group in groups[_MAX_GROUPS:])
-        return [*lines, f"{others:,} more wait for something else"] if others else lines
-    ready = report.figures.get("demand.ready_seconds_mean")
-    is_slowed = is_cause(report.findings[0]) and has_own_figures(report)
-    if ready is None or ready.value < _NOTICEABLE_START_SECONDS or not is_slowed:
+    stuck_groups = get_stuck_clusters(report).groups
+    if stuck_groups:
+        return _describe_stuck_groups(stuck_groups)
+    return _describe_slow_starts(report)
+
+
+def _describe_objects_of_reason(reason: Reason) -> list[str]:
+    """Return one line with the objects that a stated failure holds up: "RayJob a/x, RayJob b/y, in 2 namespaces".
+
+    A failure of the operator itself affects "every object that the operator manages". The list is empty for a pasted
+    message that names no object.
+    """
+    objects = name_objects(reason)
+    if reason.is_operator:
+        is_pod_named = "/" in objects
+        runs_as = f" (it runs as {objects})" if is_pod_named else ""
+        return [f"every object that the operator manages{runs_as}"]
+    if reason.objects == (UNNAMED,):
         return []
-    return [f"new RayClusters, which took {format_value(ready.value, Unit.SECONDS)} on average to get ready"]
+    namespaces = {_get_namespace(subject) for subject in reason.objects if "/" in subject}
+    if len(namespaces) <= 1:
+        return [objects]
+    # A reason keeps the names of only its first few objects. The other objects may be in further namespaces.
+    at_least = "at least " if reason.object_count > len(reason.objects) else ""
+    return [f"{objects}, in {at_least}{len(namespaces)} namespaces"]
+
+
+def _get_namespace(subject: str) -> str:
+    """Return "team" for "RayJob team/a"."""
+    _, _, full_name = subject.partition(" ")
+    namespace, _, _ = full_name.partition("/")
+    return namespace
+
+
+def _describe_stuck_groups(groups: tuple[UnreadyGroup, ...]) -> list[str]:
+    """Return a line for each of the first four groups of RayClusters that wait for the same thing.
+
+    A line reads "a/x, a/y: WHAT THEY WAIT FOR (not ready for up to 12 min)". If there are more groups, a last line
+    counts their RayClusters.
+    """
+    lines = []
+    for group in groups[:_MAX_LISTED_GROUPS]:
+        up_to = "up to " if group.count > 1 else ""
+        duration = format_age(group.seconds)
+        lines.append(f"{group.describe_names()}: {group.describe_wait()} (not ready for {up_to}{duration})")
+    unlisted_count = sum(group.count for group in groups[_MAX_LISTED_GROUPS:])
+    if unlisted_count:
+        lines.append(f"{unlisted_count:,} more wait for something else")
+    return lines
+
+
+def _describe_slow_starts(report: Report) -> list[str]:
+    """Return the one line "new RayClusters, which took 25 s on average to get ready".
+
+    The list is empty if that time is unknown or under 2 s. It is also empty if the report's first finding is no
+    problem, or if the time was measured during another problem.
+    """
+    time_until_ready = report.figures.get("demand.ready_seconds_mean")
+    if time_until_ready is None or time_until_ready.value < _MIN_NOTICEABLE_START_SECONDS:
+        return []
+    if not (is_cause(report.findings[0]) and has_own_figures(report)):
+        return []
+    return [f"new RayClusters, which took {format_value(time_until_ready.value, Unit.SECONDS)} on average to get ready"]

@@ -1,4 +1,14 @@
-"""Incidents and the operator delay in words, the same for reports, pages and notices."""
+"""Puts incidents and the operator delay into words, the same for reports, pages and notices.
+
+A request is something that a user waits for the operator to do, such as starting a job or scaling a cluster up. The
+objective says how long a request may wait; a request that waits longer is late. An incident is a time in which too many
+requests are late. `describe_incident` gives, for example:
+
+    At 19:31:31 UTC, for 27 s, 97 RayClusters waited 25 s for the operator: all reconcile workers were busy.
+
+Only the watcher sees single requests. If an incident was found in metrics, nothing can be counted or named, and the
+delay is a range: "new requests waited 20 s to 45 s for the operator".
+"""
 
 from typing import Final
 
@@ -15,80 +25,127 @@ _NOUNS: Final = {
     RequestKind.SCALE_UP: "scale-up",
     RequestKind.DELETION: "deletion",
 }
-_MAX_NAMED: Final = 3
+_MAX_NAMED_KINDS: Final = 2
+_MAX_NAMED_OBJECTS: Final = 3
 _MIN_MAIN_SHARE: Final = 0.25
-"""A cause is a main one if it has this share of an incident's length, or of the time that its requests waited."""
+"""A cause is a main cause of an incident if it accounts for more than this share of the length or of the waiting."""
 
 
 def describe_incident(incident: Incident, now: float) -> str:
-    """Say when it was, who waited how long, why, which objects held up the others, and where the time went."""
+    """Say when an incident was, who waited how long, and why.
+
+    An example is "At 19:31:31 UTC, for 27 s, 97 RayClusters waited 25 s for the operator: all reconcile workers were
+    busy." An ongoing incident begins with "Since 19:31:31 UTC (4 min, ongoing)". Further sentences say which objects
+    occupied the workers and where the time went, if that is known.
+    """
     clock = format_clock(format_instant(incident.since), now)
     if incident.until is None:
-        time = f"Since {clock} ({format_age(max(now, incident.last_late) - incident.since)}, ongoing)"
+        when = f"Since {clock} ({format_age(max(now, incident.last_late) - incident.since)}, ongoing)"
     else:
-        time = f"At {clock}, for {format_age(incident.until - incident.since)}"
-    return f"{time}, {describe_impact(incident)}: {describe_cause(incident)}. {describe_account(incident)}".rstrip()
+        when = f"At {clock}, for {format_age(incident.until - incident.since)}"
+    return f"{when}, {describe_impact(incident)}: {describe_cause(incident)}. {describe_account(incident)}".rstrip()
 
 
 def describe_impact(incident: Incident) -> str:
-    """Say who waited how long, as in "60 RayJobs waited 39 s for the operator"."""
+    """Say who waited how long, as in "60 RayJobs waited 39 s for the operator".
+
+    An ongoing incident says "have waited". An incident from metrics has no counts, and says "new requests".
+    """
+    who = name_late_kinds(incident) or "new requests"
     verb = "have waited" if incident.until is None else "waited"
-    return f"{name_late_kinds(incident) or 'new requests'} {verb} {format_delay(incident)} for the operator"
+    return f"{who} {verb} {format_delay(incident)} for the operator"
 
 
 def name_late_kinds(incident: Incident) -> str:
-    """Count its late requests, as in "60 RayJobs and 2 scale-ups"; "" from metrics."""
-    if len(incident.kinds) > 2:
-        return _count(incident.request_count or 0, "request")
+    """Count the late requests of an incident by kind, as in "60 RayJobs and 2 scale-ups".
+
+    Three or more kinds are counted together, as in "65 requests". Return "" for an incident that was found in metrics,
+    which do not show single requests.
+    """
+    if len(incident.kinds) > _MAX_NAMED_KINDS:
+        return _format_count(incident.request_count or 0, "request")
     return " and ".join(count_requests(late.count, late.kind, late.category) for late in incident.kinds)
 
 
 def count_requests(count: int, kind: RequestKind, category: Category = Category.START) -> str:
-    """Count requests of one kind, as in "60 RayJobs"."""
-    return _count(count, _NOUNS[kind] if category is Category.START else category)
+    """Count requests of one kind, as in "60 RayJobs". Repairs and clean-ups are named by category: "2 repairs"."""
+    noun = _NOUNS[kind] if category is Category.START else category
+    return _format_count(count, noun)
 
 
 def format_delay(incident: Incident) -> str:
-    """Return the usual delay of its late requests; from metrics, a range."""
-    low, high = format_age(incident.delay_seconds), format_age(incident.high_seconds or incident.delay_seconds)
+    """Return the median delay of an incident's late requests, such as "39 s".
+
+    Metrics give only a range, such as "20 s to 45 s". If the median request was already waiting when it was first
+    seen, its real delay is unknown, and the text is "at least 39 s".
+    """
+    low = format_age(incident.delay_seconds)
     if incident.is_lower_bound:
         return f"at least {low}"
+    high = format_age(incident.high_seconds or incident.delay_seconds)
     return low if low == high else f"{low} to {high}"
 
 
 def describe_cause(incident: Incident) -> str:
-    """Return its cause as a part of a sentence; in the past tense once the operator serves requests again."""
-    is_over = incident.until is not None or incident.has_resumed
-    return describe_phase_cause(incident.leading_phase, is_over=is_over)
+    """Return the cause of an incident as a part of a sentence, such as "all reconcile workers are busy".
+
+    That is the present cause of an ongoing incident. For an incident that is over, it is the cause under which requests
+    waited most, in the past tense. The past tense is also used for an operator that was down and serves requests again,
+    although the incident goes on.
+    """
+    is_cause_over = incident.until is not None or incident.has_resumed
+    return describe_phase_cause(incident.leading_phase, is_over=is_cause_over)
 
 
 def describe_main_causes(incident: Incident) -> str:
-    """Name each main cause of an incident that is over, in order of time; while it lasts, only the present one.
+    """Name the main causes of an incident in order of time, as in "FIRST CAUSE; then SECOND CAUSE".
 
-    The leading cause is the one under which requests waited most. It may be a backlog that an outage has left behind,
-    and a title without the outage would then mislead.
+    Suppose that the operator was down for five minutes, and then needed ten minutes for the backlog. Requests waited
+    most during the backlog, but a title that named only the backlog would mislead. So the text names the cause with the
+    most waiting, and every other cause with more than a quarter of the incident's length or of its waiting. A cause
+    that came back later is named once.
+
+    An ongoing incident gives only its present cause.
     """
     if incident.until is None:
         return describe_cause(incident)
-    leading, phases = incident.leading_phase, incident.list_phases()
-    timed = list(zip(phases, incident.list_phase_windows(), strict=True))
-    all_waiting_seconds = sum(phase.waiting_seconds for phase in phases)
-    main: list[IncidentPhase] = []
-    for phase in phases:
-        if phase.cause is None or any(phase.has_cause_of(named) for named in main):
+    leading_phase = incident.leading_phase
+    main_phases: list[IncidentPhase] = []
+    for phase in incident.list_phases():
+        is_already_named = any(phase.has_cause_of(named) for named in main_phases)
+        if phase.cause is None or is_already_named:
             continue
-        alike = [(other, window) for other, window in timed if other.has_cause_of(phase)]
-        is_long = sum(window.seconds for _, window in alike) > _MIN_MAIN_SHARE * incident.window.seconds
-        is_costly = sum(other.waiting_seconds for other, _ in alike) > _MIN_MAIN_SHARE * all_waiting_seconds
-        if phase.has_cause_of(leading):
-            main.append(leading)
-        elif is_long or is_costly:
-            main.append(phase)
-    return "; then ".join(describe_phase_cause(phase, is_over=True) for phase in main or [leading])
+        if phase.has_cause_of(leading_phase):
+            main_phases.append(leading_phase)
+        elif _has_main_cause(phase, incident):
+            main_phases.append(phase)
+    if not main_phases:
+        main_phases = [leading_phase]
+    return "; then ".join(describe_phase_cause(phase, is_over=True) for phase in main_phases)
+
+
+def _has_main_cause(phase: IncidentPhase, incident: Incident) -> bool:
+    """Whether the cause of a phase accounts for more than a quarter of an incident's length, or of all its waiting.
+
+    All phases with the same cause count together. So two phases of 2 minutes each suffice in an incident of 10 minutes.
+    """
+    phases = incident.list_phases()
+    timed_phases = zip(phases, incident.list_phase_windows(), strict=True)
+    with_same_cause = [(other, window) for other, window in timed_phases if other.has_cause_of(phase)]
+    length_seconds = sum(window.seconds for _, window in with_same_cause)
+    waiting_seconds = sum(other.waiting_seconds for other, _ in with_same_cause)
+    all_waiting_seconds = sum(other.waiting_seconds for other in phases)
+    is_long = length_seconds > _MIN_MAIN_SHARE * incident.window.seconds
+    is_costly = waiting_seconds > _MIN_MAIN_SHARE * all_waiting_seconds
+    return is_long or is_costly
 
 
 def describe_cost(incident: Incident) -> str:
-    """Say what it cost its users, as a sentence."""
+    """Say what an incident cost its users: "The longest wait was 3 min, and all waits add up to 2 h".
+
+    The sum is not known from metrics, or if requests were already waiting when they were first seen. The text is then
+    only "The longest wait was at least 3 min."
+    """
     longest = format_age(incident.longest_seconds)
     if incident.total_seconds is None or incident.is_lower_bound:
         return f"The longest wait was at least {longest}."
@@ -96,68 +153,108 @@ def describe_cost(incident: Incident) -> str:
 
 
 def name_late_requests(incident: Incident) -> str:
-    """Name the objects that waited longest."""
-    named = incident.objects[:_MAX_NAMED]
-    rest = (incident.request_count or 0) - len(named)
-    return ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "") + count_waiting(incident)
+    """Name the three objects that waited longest in an incident, and count the other late requests.
+
+    An example is "RayJob a/b, RayJob a/c, RayJob a/d and 57 more; 12 still waiting". The last part is left out if no
+    request waits, or if the incident has an outlook, which has its own count of the waiting requests.
+    """
+    named_objects = incident.objects[:_MAX_NAMED_OBJECTS]
+    text = ", ".join(named_objects)
+    unnamed_count = (incident.request_count or 0) - len(named_objects)
+    if unnamed_count > 0:
+        text += f" and {unnamed_count:,} more"
+    return text + count_waiting(incident)
 
 
 def count_waiting(incident: Incident) -> str:
-    """Count the late requests that still wait, unless its outlook counts all that do."""
-    return f"; {incident.waiting_count:,} still waiting" if incident.waiting_count and not incident.outlook else ""
+    """Count the late requests of an incident that still wait, as the end of a sentence: "; 12 still waiting".
+
+    Return "" if none waits. Also return "" if the incident has an outlook. The outlook counts all waiting requests,
+    late or not, and two different numbers would confuse the reader.
+    """
+    if not incident.waiting_count or incident.outlook is not None:
+        return ""
+    return f"; {incident.waiting_count:,} still waiting"
 
 
 def describe_objective(objective: Objective) -> str:
-    """Write an objective out, as in "95% within 10 s, plus 0.1 s a Pod"."""
+    """Write an objective out, as in "95% within 10 s, plus 0.1 s a Pod". An allowance of 0 s a Pod is left out."""
     allowance = f", plus {objective.seconds_per_pod:g} s a Pod" if objective.seconds_per_pod else ""
     return f"{format_share(objective.ratio)} within {objective.delay_seconds:g} s{allowance}"
 
 
 def describe_delay(delay: Delay) -> str:
-    """Say how well the objective was met in a whole observation."""
-    wanted = f"The objective is {describe_objective(delay.objective)}."
+    """Say how many requests were in time during a whole observation, and then what the objective is.
+
+    Usually the first sentence is "3% of 100 requests were in time, with a median operator delay of 24.8 s." Starts,
+    repairs and clean-ups must each meet the objective. If there are several of these categories and one has missed it,
+    the sentence names the worst: "50% of 2 repairs were in time, and 99% of all requests." Metrics show no single
+    requests, so they give a share of the time: "The metrics show late requests for 92% of the time."
+    """
+    objective = f"The objective is {describe_objective(delay.objective)}."
     if delay.origin is DelayOrigin.METRICS:
         late_percent = 100.0 - _round_percent_down(delay.met_ratio)
         if not late_percent:
-            return f"The metrics show no late request. {wanted}"
-        return f"The metrics show late requests for {late_percent:g}% of the time. {wanted}"
-    share = format_share(delay.met_ratio)
-    if not delay.is_met and len(delay.categories) > 1 and (worst := delay.worst) is not None:
-        missed = f"{format_share(worst.met_ratio)} of {_count(worst.request_count, worst.category)}"
-        return f"{missed} were in time, and {share} of all requests. {wanted}"
-    requests = _count(delay.request_count or 0, "request")
+            return f"The metrics show no late request. {objective}"
+        return f"The metrics show late requests for {late_percent:g}% of the time. {objective}"
+
+    share_in_time = format_share(delay.met_ratio)
+    worst_category = delay.worst
+    has_several_categories = len(delay.categories) > 1
+    if worst_category is not None and has_several_categories and not delay.is_met:
+        worst_share = f"{format_share(worst_category.met_ratio)} of {name_counted(worst_category)}"
+        return f"{worst_share} were in time, and {share_in_time} of all requests. {objective}"
+    requests = _format_count(delay.request_count or 0, "request")
     median = format_value(delay.median_seconds or 0.0, Unit.SECONDS)
-    return f"{share} of {requests} were in time, with a median operator delay of {median}. {wanted}"
+    return f"{share_in_time} of {requests} were in time, with a median operator delay of {median}. {objective}"
 
 
 def name_holders(incident: Incident) -> str:
-    """Name the objects that occupy the workers, which are of one kind: "RayJobs a/b, a/c and a/d"."""
-    *others, last = (holder.partition(" ")[2] for holder in incident.holders)
-    kind = incident.holders[0].partition(" ")[0]
-    return f"{kind}s {', '.join(others)} and {last}" if others else f"{kind} {last}"
+    """Name the objects that occupy the reconcile workers, as in "RayJob a/b" or "RayJobs a/b, a/c and a/d".
+
+    The incident must have at least one such object. They are all of one kind, so the kind is named only once.
+    """
+    kind, _, _ = incident.holders[0].partition(" ")
+    names = [holder.partition(" ")[2] for holder in incident.holders]
+    if len(names) == 1:
+        return f"{kind} {names[0]}"
+    return f"{kind}s {', '.join(names[:-1])} and {names[-1]}"
 
 
 def describe_account(incident: Incident) -> str:
-    """Say which objects held up the others, what they did, and where the time went."""
+    """Say where the time of an incident went; "" if that is not known.
+
+    If a few objects hold up all others, the text begins with them: "RayJob a/b occupies the reconcile workers."
+    """
     if not incident.holders:
         return incident.account
-    verb = "occupied" if incident.until is not None else "occupy" if incident.holders[1:] else "occupies"
+    if incident.until is not None:
+        verb = "occupied"
+    elif len(incident.holders) > 1:
+        verb = "occupy"
+    else:
+        verb = "occupies"
     return f"{name_holders(incident)} {verb} the reconcile workers. {incident.account}".rstrip()
 
 
-def _count(count: int, noun: str) -> str:
+def _format_count(count: int, noun: str) -> str:
     return f"{count:,} {noun}{'' if count == 1 else 's'}"
 
 
 def name_counted(share: CategoryShare) -> str:
-    """Name the requests that a share is of, such as "2 repairs"."""
-    return _count(share.request_count, share.category)
+    """Count all requests of a category, late or not, as in "2 repairs"."""
+    return _format_count(share.request_count, share.category)
 
 
 def format_share(ratio: float) -> str:
-    """Round down, so that a missed objective never looks met."""
+    """Format a ratio as a percentage, rounded down to a tenth: 0.9499 gives "94.9%".
+
+    Ordinary rounding would give "95%", and a missed objective of 95% would then look met.
+    """
     return f"{_round_percent_down(ratio):g}%"
 
 
 def _round_percent_down(ratio: float) -> float:
+    # In floating point, a ratio that is exactly a number of tenths of a percent may come out slightly below that
+    # number. Without the tiny addend it would lose a whole tenth.
     return int(1000.0 * ratio + 1e-9) / 10.0

@@ -1,4 +1,13 @@
-"""The standing recommendation in words, the same for reports, pages and notices."""
+"""Puts the recommendation into words, the same for reports, pages and notices.
+
+The recommendation has the settings that the operator should run with. They are chosen for the hardest loads of the last
+two weeks. A load is work that the operator had to serve, such as a burst of 60 RayJobs. A load was late if too many of
+its requests waited longer than the objective allows. Examples of the text:
+
+    Set concurrency 1 -> 10. That meets the objective on the hardest load.
+    These settings can handle about 3 times these loads.
+    Change nothing: the present settings suffice for the 3 hardest loads.
+"""
 
 from typing import Final
 
@@ -10,69 +19,126 @@ from advisor.model.formatting import capitalise, format_setting, format_value
 from advisor.model.signal import Unit
 from advisor.report.report_wording import format_setting_changes
 
-_ASSUMED: Final = {"qps": "QPS", "cpu_cores": "the CPU limit"}
+_ASSUMED_SETTING_NAMES: Final = {"qps": "QPS", "cpu_cores": "the CPU limit"}
 
 
 def describe_status(recommendation: Recommendation) -> str:
-    """Say what a recommendation asks for, and whether that meets the objective."""
-    return " ".join(filter(None, (_describe_values(recommendation), _describe_unseen_limit(recommendation))))
+    """Say which settings to change, or why to change nothing, and whether the objective is then met.
+
+    An example is "Set concurrency 1 -> 10. That meets the objective on the hardest load." The text is never empty.
+    """
+    sentences = (_describe_what_to_set(recommendation), _describe_unseen_cpu_limit(recommendation))
+    return " ".join(filter(None, sentences))
 
 
-def _describe_unseen_limit(recommendation: Recommendation) -> str:
-    """Recall a needed CPU limit that no data shows, if a load that was late is not in time with the other values."""
-    cores, present = recommendation.needed.get("cpu_cores"), get_present_values(recommendation.advice)
-    late = (load for load in recommendation.loads if load.worst.is_late)
-    is_open = any(is_late_with(load, present) or is_doubtful_with(load, present) for load in late)
-    if cores is None or "cpu_cores" not in recommendation.assumes or not is_open:
+def _describe_unseen_cpu_limit(recommendation: Recommendation) -> str:
+    """Remind the reader to check the CPU limit, if a load needs a certain limit and the data does not show the limit.
+
+    Suppose that a late burst needed 10 workers and 2 cores. The advisor sees that the workers were raised, but cannot
+    see whether the CPU limit was raised too. If the burst is late again with the present settings, or its result is
+    doubtful, the CPU limit may be the reason. In all other cases, return "".
+    """
+    needed_cores = recommendation.needed.get("cpu_cores")
+    is_limit_unknown = "cpu_cores" in recommendation.assumes
+    if needed_cores is None or not is_limit_unknown:
         return ""
-    limit = format_setting("cpu_cores", cores)
+    present_values = get_present_values(recommendation.advice)
+    late_loads = (load for load in recommendation.loads if load.worst.is_late)
+    may_still_be_late = any(
+        is_late_with(load, present_values) or is_doubtful_with(load, present_values) for load in late_loads
+    )
+    if not may_still_be_late:
+        return ""
+    limit = format_setting("cpu_cores", needed_cores)
     return f"Check that the operator's CPU limit is at least {limit}, which the data does not show."
 
 
-def _describe_values(recommendation: Recommendation) -> str:
-    count, advice = len(recommendation.loads), recommendation.advice
-    loads = "the hardest load" if count == 1 else f"the {count} hardest loads"
-    condition = describe_assumed(recommendation)
-    condition = f" {recommendation.condition}{condition}" if recommendation.condition else condition
-    present = get_present_values(advice)
-    if recommendation.state is RecommendationState.HELD and recommendation.status is not Status.CHANGE:
+def _describe_what_to_set(recommendation: Recommendation) -> str:
+    """Say which settings to change, or else why no change is recommended.
+
+    Two reasons for waiting come before all other reasons: a finding forbids the values that the loads need, or new
+    settings still need time to show their effect on a backlog. The text then begins with "Change nothing yet".
+    """
+    if recommendation.status is Status.CHANGE:
+        return _describe_change(recommendation)
+    if recommendation.state is RecommendationState.HELD:
         needed = format_values(recommendation.needed)
         return f"Change nothing yet: the loads need {needed}, but a finding forbids that for now."
-    if recommendation.awaits_backlog and recommendation.status is not Status.CHANGE:
-        return f"Change nothing yet: {advice.concurrency.reason}."
-    was_late = any(is_late_with(load, present) for load in recommendation.loads)
-    is_untried = not was_late and recommendation.met_capacity is None
+    if recommendation.awaits_backlog:
+        return f"Change nothing yet: {recommendation.advice.concurrency.reason}."
     match recommendation.status:
-        case Status.CHANGE:
-            changes = format_setting_changes(advice)
-            steps = [*([advice.upgrade.summary] if advice.upgrade else []), *([f"set {changes}"] if changes else [])]
-            step = ", and ".join(steps) or "go back to the earlier release"
-            if is_offer(recommendation):
-                return f"No load has missed the objective. You may {step}."
-            return f"{capitalise(step)}. {_describe_effect(recommendation, loads + condition)}".strip()
         case Status.SUFFICES:
-            is_measured = all(is_served_with(load, present) for load in recommendation.loads)
-            verdict = f"suffice for {loads}" if is_measured else f"are expected to suffice for {loads}{condition}"
-            return f"Change nothing: the present settings {verdict}."
-        case Status.NEAREST if is_untried:
-            return (
-                f"Change nothing yet: the present settings may still miss the objective on {loads}. "
-                "The next such load will show whether a further step is safe."
-            )
+            return _describe_sufficient_settings(recommendation)
         case Status.NEAREST:
-            limit = advice.next_limit or f"Keep the concurrency: {advice.concurrency.reason}."
-            reachable = _describe_reachable(recommendation)
-            is_measured = recommendation.state is not RecommendationState.LATE
-            others = "no others do better" if is_measured else "nothing shows that others do better"
-            return f"The present settings miss the objective, but {others} on {loads}{reachable}. {limit}"
+            return _describe_missed_objective(recommendation)
         case Status.PENDING:
-            reason = next((knob.reason for _, knob in advice.knobs() if knob.should_change), "a load goes on")
+            reasons = (knob.reason for _, knob in recommendation.advice.knobs() if knob.should_change)
+            reason = next(reasons, "a load goes on")
             return f"A setting is too low, but no value can be recommended yet: {reason}."
         case Status.UNKNOWN:
-            return _explain_unknown(recommendation)
+            return _explain_unknown_status(recommendation)
 
 
-def _explain_unknown(recommendation: Recommendation) -> str:
+def _describe_change(recommendation: Recommendation) -> str:
+    """Tell the reader what to change, and what that will do for the objective.
+
+    The change is an upgrade of KubeRay, new values, or both. A recommendation with neither is to go back to the earlier
+    release. An optional change reads "No load has missed the objective. You may set concurrency 1 -> 4."
+    """
+    advice = recommendation.advice
+    parts = []
+    if advice.upgrade is not None:
+        parts.append(advice.upgrade.summary)
+    setting_changes = format_setting_changes(advice)
+    if setting_changes:
+        parts.append(f"set {setting_changes}")
+    change = ", and ".join(parts) if parts else "go back to the earlier release"
+    if is_offer(recommendation):
+        return f"No load has missed the objective. You may {change}."
+    return f"{capitalise(change)}. {_describe_effect(recommendation)}".strip()
+
+
+def _describe_sufficient_settings(recommendation: Recommendation) -> str:
+    """Say that the present settings "suffice", if every load was seen to be in time with them or with lower settings.
+
+    If that is only predicted for some load, the settings "are expected to suffice", and the sentence ends with the
+    conditions of the prediction.
+    """
+    present_values = get_present_values(recommendation.advice)
+    loads = _name_loads(recommendation)
+    if all(is_served_with(load, present_values) for load in recommendation.loads):
+        return f"Change nothing: the present settings suffice for {loads}."
+    conditions = _describe_conditions(recommendation)
+    return f"Change nothing: the present settings are expected to suffice for {loads}{conditions}."
+
+
+def _describe_missed_objective(recommendation: Recommendation) -> str:
+    """Say that the present settings do not meet the objective, although no better settings are known.
+
+    The miss is only a prediction as long as no load has been late with these settings, and no load has reached the API
+    server's capacity. The text then says that the settings "may still miss" the objective, and that the next load will
+    tell. Otherwise the text states the miss, and says what limits the operator.
+    """
+    advice = recommendation.advice
+    present_values = get_present_values(advice)
+    loads = _name_loads(recommendation)
+    was_late = any(is_late_with(load, present_values) for load in recommendation.loads)
+    if not was_late and recommendation.met_capacity is None:
+        return (
+            f"Change nothing yet: the present settings may still miss the objective on {loads}. "
+            "The next such load will show whether a further step is safe."
+        )
+    if recommendation.state is RecommendationState.LATE:
+        other_settings = "nothing shows that others do better"
+    else:
+        other_settings = "no others do better"
+    remaining_delay = _describe_remaining_delay(recommendation)
+    limit = advice.next_limit or f"Keep the concurrency: {advice.concurrency.reason}."
+    return f"The present settings miss the objective, but {other_settings} on {loads}{remaining_delay}. {limit}"
+
+
+def _explain_unknown_status(recommendation: Recommendation) -> str:
+    """Say why the data cannot tell whether the present settings suffice, for example because it has no load yet."""
     if recommendation.meets_objective is False:
         return "The present settings miss the objective, and the data leaves open whether one of them is the reason."
     if recommendation.state is RecommendationState.LATE:
@@ -90,41 +156,91 @@ def _explain_unknown(recommendation: Recommendation) -> str:
     )
 
 
-def _describe_effect(recommendation: Recommendation, loads: str) -> str:
-    """Say what the new values do for the objective, as far as there is evidence."""
+def _describe_effect(recommendation: Recommendation) -> str:
+    """Say whether the recommended values meet the objective, as in "That meets the objective on the hardest load".
+
+    Values for a backlog that still lasts promise nothing; the text says that their result decides the next step. A
+    prediction that holds only under a condition, such as "if writes stay at 30 ms", is called unproven. Return "" if
+    there is neither evidence nor such a prediction.
+    """
     if recommendation.is_provisional:
         return "That is a step for the present work. Its result decides the next, within three minutes of the rollout."
+    loads = _name_loads(recommendation) + _describe_conditions(recommendation)
     if recommendation.meets_objective is None:
         return f"That is unproven, but should meet the objective on {loads}." if recommendation.condition else ""
     if recommendation.meets_objective:
         return f"That meets the objective on {loads}."
     limit = recommendation.advice.next_limit
-    return f"That is not expected to meet the objective{_describe_reachable(recommendation)}. {limit}"
+    return f"That is not expected to meet the objective{_describe_remaining_delay(recommendation)}. {limit}"
 
 
-def _describe_reachable(recommendation: Recommendation) -> str:
-    """Give the delay of the loads that stay late, as the end of a sentence."""
-    late = (load for load in recommendation.loads if load.meets_objective is False)
-    seconds = max((load.then_seconds or 0.0 for load in late), default=0.0)
-    return f": the mean operator delay would still be about {format_value(seconds, Unit.SECONDS)}" if seconds else ""
+def _name_loads(recommendation: Recommendation) -> str:
+    count = len(recommendation.loads)
+    return "the hardest load" if count == 1 else f"the {count} hardest loads"
+
+
+def _describe_conditions(recommendation: Recommendation) -> str:
+    """Return what a prediction depends on, as the end of a sentence; "" if it depends on nothing.
+
+    An example is " if writes stay at 30 ms, unless the CPU limit (unknown) is too low".
+    """
+    assumed = describe_assumed(recommendation)
+    if recommendation.condition:
+        return f" {recommendation.condition}{assumed}"
+    return assumed
+
+
+def _describe_remaining_delay(recommendation: Recommendation) -> str:
+    """Return ": the mean operator delay would still be about 40 s", as the end of a sentence.
+
+    The number is the longest predicted delay among the loads that stay late with the recommended settings. Return "" if
+    no such load has a prediction.
+    """
+    late_loads = (load for load in recommendation.loads if load.meets_objective is False)
+    seconds = max((load.then_seconds or 0.0 for load in late_loads), default=0.0)
+    if not seconds:
+        return ""
+    return f": the mean operator delay would still be about {format_value(seconds, Unit.SECONDS)}"
 
 
 def is_offer(recommendation: Recommendation) -> bool:
-    """Whether it proposes other values, although no load has missed the objective."""
-    loads, present = recommendation.loads, get_present_values(recommendation.advice)
-    is_in_time = recommendation.meets_objective or (loads and all(is_served_with(load, present) for load in loads))
-    is_needed = recommendation.needed or not is_in_time or recommendation.advice.memory_bytes.moves
-    return recommendation.status is Status.CHANGE and not is_needed
+    """Whether the recommended change is optional: it would save time, but no load has missed the objective.
+
+    A change is not optional if a load was found to need other values, if the memory limit has to change, or if nothing
+    shows that the loads are in time. A recommendation that changes nothing is no offer either.
+    """
+    if recommendation.status is not Status.CHANGE:
+        return False
+    if recommendation.needed or recommendation.advice.memory_bytes.moves:
+        return False
+    if recommendation.meets_objective:
+        return True
+    if not recommendation.loads:
+        return False
+    present_values = get_present_values(recommendation.advice)
+    return all(is_served_with(load, present_values) for load in recommendation.loads)
 
 
 def describe_assumed(recommendation: Recommendation | None) -> str:
-    """Name the unknown settings on which a prediction rests, as the end of its sentence; "" without any."""
-    names = [text for name, text in _ASSUMED.items() if recommendation is not None and name in recommendation.assumes]
-    return f", unless {' or '.join(names)} (unknown) is too low" if names else ""
+    """Return ", unless the CPU limit (unknown) is too low", as the end of a sentence with a prediction.
+
+    If the data does not show the QPS or the CPU limit, the prediction assumes that this setting does not slow the
+    operator down, and the reader has to be told. Return "" if nothing is assumed, or without a recommendation.
+    """
+    if recommendation is None:
+        return ""
+    names = [name for setting, name in _ASSUMED_SETTING_NAMES.items() if setting in recommendation.assumes]
+    if not names:
+        return ""
+    return f", unless {' or '.join(names)} (unknown) is too low"
 
 
 def describe_headroom(recommendation: Recommendation) -> str:
-    """Say how much more load the recommended settings will bear; "" if that is not known."""
+    """Say how far the loads may grow with the recommended settings: "... can handle about 3 times these loads".
+
+    A factor of 1 or less gives a warning that there may be no room. Return "" if the factor is unknown, or if the
+    settings are not known to meet the objective.
+    """
     factor = recommendation.headroom
     if factor is None or not recommendation.meets_objective:
         return ""
@@ -135,5 +251,5 @@ def describe_headroom(recommendation: Recommendation) -> str:
 
 
 def describe_standing(recommendation: Recommendation) -> str:
-    """Say since when a recommendation stands, and why it last changed."""
+    """Say when the recommendation last changed, and why: "Unchanged since 2026-01-31 09:15 UTC. REASON"."""
     return f"Unchanged since {format_time(recommendation.since)}. {recommendation.why}"

@@ -1,4 +1,12 @@
-"""The step that each phase of a report's incidents keeps."""
+"""Stores an action in each phase of a report's incidents, where pages and notices read it.
+
+A phase is a part of an incident that has one cause and one set of settings. The action is the line "Do" of a report.
+Each analysis writes its action into the present phase, so a past phase shows what was advised last during that phase.
+
+Suppose that the workers are saturated from 10:00, and the action is "Set --reconcile-concurrency from 1 to 10." At
+10:05 a webhook begins to refuse all Pods, which starts a second phase. The second phase gets the action of the new
+report, which is about the webhook. The first phase keeps its sentence about the concurrency.
+"""
 
 from msgspec.structs import replace
 
@@ -11,27 +19,49 @@ from advisor.report.summary.action_wording import ActionText, describe_action, m
 
 
 def add_phase_actions(report: Report) -> Report:
-    """Return a report whose present phase has its next step. Past phases keep theirs, or get that of their finding."""
+    """Return the report with an action (the line "Do") stored in the phases of its incidents.
+
+    While requests wait, the present phase gets the report's action. Any other phase keeps the action that it already
+    has. A phase without an action gets the report's action if the report is about that phase, and otherwise the first
+    instruction of the phase's own finding.
+    """
     return replace(report, incidents=tuple(_add_to_incident(incident, report) for incident in report.incidents))
 
 
 def _add_to_incident(incident: Incident, report: Report) -> Incident:
-    # An incident stays open for a calm time after its last late request. The report may then be about the fixed
-    # operator, and its step must not replace the one that was shown while requests waited.
-    is_waiting = incident.waiting_count > 0 or incident.last_late >= report.source.window.end
-
-    def add_step(phase: IncidentPhase) -> IncidentPhase:
-        is_present = phase is incident.leading_phase and incident.until is None
-        if phase.next_step and not (is_present and is_waiting):
-            return phase
-        is_leading = phase is incident.leading_phase and incident is get_leading_incident(report)
-        step = describe_action(report) if is_present or is_leading else _get_own_step(phase)
-        return replace(phase, next_step=step.text, command=step.command)
-
-    return replace(incident, phases=tuple(map(add_step, incident.phases)))
+    return replace(incident, phases=tuple(_add_to_phase(phase, incident, report) for phase in incident.phases))
 
 
-def _get_own_step(phase: IncidentPhase) -> ActionText:
-    steps = list(filter(None, list_steps(() if phase.finding is None else phase.finding.next_steps)))
-    text = next((make_sentence(step) for step in steps if not is_command(step)), "")
-    return ActionText(text, next(filter(is_command, steps), ""))
+def _add_to_phase(phase: IncidentPhase, incident: Incident, report: Report) -> IncidentPhase:
+    is_leading_phase = phase is incident.leading_phase
+    is_present_phase = is_leading_phase and incident.until is None
+    # An incident stays open for at least 80 s after its last late request. A report of that time may already describe
+    # the fixed operator. Its action must not replace the action that was shown while requests waited.
+    are_requests_waiting = incident.waiting_count > 0 or incident.last_late >= report.source.window.end
+    may_replace_action = is_present_phase and are_requests_waiting
+    if phase.next_step and not may_replace_action:
+        return phase
+
+    is_subject_of_report = is_leading_phase and incident is get_leading_incident(report)
+    if is_present_phase or is_subject_of_report:
+        action = describe_action(report)
+    else:
+        action = _make_action_from_finding(phase)
+    return replace(phase, next_step=action.text, command=action.command)
+
+
+def _make_action_from_finding(phase: IncidentPhase) -> ActionText:
+    """Return the first sentence and the first command among the instructions of a phase's finding.
+
+    Either is "" if the finding has none, and both are "" for a phase without a finding. Instructions that only point to
+    the recommendation, such as "raise concurrency as advised", are skipped.
+    """
+    if phase.finding is None:
+        return ActionText("")
+    instructions = [instruction for instruction in list_steps(phase.finding.next_steps) if instruction]
+    sentences = [instruction for instruction in instructions if not is_command(instruction)]
+    commands = [instruction for instruction in instructions if is_command(instruction)]
+    return ActionText(
+        text=make_sentence(sentences[0]) if sentences else "",
+        command=commands[0] if commands else "",
+    )

@@ -1,4 +1,15 @@
-"""The phases of an incident and its outlook in words."""
+"""Puts the phases of an incident, and its outlook, into words.
+
+A phase is a part of an incident that has one cause and one set of settings. A past phase reads:
+
+    11:33:05 UTC, for 6 min: all reconcile workers were busy
+
+The outlook says how the backlog of an ongoing incident develops. It counts requests, such as the start of a job, if the
+watcher measures them. Metrics show no requests, so an outlook from metrics counts the objects in the operator's queue:
+
+    120 requests wait; 40 a minute are served and 10 arrive, so it clears in about 4 minutes.
+    120 objects wait; that is 30 fewer each minute, so it clears in about 4 minutes.
+"""
 
 from collections.abc import Iterable
 from typing import Final
@@ -7,89 +18,151 @@ from advisor.diagnosis.engine import rule_for
 from advisor.model.formatting import format_age, format_clock, format_instant, uncapitalise
 from advisor.model.incident import Incident
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
+from advisor.model.signal import Window
 
 _MINUTE_SECONDS: Final = 60.0
 _MAX_MINUTES: Final = 120
+"""The time until a backlog clears is given in minutes up to this number. A longer time is given in hours or days."""
 
 
 def describe_phase_cause(phase: IncidentPhase, *, is_over: bool) -> str:
-    """Return the cause of a phase as a part of a sentence."""
+    """Return the cause of a phase of an incident as a part of a sentence, such as "all reconcile workers are busy".
+
+    If Kubernetes or the operator has stated a reason, the text is that reason. Otherwise it is the title of the
+    finding, in the past tense if ``is_over``. A phase without a known cause gives "the cause is not proven". An ongoing
+    phase that has just begun with a rollout says instead that the effect of the new settings is not known yet.
+    """
     if phase.is_new_rollout and not is_over:
         return "new settings were rolled out, and their effect is not known yet"
     if phase.cause is None:
         return "the cause is not proven"
+    if phase.reason:
+        return uncapitalise(phase.reason)
     rule = rule_for(phase.cause)
-    return uncapitalise(phase.reason or (is_over and rule.past_title) or rule.title)
+    if is_over and rule.past_title:
+        return uncapitalise(rule.past_title)
+    return uncapitalise(rule.title)
 
 
 def list_past_phases(incident: Incident, now: float) -> list[str]:
-    """Describe each phase that is over, as in "11:33 UTC, for 6 min: all reconcile workers were busy"."""
-    phases = list(zip(incident.phases, incident.list_phase_windows(), strict=False))
-    if len(phases) == 1:
+    """Describe each phase of an incident that is over: "11:33:05 UTC, for 6 min: all reconcile workers were busy".
+
+    The last phase of an ongoing incident is not over, and is left out. An incident with a single phase gives an empty
+    list even when it is over, because the description of the incident already says the same.
+    """
+    timed_phases = list(zip(incident.phases, incident.list_phase_windows(), strict=False))
+    if len(timed_phases) == 1:
         return []
-    return [
-        f"{format_clock(format_instant(window.start), now)}, for {format_age(window.seconds)}"
-        f"{', after a rollout' * phase.is_rollout}: {describe_phase_cause(phase, is_over=True)}"
-        for phase, window in (phases[:-1] if incident.until is None else phases)
-    ]
+    if incident.until is None:
+        timed_phases = timed_phases[:-1]
+    return [_describe_past_phase(phase, window, now) for phase, window in timed_phases]
+
+
+def _describe_past_phase(phase: IncidentPhase, window: Window, now: float) -> str:
+    clock = format_clock(format_instant(window.start), now)
+    after_rollout = ", after a rollout" if phase.is_rollout else ""
+    return f"{clock}, for {format_age(window.seconds)}{after_rollout}: {describe_phase_cause(phase, is_over=True)}"
 
 
 def join_phases(phases: Iterable[str]) -> str:
-    """Join the descriptions of some phases into a sentence; "" without any."""
-    return f"Phases: {text}." if (text := "; ".join(phases)) else ""
+    """Join the descriptions of some phases into the sentence "Phases: FIRST; SECOND."; "" without any."""
+    text = "; ".join(phases)
+    return f"Phases: {text}." if text else ""
 
 
 def describe_outlook(outlook: Outlook | None) -> str:
-    """Say how many wait, how fast they are served, and when that will be over; "" if it is not known."""
+    """Say how many requests wait for the operator, how fast they are served, and when the backlog will be gone.
+
+    An example is "120 requests wait; 40 a minute are served and 10 arrive, so it clears in about 4 minutes." While the
+    operator is down or retries failed writes, the text gives neither rates nor an end.
+
+    Return "" without an outlook. Also return "" if the operator is down and only its metrics are known, since a stopped
+    operator does not report its queue.
+    """
     if outlook is None:
         return ""
-    count = outlook.waiting_count
-    noun = "request" if outlook.counts_requests else "object"
-    waiting = f"{count:,} {noun}{' waits' if count == 1 else 's wait'}"
+    waiting = _describe_waiting_count(outlook)
     if outlook.trend is BacklogTrend.STOPPED:
-        return f"{waiting}, and none is served until the operator runs." if outlook.counts_requests else ""
+        if not outlook.counts_requests:
+            return ""
+        return f"{waiting}, and none is served until the operator runs."
     if outlook.trend is BacklogTrend.AWAITS_RETRIES:
         return f"{waiting}. Failed writes are retried after ever longer pauses, so no end can be estimated."
-    if outlook.status_count and count > 1:
+    if outlook.status_count and outlook.waiting_count > 1:
         waiting += f", {outlook.status_count:,} of them only for their status"
     trend = f"{waiting}; {_describe_rates(outlook)}, so {_describe_trend(outlook)}."
     return " ".join(filter(None, (trend, _describe_rollout(outlook), _describe_starved(outlook))))
 
 
+def _describe_waiting_count(outlook: Outlook) -> str:
+    """Return "120 requests wait" or "1 request waits". An outlook from metrics says "objects" instead of "requests"."""
+    noun = "request" if outlook.counts_requests else "object"
+    if outlook.waiting_count == 1:
+        return f"1 {noun} waits"
+    return f"{outlook.waiting_count:,} {noun}s wait"
+
+
 def _describe_rollout(outlook: Outlook) -> str:
+    """Compare the rates around a recent rollout: "Before the rollout 10 a minute were served, and 40 since".
+
+    Return "" if the outlook has no rate from before a rollout.
+    """
     if outlook.served_before_per_minute is None:
         return ""
-    what = "served" if outlook.counts_requests else "reconciled"
-    before, after = _format_rate(outlook.served_before_per_minute), _format_rate(outlook.served_per_minute)
-    return f"Before the rollout {before} a minute were {what}, and {after} since."
+    verb = "served" if outlook.counts_requests else "reconciled"
+    rate_before = _format_rate(outlook.served_before_per_minute)
+    rate_since = _format_rate(outlook.served_per_minute)
+    return f"Before the rollout {rate_before} a minute were {verb}, and {rate_since} since."
 
 
 def _describe_starved(outlook: Outlook) -> str:
+    """Say how many waiting objects have not been reconciled since the operator restarted, and what helps; "" if none.
+
+    A restarted operator gives all existing objects the lowest priority. While new work keeps the workers busy, the
+    objects that were already waiting are therefore never reached.
+    """
     if outlook.starved_since is None:
         return ""
-    since = format_clock(format_instant(outlook.starved_since), outlook.time)
+    restart_clock = format_clock(format_instant(outlook.starved_since), outlook.time)
+    verb = "has" if outlook.starved_count == 1 else "have"
     return (
-        f"{outlook.starved_count:,} of them {'has' if outlook.starved_count == 1 else 'have'} had no turn since the "
-        f"restart at {since}, which gave all waiting objects the lowest priority. They get one when the operator "
-        "serves more than arrives, or when you change an annotation of their RayCluster."
+        f"{outlook.starved_count:,} of them {verb} had no turn since the "
+        f"restart at {restart_clock}, which gave all waiting objects the lowest priority. They get one when the "
+        "operator serves more than arrives, or when you change an annotation of their RayCluster."
     )
 
 
 def _describe_rates(outlook: Outlook) -> str:
-    served, arriving = outlook.served_per_minute, outlook.arriving_per_minute
+    """Return "40 a minute are served and 10 arrive".
+
+    An outlook from metrics gives only the difference of the two rates: "that is 30 fewer each minute".
+    """
+    served = outlook.served_per_minute
+    arriving = outlook.arriving_per_minute
     if outlook.counts_requests:
         return f"{_format_rate(served)} a minute are served and {_format_rate(arriving)} arrive"
-    return f"that is {_format_rate(abs(served - arriving))} {'fewer' if served > arriving else 'more'} each minute"
+    direction = "fewer" if served > arriving else "more"
+    return f"that is {_format_rate(abs(served - arriving))} {direction} each minute"
 
 
 def _describe_trend(outlook: Outlook) -> str:
+    """Return "it clears in about 4 minutes", "the backlog grows", or else "no end is in sight yet".
+
+    The time is rounded to whole minutes, and is never less than one minute. Beyond two hours it is in hours or days.
+    """
     if outlook.clears_at is None:
         return "the backlog grows" if outlook.trend is BacklogTrend.GROWS else "no end is in sight yet"
     seconds = outlook.clears_at - outlook.time
-    minutes = max(1, round(seconds / _MINUTE_SECONDS))
-    length = format_age(seconds) if minutes > _MAX_MINUTES else f"{minutes} minute{'s' * (minutes > 1)}"
-    return f"it clears in about {length}"
+    minutes = round(seconds / _MINUTE_SECONDS)
+    if minutes <= 1:
+        duration = "1 minute"
+    elif minutes <= _MAX_MINUTES:
+        duration = f"{minutes} minutes"
+    else:
+        duration = format_age(seconds)
+    return f"it clears in about {duration}"
 
 
 def _format_rate(per_minute: float) -> str:
+    """Format a rate as a whole number. A rate below 1 keeps one digit, so that 0.3 does not read as 0."""
     return f"{per_minute:,.0f}" if per_minute >= 1.0 else f"{per_minute:.1g}"

@@ -1,0 +1,98 @@
+"""Building blocks that several entries of the short report share. An entry is a label, such as "Cause", with its lines.
+
+For example, `quote_reason` gives the lines of an entry that quotes a failure:
+
+    Cause   quota-exceeded, with this message:
+            pods "a-head" is forbidden: exceeded quota: compute
+"""
+
+from collections.abc import Sequence
+from typing import Final
+
+from advisor.model.finding import FindingCode
+from advisor.model.reason import Reason, ReasonKind
+from advisor.model.report import EpisodeReport, Report
+from advisor.report.document_model import Block, Code, Line, Paragraph, Span
+from advisor.report.reason_wording import name_objects
+from advisor.report.summary.headline import describe_past
+
+# If the short report has too many lines for a terminal, it leaves out entries by their rank: first the extra entries,
+# then the useful ones, and then the important ones. An entry without a rank is always shown.
+IMPORTANT_RANK: Final = 1
+USEFUL_RANK: Final = 2
+EXTRA_RANK: Final = 3
+
+MAX_LISTED: Final = 3
+"""The short report shows at most this many possible causes, further reasons, or notes on the input."""
+_MAX_MESSAGE_LINES: Final = 2
+"""A quoted message keeps its line breaks if it has at most this many lines. A longer message is joined into one line,
+so that the report stays short."""
+_MAX_MESSAGE_CHARACTERS: Final = 1200
+"""A quoted message is cut after this many characters, or it would push the line "Do" off the screen. ``--verbose``
+shows the whole message."""
+
+
+def make_shortened_list(lines: Sequence[Line], total_count: int, noun: str) -> list[Block]:
+    """Return a paragraph for each line, and a note on how many of ``total_count`` items are not among the lines.
+
+    Three lines of five notes end with "Further notes: 2." If nothing is left out, the note is empty, and is not shown.
+    """
+    omitted_count = total_count - len(lines)
+    note = f"Further {noun}: {omitted_count}." if omitted_count else ""
+    return [*map(Paragraph, lines), Paragraph(note, is_note=True)]
+
+
+def quote_reason(reason: Reason) -> list[Block]:
+    """Return the line "KIND, with this message:" and the message, for the reason that the headline is about.
+
+    A reason is a failure that Kubernetes or the operator has stated. The headline already gives its summary and time.
+    """
+    return [Paragraph((Span(reason.kind.value, "code"), ", with this message:")), quote_message(reason)]
+
+
+def quote_other_reason(reason: Reason, time: str) -> list[Block]:
+    """Return the line "SUMMARY (KIND; TIME):" and the message, for a stated failure that the headline is not about.
+
+    If the failure holds up more than one object, the line also names the first of these objects.
+    """
+    objects = f". {name_objects(reason)}" if reason.object_count > 1 else ""
+    title = (f"{reason.summary} (", Span(reason.kind.value, "code"), f"; {time}){objects}:")
+    return [Paragraph(title), quote_message(reason)]
+
+
+def quote_message(reason: Reason) -> Code:
+    """Return the message of a stated failure, without empty lines and repeated spaces.
+
+    A message of more than two lines is joined into one line. A message of more than 1,200 characters is cut there, and
+    ends with "[...]".
+    """
+    lines = [" ".join(line.split()) for line in reason.message.splitlines() if line.strip()]
+    separator = "\n" if len(lines) <= _MAX_MESSAGE_LINES else " "
+    message = separator.join(lines)
+    if len(message) > _MAX_MESSAGE_CHARACTERS:
+        message = f"{message[:_MAX_MESSAGE_CHARACTERS]} [...]"
+    return Code(message, "text")
+
+
+def find_unexplained_error(report: Report) -> Reason | None:
+    """Return the error with which reconciles keep failing, if the advisor does not recognise that error.
+
+    A known error is the report's cause, and is quoted there. An unknown error is not: the report then only says that
+    the figures show failing reconciles. The reader still needs the message, so it gets its own entry "Error". Return
+    None if the first finding is anything else or is over, or if no unknown error is ongoing.
+    """
+    first_finding = report.findings[0]
+    are_reconciles_failing = first_finding.code is FindingCode.ERROR_RETRIES and first_finding.until is None
+    if not are_reconciles_failing or first_finding.is_stated:
+        return None
+    for reason in report.reasons:
+        is_unknown_error = reason.kind is ReasonKind.OTHER and reason.is_vague
+        if reason.is_ongoing and is_unknown_error:
+            return reason
+    return None
+
+
+def describe_period(report: Report, period: EpisodeReport) -> str:
+    """Say when a period of the report's data began and how long it took, as in "At 10:15:00 UTC, for 4 min"."""
+    window = period.episode.window
+    return describe_past(window.start, window.end, report.source.window.end)
