@@ -1,12 +1,26 @@
-"""Turns what a source has newly observed into entries of the record; has no clock and no store.
+"""Follows the delay of one operator from reading to reading, and finds its incidents. It has no clock and no store.
 
-A late wait is measured again with each reading until it is settled: no later data can change it. The incidents are
-those that `Measure` finds in the settled and the recent waits together, so they do not depend on any time range.
+A request is something that a user waits for the operator to do, such as starting a job. A request that waits longer
+than the objective allows has a "late wait". Late waits count towards an incident if, in the five minutes before, more
+requests were late than the objective allows. An incident ends after a "calm time" of 80 s without a late wait.
+
+A reading is either the watcher's list of recent requests, or an estimate of the delay from metrics. Each reading shows
+only the recent past, but an incident may last for days. So the follower carries the late waits from one reading to the
+next. A wait that has ended within the last 380 s is measured again with each reading, because later requests can still
+change whether it counts. After that the wait is "settled", and is kept as it is. The incidents are found in the settled
+and the recent waits together. They therefore do not depend on how often the source is read.
+
+Suppose that two RayJobs wait from second 0 to second 50, and two others wait from 0 to 600. Each may wait 10 s.
+
+- At 100, all four waits are late, and the reading gives an ongoing incident since 0.
+- At 430, the first two waits ended 380 s ago, and are settled. The incident still counts four requests.
+- At 680, no request has been late for 80 s. The incident is closed, and its end is 600.
+
+Each reading gives one `Entry`. The entry includes the follower's own state, so that a restarted service can go on.
 """
 
 import dataclasses
 import math
-from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter
@@ -29,64 +43,84 @@ from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Requ
 from advisor.model.signal import Window
 from advisor.service.record.intervals import IntervalCounter, IntervalRow
 from advisor.service.record.known_requests import KnownRequest, KnownRequests
+from advisor.service.record.late_waits import condense_waits, count_by_namespace, drop_repeated_waits, lasts_beyond
 from advisor.service.record.windows import clip_windows, join_windows
 from advisor.signals.requests.estimate import list_down_waits
 from advisor.sources.recordings.sidecar import RecentRequests
 
 _SETTLING_SECONDS: Final = MIN_OBSERVED_SECONDS + CALM_SECONDS
-"""Whether a wait counts depends on the share of late requests around it, which is known after this time."""
+"""A late wait is measured again with each reading until it has been over for this long (380 s), and is then final.
+
+Whether a wait counts towards an incident depends on the share of late requests in the minutes around it. That share is
+known only after this time.
+"""
 CONTEXT_SECONDS: Final = MAX_BACKOFF_SECONDS + _SETTLING_SECONDS + CALM_SECONDS
-"""The data before an unsettled wait that can decide it: a failed request may be retried only after the back-off."""
+"""How far back data can still change the verdict on a wait that is not settled (1,460 s).
+
+The time is this long because the operator may retry a failed request only after its longest back-off, 1,000 s. Metrics
+are read from this far back, and a finished request is forgotten after this time.
+"""
 MAX_NAMED_REQUESTS: Final = 500
-"""An incident keeps this many of its requests, and only counts the others."""
+"""An incident keeps this many of its late requests by name: those that waited longest. It only counts the others."""
 _MAX_REPEATED_SECONDS: Final = 3600.0
-"""An incident waits this long for a clock that was set back. Its end and its next phase are late by as much."""
-_GROUPS_PER_DOUBLING: Final = 8
+"""If the source's clock is set back during an incident by up to this much, the incident waits until the clock has
+caught up. The end of the incident, and its next phase, are then noticed late by as much. If the clock is set back
+further, the incident is closed immediately."""
 _ROUNDING_SECONDS: Final = 0.001
-"""The times of an incident are rounded to this."""
+"""The times of an incident are rounded to milliseconds, so comparisons with unrounded times allow this difference."""
 
 
 class Progress(msgspec.Struct, kw_only=True, omit_defaults=True):
-    """Where a follower stands, in Unix seconds by the source's clock. It is stored, so new fields need a default."""
+    """What the service remembers of an operator's delay between two readings, in Unix seconds by the source's clock.
 
-    observed: list[Window] = []  # the last hours
-    answered_at: float = 0.0  # the time of a watcher's last list of requests
-    watched_since: float = 0.0  # its `observed_since`
-    estimated_until: float = 0.0  # up to here, estimates are settled or not needed
-    estimated_waits: list[LateWait] = []  # after that
-    estimated_intervals: list[IntervalRow] = []  # likewise
-    settled_waits: list[LateWait] = []
-    late_seen_at: float = 0.0  # when the ongoing incident last seemed to have a late request
-    vanished_at: float | None = None
+    A late wait is "settled" when it has been over for 380 s; later data can then no longer change it. This value is
+    stored, so a new field needs a default.
+    """
+
+    observed: list[Window] = []  # the times of the last six hours in which the source had data
+    answered_at: float = 0.0  # the time of the watcher's last list of requests
+    watched_since: float = 0.0  # the `observed_since` of that list, which changes when the watcher restarts
+    estimated_until: float = 0.0  # up to here, estimates from metrics are settled, or the watcher made them unnecessary
+    estimated_waits: list[LateWait] = []  # the late waits from metrics that end after `estimated_until`
+    estimated_intervals: list[IntervalRow] = []  # the delay from metrics after `estimated_until`
+    settled_waits: list[LateWait] = []  # those that belong to the ongoing incident, or may still become part of one
+    # When the ongoing incident last seemed to have a late request, even if the watcher later took that wait back.
+    late_seen_at: float = 0.0
+    vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
 
 
 class MeasuredIncident(NamedTuple):
-    """An incident without its cause; ``requests`` is None if nothing new is known of them."""
+    """The times and figures of an incident after a reading. Its cause comes later, from an analysis."""
 
     incident: Incident
-    is_end_observed: bool = True
+    is_end_observed: bool = True  # False if the source had no data when the incident ended
+    # The late requests that waited longest. None if this reading names none; the record then keeps those that it has.
     requests: tuple[Request, ...] | None = None
-    teams: Mapping[str, int] = {}
+    teams: Mapping[str, int] = {}  # the number of late requests by namespace, the largest number first
 
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """What one reading adds to the record. One that fills a gap of the past has no ``progress``."""
+    """What one reading of an operator's delay adds to the record."""
 
     operator: str
-    progress: Progress | None
-    incidents: Sequence[MeasuredIncident] = ()
-    observed: Sequence[Window] = ()
-    intervals: Sequence[IntervalRow] = ()  # to add
-    provisional: Sequence[IntervalRow] = ()  # of open requests and unsettled estimates; replaces the earlier ones
+    progress: Progress | None  # the follower's new state; None in an entry that fills a gap of the past
+    incidents: Sequence[MeasuredIncident] = ()  # the incidents that have begun, gone on or ended
+    observed: Sequence[Window] = ()  # the times for which this reading had data
+    intervals: Sequence[IntervalRow] = ()  # final counts of the delay, which are added to the stored counts
+    # Counts that may still change: those of open requests and of unsettled estimates. They replace the provisional
+    # counts of the previous entry.
+    provisional: Sequence[IntervalRow] = ()
+    # The remembered requests that have changed, by number. None means that the request is forgotten.
     requests: Mapping[int, KnownRequest | None] = field(default_factory=dict)
-    measure: Measure | None = None  # of the source's present
+    measure: Measure | None = None  # the present delay at the source, from which the outlook of an incident is made
 
 
 class Follower:
-    """Follows the delay of one operator. Each entry must be saved before the next is made.
+    """Turns the readings of one operator's delay into entries of the record.
 
-    ``last`` is the operator's latest incident.
+    An entry holds only what has changed, so each entry must be saved before the next is made. After a restart of the
+    service, ``progress``, ``requests`` and ``last`` come from the record; ``last`` is the operator's latest incident.
     """
 
     def __init__(
@@ -101,222 +135,383 @@ class Follower:
         self.objective = objective
         self._progress = progress or Progress()
         self._requests = KnownRequests(requests or {})
-        self._last = last
+        self._last_incident = last
         self.is_repeating_time = False
-        """Whether the last reading came from a clock that was set back in an incident, and has not caught up."""
+        """Whether the source's clock was set back during an incident, and had not caught up at the last reading."""
 
     @property
     def ongoing(self) -> Incident | None:
-        """The incident that lasts."""
-        return self._last if self._last is not None and self._last.until is None else None
+        """The operator's incident that has not ended yet; None if there is none."""
+        if self._last_incident is None or self._last_incident.until is not None:
+            return None
+        return self._last_incident
 
     @property
     def observed_until(self) -> float:
-        """The time up to which it has followed the operator; 0 before the first data."""
-        ends = (window.end for window in self._progress.observed)
-        return max((0.0 if self.ongoing is None else self.ongoing.last_late, *ends))
+        """The Unix time up to which the operator's delay has been read; 0 before the first data."""
+        last_late = 0.0 if self.ongoing is None else self.ongoing.last_late
+        return max((last_late, *(window.end for window in self._progress.observed)))
 
     @property
     def answered_at(self) -> float:
-        """The time from which it needs a watcher's requests."""
+        """The time of the watcher's last answer, or 0 before the first. Ask for the requests since this time next."""
         return self._progress.answered_at
 
     @property
     def is_undecided(self) -> bool:
-        """Whether watches that have just begun show long waits, and cannot yet show whether that is an incident."""
-        began, now = self._progress.watched_since, self._progress.answered_at
-        if self.ongoing is not None or self.observed_until - began >= CALM_SECONDS:
+        """Whether the watcher has only just started, and it is too early to say that there is no incident.
+
+        A watcher that has just started may not know how long the open requests have waited. So the result is True in
+        its first 80 s, if a request is late or was already waiting when the watcher started. It is False after that
+        time, and whenever an incident is ongoing.
+        """
+        watched_since = self._progress.watched_since
+        has_watched_long_enough = self.observed_until - watched_since >= CALM_SECONDS
+        if self.ongoing is not None or has_watched_long_enough:
             return False
-        return any(
-            self.objective.is_late(request, now) or (request.waiting_since or math.inf) <= began
-            for request in self._requests.list_unjudged()
-        )
+        for request in self._requests.list_unjudged():
+            waiting_since = request.waiting_since or math.inf
+            was_already_waiting = waiting_since <= watched_since
+            if was_already_waiting or self.objective.is_late(request, self._progress.answered_at):
+                return True
+        return False
 
     @property
     def needs_metrics_from(self) -> float:
-        """The time from which it needs metrics to go on without a gap; an outage is measured from its begin."""
-        begins = (wait.since - MIN_OBSERVED_SECONDS for wait in self._progress.estimated_waits)
-        return min((self.observed_until - CONTEXT_SECONDS, *begins))
+        """The Unix time from which the next estimate has to read metrics, so that the record goes on without a gap.
+
+        That is usually 1,460 s before the end of the data so far. A wait that is not settled, such as a long outage, is
+        measured again from its begin. The time is then five minutes before that begin, if that is earlier.
+        """
+        before_unsettled_waits = (wait.since - MIN_OBSERVED_SECONDS for wait in self._progress.estimated_waits)
+        return min((self.observed_until - CONTEXT_SECONDS, *before_unsettled_waits))
 
     def add_requests(self, recent: RecentRequests) -> Entry:
-        """Take a watcher's answer to the question for its requests since `answered_at`."""
-        progress, now, counter = self._progress, recent.time, IntervalCounter()
-        if (entry := self._follow_clock(now)) is not None:
-            return entry
-        before = progress.answered_at
-        for request in self._requests.add_answer(recent, before, progress.watched_since):
-            counter.add_request(request, now, self.objective)
-        for request in self._requests.list_open():
-            counter.add_waiting(request, Window(before, now))
-        intervals = [*counter.list_rows(), *self._settle_estimates()]
-        progress.answered_at, progress.watched_since = now, recent.observed_since
-        progress.estimated_until, progress.vanished_at = now, None
+        """Take the watcher's list of the requests since `answered_at`, and return what it adds to the record.
+
+        If metrics have stood in for the watcher until now, their estimates become final. If the watcher's clock was set
+        back, the requests of this answer are ignored.
+        """
+        now = recent.time
+        clock_entry = self._handle_clock_set_back(now)
+        if clock_entry is not None:
+            return clock_entry
+
+        progress = self._progress
+        previous_answer_at = progress.answered_at
+        intervals = self._take_in_requests(recent)
+        intervals += self._settle_estimates()
+        progress.answered_at = now
+        progress.watched_since = recent.observed_since
+        progress.estimated_until = now
+        progress.vanished_at = None
+
         measure = self._measure_requests()
-        waits = self._settle_requests(measure, before - _SETTLING_SECONDS)
-        waits += list_down_waits(recent.downtimes, now, self.objective)
+        recent_waits = self._settle_requests(measure, previous_answer_at - _SETTLING_SECONDS)
+        # An operator that is down is an incident even if no request happens to wait for it.
+        recent_waits += list_down_waits(recent.downtimes, now, self.objective)
         self._requests.forget(now - CONTEXT_SECONDS)
-        observed = [Window(min(now, max(before, recent.observed_since)), now)]
-        present = dataclasses.replace(
+
+        # A watcher that has restarted since the previous answer has not observed the time before its start.
+        observed_since = max(previous_answer_at, recent.observed_since)
+        observed = [Window(min(now, observed_since), now)]
+        present_measure = dataclasses.replace(
             measure or self._make_empty_measure(now),
             downtimes=[Window(*downtime) for downtime in recent.downtimes],
             started_at=recent.working_since,
         )
-        return self._make_entry(self._find_incidents(waits, observed, CALM_SECONDS), observed, intervals, present)
+        incidents = self._find_incidents(recent_waits, observed, CALM_SECONDS)
+        return self._make_entry(incidents, observed, intervals, present_measure)
 
     def add_estimate(
         self, measure: Measure, ranges: Sequence[DelayRange] = (), until: float = math.inf
     ) -> Entry | None:
-        """Take the delay that metrics show; None if they show nothing new. Intervals end at ``until``."""
-        progress, now = self._progress, measure.now
-        if (entry := self._follow_clock(now)) is not None:
-            return entry
-        observed = self._select_conclusive(measure)
+        """Take the delay that metrics show, and return what it adds to the record.
+
+        Estimates overlap. The last 380 s of each estimate are provisional, and the next estimate replaces them. The
+        delay is counted for charts only up to ``until``; a caller that fills a gap of the record passes the gap's end.
+
+        Return None if the metrics reach no further than the record does, or if they cannot judge an ongoing incident
+        that the watcher has found.
+        """
+        now = measure.now
+        clock_entry = self._handle_clock_set_back(now)
+        if clock_entry is not None:
+            return clock_entry
+        observed = self._select_conclusive_times(measure)
         if now <= self.observed_until or not observed:
             return None
-        # A source that has lost its past cannot measure the unsettled time again.
-        intervals = self._settle_estimates() if measure.observed[0].start > progress.estimated_until else []
-        start = max(progress.estimated_until, measure.observed[0].start)
-        border = max(start, now - _SETTLING_SECONDS)
-        waits = [wait for wait in measure.select_counting() if wait.until > start]
-        progress.settled_waits += [wait for wait in waits if wait.until <= border]
-        progress.estimated_waits = [wait for wait in waits if wait.until > border]
-        intervals += _count_estimates(clip_windows(observed, start, min(border, until)), measure, ranges)
-        progress.estimated_intervals = _count_estimates(clip_windows(observed, border, until), measure, ranges)
-        progress.estimated_until, progress.vanished_at = border, measure.vanished_at
-        unsettled = self._settle_requests(self._measure_requests(), progress.answered_at - _SETTLING_SECONDS)
-        observed = clip_windows(observed, start, now)
-        incidents = self._find_incidents((*progress.estimated_waits, *unsettled), observed, measure.calm_seconds)
-        return self._make_entry(incidents, observed, intervals, measure)
+
+        progress = self._progress
+        data_start = measure.observed[0].start
+        # A source that has lost its past cannot measure the provisional time again. The earlier estimate then stands.
+        has_lost_past = data_start > progress.estimated_until
+        intervals = self._settle_estimates() if has_lost_past else []
+
+        # The time from `start` to `settled_until` becomes final with this reading, and the rest stays provisional.
+        start = max(progress.estimated_until, data_start)
+        settled_until = max(start, now - _SETTLING_SECONDS)
+        new_waits = [wait for wait in measure.select_counting() if wait.until > start]
+        progress.settled_waits += [wait for wait in new_waits if wait.until <= settled_until]
+        progress.estimated_waits = [wait for wait in new_waits if wait.until > settled_until]
+        intervals += _count_estimates(clip_windows(observed, start, min(settled_until, until)), measure, ranges)
+        progress.estimated_intervals = _count_estimates(clip_windows(observed, settled_until, until), measure, ranges)
+        progress.estimated_until = settled_until
+        progress.vanished_at = measure.vanished_at
+
+        # If the watcher has stopped answering, the waits of its last answer still belong to the incident.
+        request_waits = self._settle_requests(self._measure_requests(), progress.answered_at - _SETTLING_SECONDS)
+        newly_observed = clip_windows(observed, start, now)
+        recent_waits = (*progress.estimated_waits, *request_waits)
+        incidents = self._find_incidents(recent_waits, newly_observed, measure.calm_seconds)
+        return self._make_entry(incidents, newly_observed, intervals, measure)
 
     def has_lost_trace(self, now: float) -> bool:
-        """Whether an incident lasts, and its operator has been gone for too long to wait for its end."""
-        traced_at = self._progress.vanished_at or self.observed_until
-        return self.ongoing is not None and now - traced_at >= MAX_BLIND_SECONDS
+        """Whether an incident is ongoing, but there has been no sign of its operator for six hours.
+
+        The end of such an incident will probably never be seen, so the caller closes the incident with `give_up`.
+        """
+        last_trace_at = self._progress.vanished_at or self.observed_until
+        return self.ongoing is not None and now - last_trace_at >= MAX_BLIND_SECONDS
 
     def give_up(self) -> Entry:
-        """Settle what is known, and close the ongoing incident, whose end will not be observed."""
-        closed = []
-        if (ongoing := self.ongoing) is not None:
-            self._last = replace(ongoing, until=ongoing.last_late, waiting_count=0)
-            closed.append(MeasuredIncident(self._last, is_end_observed=False))
-        return self._make_entry(closed, (), self._settle_estimates())
+        """Stop waiting for more data, and return the entry that says so.
 
-    def _follow_clock(self, now: float) -> Entry | None:
-        """Return the entry of a reading whose clock was set back; None for any other.
+        An ongoing incident is closed at its last late request, and is marked as "end not observed". Provisional
+        estimates from metrics become final, with or without an incident.
+        """
+        closed_incidents = []
+        ongoing = self.ongoing
+        if ongoing is not None:
+            self._last_incident = replace(ongoing, until=ongoing.last_late, waiting_count=0)
+            closed_incidents.append(MeasuredIncident(self._last_incident, is_end_observed=False))
+        return self._make_entry(closed_incidents, (), self._settle_estimates())
 
-        The record has that time already. So an incident stands as it is until the clock has caught up, as in a gap.
+    def _handle_clock_set_back(self, now: float) -> Entry | None:
+        """Return the entry for a reading whose clock was set back; None for a normal reading.
+
+        A reading may be slightly old, so a clock counts as set back only if it is more than 380 s behind the record.
+        The record already has the time that such a clock now repeats. During an incident, the follower therefore
+        returns entries without news until the clock has fully caught up, and the incident stands as it is. Without an
+        incident, or if the clock is more than an hour behind, the follower starts again from nothing.
         """
         behind_seconds = self.observed_until - now
-        is_set_back = behind_seconds > (0.0 if self.is_repeating_time else _SETTLING_SECONDS)
-        self.is_repeating_time = is_set_back and self.ongoing is not None and behind_seconds <= _MAX_REPEATED_SECONDS
+        tolerated_seconds = 0.0 if self.is_repeating_time else _SETTLING_SECONDS
+        if behind_seconds <= tolerated_seconds:
+            self.is_repeating_time = False
+            return None
+        self.is_repeating_time = self.ongoing is not None and behind_seconds <= _MAX_REPEATED_SECONDS
         if self.is_repeating_time:
             return self._make_entry((), (), ())
-        return self._start_again() if is_set_back else None
+        return self._start_again()
 
     def _start_again(self) -> Entry:
-        """Forget the times of a clock that was set back, which would hide all that follows."""
-        entry = self.give_up()
+        """Close any ongoing incident, and forget all times and requests, after the source's clock was set back.
+
+        The remembered times now lie in the future. If they were kept, all further readings would look old and be
+        ignored.
+        """
+        last_entry = self.give_up()
         self._requests.clear()
-        self._progress, self._last = Progress(), None
-        return self._make_entry(entry.incidents, (), entry.intervals)
+        self._progress = Progress()
+        self._last_incident = None
+        return self._make_entry(last_entry.incidents, (), last_entry.intervals)
 
-    def _select_conclusive(self, measure: Measure) -> Sequence[Window]:
-        """Return the times that metrics can judge.
+    def _take_in_requests(self, recent: RecentRequests) -> list[IntervalRow]:
+        """Update the remembered requests with the watcher's answer, and return the counts that have become final.
 
-        They end an incident of requests only if they have shown it too, and no request may still wait for its retry.
+        A request is counted with its whole delay once the watcher no longer lists it. A request that is still listed is
+        only counted as waiting, for the time since the previous answer.
+        """
+        progress = self._progress
+        counter = IntervalCounter()
+        for request in self._requests.add_answer(recent, progress.answered_at, progress.watched_since):
+            counter.add_request(request, recent.time, self.objective)
+        for request in self._requests.list_open():
+            counter.add_waiting(request, Window(progress.answered_at, recent.time))
+        return counter.list_rows()
+
+    def _select_conclusive_times(self, measure: Measure) -> Sequence[Window]:
+        """Return the times of an estimate from metrics that may count as observed. Usually these are all its times.
+
+        An observed time without late waits ends an incident. But metrics miss some delays that the watcher sees. So
+        suppose that the watcher has found an incident, and then stops answering. Metrics may end that incident only if
+        they have shown it too, up to its last 80 s, and if its requests had no error. Requests with an error may be
+        waiting for their retry, which metrics do not show.
+
+        Otherwise the metrics can only continue the incident. If they show a late wait that goes on, return the times of
+        their late waits. If they show none, return no time at all.
         """
         ongoing = self.ongoing
         if ongoing is None or ongoing.request_count is None:
             return measure.observed
-        if not ongoing.quote and any(wait.until > ongoing.last_late - CALM_SECONDS for wait in measure.late):
+        may_await_retries = bool(ongoing.quote)
+        is_shown_by_metrics = any(wait.until > ongoing.last_late - CALM_SECONDS for wait in measure.late)
+        if is_shown_by_metrics and not may_await_retries:
             return measure.observed
         if not any(wait.is_waiting for wait in measure.late):
             return ()
         return join_windows(Window(wait.since, wait.until) for wait in measure.late)
 
     def _settle_estimates(self) -> list[IntervalRow]:
-        """Take the unsettled estimates as they are, and return their intervals."""
-        progress, intervals = self._progress, self._progress.estimated_intervals
+        """Make the provisional estimates from metrics final, and return their counts, which the caller must store.
+
+        This is for when no later estimate will measure their time again. The list is empty if nothing was provisional.
+        """
+        progress = self._progress
+        intervals = progress.estimated_intervals
         progress.settled_waits += progress.estimated_waits
-        progress.estimated_waits, progress.estimated_intervals = [], []
+        progress.estimated_waits = []
+        progress.estimated_intervals = []
         progress.estimated_until = max(progress.estimated_until, self.observed_until)
         return intervals
 
     def _measure_requests(self) -> Measure | None:
+        """Measure the delay of the remembered requests, as of the watcher's last answer; None if none has waited."""
         return measure_requests(self._requests.list_unjudged(), -math.inf, self._progress.answered_at, self.objective)
 
     def _make_empty_measure(self, now: float) -> Measure:
+        """Return a measure without any request: nothing is late, but nothing proves that the objective is met."""
         no_delay = Delay(objective=self.objective, origin=DelayOrigin.METRICS, met_ratio=1.0)
-        return Measure(no_delay, now, (), lambda *_: 0.0, has_enough_data=False)
+        return Measure(no_delay, now, late=(), count_requests=lambda *_: 0.0, has_enough_data=False)
 
-    def _settle_requests(self, measure: Measure | None, settled_until: float) -> list[LateWait]:
-        """Settle the waits of requests that are old enough, and return the others that count."""
-        progress, border = self._progress, self._progress.answered_at - _SETTLING_SECONDS
+    def _settle_requests(self, measure: Measure | None, already_settled_until: float) -> list[LateWait]:
+        """Settle the late waits that ended at least 380 s before the watcher's last answer, and return the later waits.
+
+        Both groups have only the waits that count towards an incident. Waits that ended by ``already_settled_until``
+        were handled by an earlier reading, and are skipped. Without a measure, the list is empty.
+        """
         if measure is None:
             return []
-        counting = [wait for wait in measure.select_counting() if wait.until > settled_until]
-        # A request whose second wait is longer than its settled first one still counts once.
-        again = {_identify(wait.request) for wait in counting if wait.request is not None}
-        earlier = (wait for wait in progress.settled_waits if wait.weight > 1 or _identify(wait.request) not in again)
-        progress.settled_waits = [*earlier, *(wait for wait in counting if wait.until <= border)]
-        recent = [wait for wait in counting if wait.until > border]
-        # A request that stays stuck outlives those by which it was judged, and would then seem to be one of few.
-        stuck = {wait for wait in measure.late if wait.late_at <= border and _lasts_beyond(wait, border)}
-        self._requests.mark_judged(stuck.difference(recent))
-        return recent
+        progress = self._progress
+        settled_until = progress.answered_at - _SETTLING_SECONDS
+        counting_waits = [wait for wait in measure.select_counting() if wait.until > already_settled_until]
+        newly_settled_waits = [wait for wait in counting_waits if wait.until <= settled_until]
+        recent_waits = [wait for wait in counting_waits if wait.until > settled_until]
+        progress.settled_waits = [*drop_repeated_waits(progress.settled_waits, counting_waits), *newly_settled_waits]
+
+        # Suppose that one request stays stuck while a hundred others are served in time, so that its wait does not
+        # count. Later the hundred are forgotten. The stuck request would then seem to be a large share of all requests,
+        # and could begin an incident. So the verdict on a wait that has been late for the whole settling time is final.
+        long_waits = {
+            wait for wait in measure.late if wait.late_at <= settled_until and lasts_beyond(wait, settled_until)
+        }
+        self._requests.mark_judged(long_waits.difference(recent_waits))
+        return recent_waits
 
     def _find_incidents(
-        self, recent: Iterable[LateWait], observed: Sequence[Window], calm_seconds: float
+        self, recent_waits: Iterable[LateWait], observed: Sequence[Window], calm_seconds: float
     ) -> list[MeasuredIncident]:
-        """Return the ongoing incident and the new ones; those that are over stay as they are."""
-        progress, ongoing = self._progress, self.ongoing
+        """Group the settled and the recent late waits into incidents, and return these in order of time.
+
+        The result has the incident that was ongoing, which may now have ended, and any new incidents. Incidents that
+        had already ended are not returned again. ``observed`` has the times for which this reading had data, and
+        ``calm_seconds`` is the observed time without a late wait that ends an incident.
+        """
+        progress = self._progress
         progress.observed = join_windows((*progress.observed, *observed))
         now = self.observed_until
         measure = dataclasses.replace(
             self._make_empty_measure(now), calm_seconds=calm_seconds, observed=progress.observed
         )
-        waits = self._drop_closed((*progress.settled_waits, *recent), now)
-        if ongoing is not None:
-            # This wait is an incident by itself, so the group stays one whatever evidence is taken back.
-            until = max(ongoing.last_late, progress.late_seen_at)
-            waits.append(LateWait(ongoing.since, until, 1.0, 0.0, is_waiting=False, weight=math.inf))
-        found = [self._measure_group(group, measure) for group in measure.group_incidents(waits)]
-        kept = self._drop_closed(progress.settled_waits, now)
+        waits = self._drop_waits_of_past_incidents((*progress.settled_waits, *recent_waits), now)
+        if self.ongoing is not None:
+            waits.append(self._make_placeholder_wait(self.ongoing))
+        incidents = [self._record_incident(group, measure) for group in measure.group_incidents(waits)]
+        self._forget_old_data(now)
+        return incidents
+
+    def _make_placeholder_wait(self, ongoing: Incident) -> LateWait:
+        """Return an artificial wait that covers the ongoing incident, so that the incident is found again.
+
+        The watcher can take waits back, for example when it learns that a team's quota was the reason. The remaining
+        waits might then be too few for an incident, and an incident that was announced would vanish without an end. The
+        artificial wait has an infinite weight, so it is an incident by itself. It is left out of the figures.
+        """
+        until = max(ongoing.last_late, self._progress.late_seen_at)
+        return LateWait(ongoing.since, until, seconds=1.0, allowed_seconds=0.0, is_waiting=False, weight=math.inf)
+
+    def _forget_old_data(self, now: float) -> None:
+        """Forget the settled waits and the observed times that no incident can need any more.
+
+        An ongoing incident keeps all its waits. Without an incident, a wait is kept for 1,460 s, since it may still
+        become part of a new incident. Observed times are kept for six hours, the longest gap that an incident outlasts.
+        """
+        progress = self._progress
+        kept_waits = self._drop_waits_of_past_incidents(progress.settled_waits, now)
         if self.ongoing is None:
-            kept = [wait for wait in kept if wait.until > now - CONTEXT_SECONDS]
-        progress.settled_waits = _condense(kept)
+            kept_waits = [wait for wait in kept_waits if wait.until > now - CONTEXT_SECONDS]
+        progress.settled_waits = condense_waits(kept_waits, MAX_NAMED_REQUESTS)
         progress.observed = [window for window in progress.observed if window.end > now - MAX_BLIND_SECONDS]
-        return found
 
-    def _drop_closed(self, waits: Iterable[LateWait], now: float) -> list[LateWait]:
-        """Return the waits that belong to no incident that is over."""
-        last = self._last
-        if last is None or last.since > now:
+    def _drop_waits_of_past_incidents(self, waits: Iterable[LateWait], now: float) -> list[LateWait]:
+        """Return the late waits that can belong to the ongoing incident or to a new incident.
+
+        While an incident is ongoing, these are the waits that ended after its begin. After an incident, they are the
+        waits that ended more than 80 s after its end. All waits are returned if there has been no incident, or if the
+        last incident lies in the future because the clock was set back.
+        """
+        last_incident = self._last_incident
+        if last_incident is None or last_incident.since > now:
             return list(waits)
-        border = last.since if last.until is None else last.until + CALM_SECONDS
-        return [wait for wait in waits if wait.until > border + _ROUNDING_SECONDS]
+        if last_incident.until is None:
+            past_until = last_incident.since
+        else:
+            past_until = last_incident.until + CALM_SECONDS
+        return [wait for wait in waits if wait.until > past_until + _ROUNDING_SECONDS]
 
-    def _measure_group(self, group: Sequence[LateWait], measure: Measure) -> MeasuredIncident:
-        """Return the incident of some waits, which becomes the last one. Requests give better figures than metrics."""
-        ongoing, last = self.ongoing, self._last
-        waits = [wait for wait in group if math.isfinite(wait.weight)]
-        named = [wait for wait in waits if wait.request is not None]
-        incident = measure.make_incident(named or waits) if waits or ongoing is None else ongoing
+    def _record_incident(self, group: Sequence[LateWait], measure: Measure) -> MeasuredIncident:
+        """Return the incident that a group of late waits forms, and remember it as the operator's latest incident.
+
+        The incident is closed if a calm time without late waits has been observed since. Its end counts as observed if
+        the source had data at any moment of the calm time that directly follows the last late wait.
+        """
+        incident = self._make_open_incident(group, measure)
+        late_seen_at = max(wait.until for wait in group)
+        is_end_observed = True
+        if measure.has_ended(late_seen_at, measure.now):
+            incident = replace(incident, until=incident.last_late, waiting_count=0)
+            calm_until = late_seen_at + measure.calm_seconds
+            is_end_observed = bool(clip_windows(measure.observed, late_seen_at + _ROUNDING_SECONDS, calm_until))
+        self._progress.late_seen_at = late_seen_at
+        self._last_incident = incident
+
+        request_waits = [wait for wait in group if wait.request is not None]
+        if not request_waits:
+            return MeasuredIncident(incident, is_end_observed)
+        longest_waits = sorted(request_waits, key=attrgetter("seconds"), reverse=True)[:MAX_NAMED_REQUESTS]
+        requests = tuple(wait.request for wait in longest_waits if wait.request is not None)
+        return MeasuredIncident(incident, is_end_observed, requests, count_by_namespace(request_waits))
+
+    def _make_open_incident(self, group: Sequence[LateWait], measure: Measure) -> Incident:
+        """Return the times and figures of the incident that a group of late waits forms, without an end.
+
+        If the group has waits of real requests, the figures come from these alone, because metrics only estimate the
+        delay. If all waits of the ongoing incident were taken back, that incident keeps its earlier figures.
+        """
+        ongoing = self.ongoing
+        waits = [wait for wait in group if math.isfinite(wait.weight)]  # without the placeholder wait
+        request_waits = [wait for wait in waits if wait.request is not None]
+        if ongoing is not None and not waits:
+            incident = ongoing
+        else:
+            incident = measure.make_incident(request_waits or waits)
         last_late = round(max((wait.until for wait in waits), default=incident.last_late), 3)
-        since = round(min(wait.since for wait in group), 3) if ongoing is None else ongoing.since
-        if ongoing is None and last is not None and since < last.last_late < last_late:
-            since = last.last_late
-        seen_at = self._progress.late_seen_at = max(wait.until for wait in group)
-        self._last = replace(incident, since=since, last_late=last_late, until=None)
-        if measure.has_ended(seen_at, measure.now):
-            self._last = replace(self._last, until=last_late, waiting_count=0)
-        after = clip_windows(measure.observed, seen_at + _ROUNDING_SECONDS, seen_at + measure.calm_seconds)
-        is_end_observed = self._last.until is None or bool(after)
-        if not named:
-            return MeasuredIncident(self._last, is_end_observed)
-        longest = sorted(named, key=attrgetter("seconds"), reverse=True)[:MAX_NAMED_REQUESTS]
-        requests = tuple(wait.request for wait in longest if wait.request is not None)
-        return MeasuredIncident(self._last, is_end_observed, requests, _count_teams(named))
+        return replace(incident, since=self._find_begin(group, last_late), last_late=last_late, until=None)
+
+    def _find_begin(self, group: Sequence[LateWait], last_late: float) -> float:
+        """Return the Unix time at which the incident of a group of late waits began.
+
+        An ongoing incident keeps its begin, which identifies it. A new incident begins with its first wait. If that
+        wait began during the previous incident, the new incident begins at the previous end, so the two do not overlap.
+        """
+        if self.ongoing is not None:
+            return self.ongoing.since
+        since = round(min(wait.since for wait in group), 3)
+        previous = self._last_incident
+        if previous is not None and since < previous.last_late < last_late:
+            return previous.last_late
+        return since
 
     def _make_entry(
         self,
@@ -325,58 +520,26 @@ class Follower:
         intervals: Sequence[IntervalRow],
         measure: Measure | None = None,
     ) -> Entry:
-        progress, counter = self._progress, IntervalCounter()
+        """Return an entry with these results, the follower's state, and provisional counts of what is still open."""
+        progress = self._progress
+        counter = IntervalCounter()
         for request in self._requests.list_open():
             counter.add_request(request, progress.answered_at, self.objective)
-        provisional = [*counter.list_rows(), *progress.estimated_intervals]
-        changes = self._requests.take_changes()
-        return Entry(self.operator, progress, incidents, observed, intervals, provisional, changes, measure)
+        return Entry(
+            operator=self.operator,
+            progress=progress,
+            incidents=incidents,
+            observed=observed,
+            intervals=intervals,
+            provisional=[*counter.list_rows(), *progress.estimated_intervals],
+            requests=self._requests.take_changes(),
+            measure=measure,
+        )
 
 
 def _count_estimates(windows: Iterable[Window], measure: Measure, ranges: Sequence[DelayRange]) -> list[IntervalRow]:
+    """Return the delay that metrics show within some windows, as the rows that the record stores for its charts."""
     counter = IntervalCounter()
     for window in windows:
         counter.add_estimates(window, measure.late, ranges, measure.delay.objective)
     return counter.list_rows()
-
-
-def _identify(request: Request | None) -> tuple[str, float] | None:
-    return None if request is None else (request.identity, request.list_turns(0.0)[0][0])
-
-
-def _lasts_beyond(wait: LateWait, time: float) -> bool:
-    """Whether a wait goes on after a time; the measure may have stopped counting it earlier."""
-    return wait.until > time or (wait.request is not None and wait.request.waiting_since == wait.since)
-
-
-def _get_namespace(request: Request) -> str:
-    return request.subject.partition(" ")[2].partition("/")[0]
-
-
-def _count_teams(waits: Iterable[LateWait]) -> dict[str, int]:
-    teams = Counter[str]()
-    for wait in waits:
-        if wait.request is not None:
-            teams[_get_namespace(wait.request)] += round(wait.weight)
-    return dict(teams.most_common())
-
-
-def _condense(waits: Iterable[LateWait]) -> list[LateWait]:
-    """Keep the longest waits, and join similar ones of the rest, so that an incident of days stays small."""
-    ordered = sorted(waits, key=attrgetter("seconds"), reverse=True)
-    groups: dict[object, list[LateWait]] = {}
-    for wait in ordered[MAX_NAMED_REQUESTS:]:
-        request = wait.request
-        sort = None if request is None else (request.kind, request.category, _get_namespace(request))
-        groups.setdefault((sort, round(_GROUPS_PER_DOUBLING * math.log2(wait.seconds))), []).append(wait)
-    return [*ordered[:MAX_NAMED_REQUESTS], *map(_join_waits, groups.values())]
-
-
-def _join_waits(waits: Sequence[LateWait]) -> LateWait:
-    weight = sum(wait.weight for wait in waits)
-    return waits[0]._replace(
-        since=min(wait.since for wait in waits),
-        until=max(wait.until for wait in waits),
-        seconds=sum(wait.weight * wait.seconds for wait in waits) / weight,
-        weight=weight,
-    )

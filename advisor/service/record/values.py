@@ -1,4 +1,11 @@
-"""What the record returns. Times are Unix seconds."""
+"""The values that the record stores and returns: incidents, charts of the delay, and deliveries of notices.
+
+An incident is a time in which jobs waited too long for the operator. It consists of phases, each with one cause. Its
+"leading phase" is the present phase while the incident lasts, and afterwards the phase with the most waiting.
+
+For example, the page ``/incidents/7`` is made from the `RecordedIncident` with the id 7, its `IncidentDetails`, and a
+`Delivery` for each notice and receiver. All times are Unix seconds.
+"""
 
 import enum
 from typing import NamedTuple
@@ -13,84 +20,120 @@ from advisor.model.signal import Window
 
 
 class Ending(enum.StrEnum):
-    """Whether and how an incident has ended."""
+    """Whether an incident has ended, and whether its end was seen."""
 
     ONGOING = "ongoing"
     OVER = "over"
-    NOT_OBSERVED = "end not observed"  # it lasted at least to its `until`
+    NOT_OBSERVED = "end not observed"  # it ended while there was no data, so it lasted at least to its `until`
 
 
 class Explanation(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """What was said in the leading phase of an incident; releases without phases read it."""
+    """A copy of the cause and the action of an incident's leading phase.
+
+    The leading phase is the present phase while the incident lasts, and afterwards the phase with the most waiting.
+    Earlier releases do not know phases, and read this copy after a rollback.
+    """
 
     finding: Finding | None = None
-    quote: str = ""
-    next_step: str = ""
-    command: str = ""
+    quote: str = ""  # the message in which Kubernetes or the operator has stated the cause
+    next_step: str = ""  # the action: the line "Do"
+    command: str = ""  # the shell command that belongs to the action
 
 
 class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """An incident with its permanent id, which is unique among all operators; 0 until it is stored."""
+    """An incident as the service keeps it, with what has been announced about it."""
 
-    id: int = 0
+    id: int = 0  # permanent, and unique among the incidents of all operators; 0 until the incident is stored
     operator: str
     incident: Incident
-    is_end_observed: bool = True
+    is_end_observed: bool = True  # false if the incident ended while there was no data
     explanation: Explanation = Explanation()
-    teams: dict[str, int] = {}  # late requests by namespace, the largest number first
-    announced_as: FindingCode | None = None  # the code of its first notice, which the last one repeats
-    announced_phases: tuple[float, ...] = ()  # the begins of those after the first that a notice was about
-    awaits_summary: bool = False  # it was over when it was first seen, and has had no notice yet
-    is_fixed: bool = False  # it is over and explained, so nothing changes it any more
+    teams: dict[str, int] = {}  # the number of late requests by namespace, the largest number first
+    announced_as: FindingCode | None = None  # the code in the notice of its begin, which the notice of its end repeats
+    announced_phases: tuple[float, ...] = ()  # the `since` of each phase that has had a notice, except the first phase
+    # Whether it was already over when the service first saw it, and still needs the notice on missed incidents.
+    awaits_summary: bool = False
+    is_fixed: bool = False  # whether it is final: it is over and has a cause, so later analyses no longer change it
 
     @property
     def ending(self) -> Ending:
-        """Whether and how it has ended."""
+        """Whether the incident is ongoing, was seen to end, or has ended while there was no data."""
         if self.incident.until is None:
             return Ending.ONGOING
         return Ending.OVER if self.is_end_observed else Ending.NOT_OBSERVED
 
     @property
     def quote(self) -> str:
-        """The statement of its cause, or else the error that most of its late requests had."""
-        phases = self.incident.list_phases()
-        is_of_other_phase = len(phases) > 1 and self.incident.leading_phase.kind is not PhaseKind.FAILING_WRITES
-        return self.explanation.quote or ("" if is_of_other_phase else self.incident.quote)
+        """The message to quote with the incident; "" if there is none.
+
+        That is the message which states the incident's cause. Without such a message, it is the error of the late
+        requests, if most of them had an error. In an incident with several phases, this error is only quoted if the
+        leading phase is one of failing writes. Otherwise a past error would seem to explain the queue that followed it.
+        """
+        if self.explanation.quote:
+            return self.explanation.quote
+        has_several_phases = len(self.incident.list_phases()) > 1
+        if has_several_phases and self.incident.leading_phase.kind is not PhaseKind.FAILING_WRITES:
+            return ""
+        return self.incident.quote
 
     def with_incident(self, incident: Incident) -> "RecordedIncident":
-        """Return it with other figures or phases, and with the explanation that follows from them."""
+        """Return a copy that has this version of the incident, and the explanation of that version's leading phase."""
         phase = incident.leading_phase
-        said = Explanation(finding=phase.finding, quote=phase.quote, next_step=phase.next_step, command=phase.command)
-        return msgspec.structs.replace(self, incident=incident, explanation=said)
+        explanation = Explanation(
+            finding=phase.finding, quote=phase.quote, next_step=phase.next_step, command=phase.command
+        )
+        return msgspec.structs.replace(self, incident=incident, explanation=explanation)
 
     def with_phase(self) -> "RecordedIncident":
-        """Return it with one phase, if a release without phases has explained it."""
+        """Convert an incident that an earlier release has stored with a cause but without phases.
+
+        The result has a single phase, which carries the stored explanation. An incident that already has phases, or has
+        no cause, is returned as it is.
+        """
         if self.incident.phases or self.incident.cause is None:
             return self
         phase = msgspec.structs.replace(self.incident.leading_phase, **msgspec.structs.asdict(self.explanation))
         return self.with_incident(self.incident.with_phases((phase,)))
 
     def take_phases(self, reported: Incident) -> "RecordedIncident":
-        """Take the phases that an analysis has continued, unless it did not know the recorded ones."""
-        known, phases = self.incident, reported.list_phases()
-        is_behind = phases[-1].until < known.list_phases()[-1].since
-        if is_behind or (known.cause is not None and all(phase.cause is None for phase in phases)):
+        """Return a copy with the phases that an analysis has found for this incident. The times and figures stay.
+
+        An analysis that knows less than the record changes nothing. That is so if its phases end before the last
+        recorded phase begins, or if it has found no cause at all while the record has a cause.
+
+        The outlook (when the backlog will be gone) depends on the present phase. So the analysis's outlook is taken if
+        its present phase is new to the record. Otherwise the recorded outlook stays, which each reading renews.
+        """
+        recorded = self.incident
+        reported_phases = reported.list_phases()
+        last_recorded_phase = recorded.list_phases()[-1]
+        is_outdated = reported_phases[-1].until < last_recorded_phase.since
+        would_lose_cause = recorded.cause is not None and all(phase.cause is None for phase in reported_phases)
+        if is_outdated or would_lose_cause:
             return self
-        is_new_phase = phases[-1].since != known.list_phases()[-1].since or not known.phases
-        outlook = reported.outlook if is_new_phase else known.outlook
-        return self.with_incident(msgspec.structs.replace(known, outlook=outlook).with_phases(phases))
+        is_new_phase = not recorded.phases or reported_phases[-1].since != last_recorded_phase.since
+        outlook = reported.outlook if is_new_phase else recorded.outlook
+        return self.with_incident(msgspec.structs.replace(recorded, outlook=outlook).with_phases(reported_phases))
 
     def fix_if_explained(self) -> "RecordedIncident":
-        """Return it as fixed if it is over and has a cause."""
-        return msgspec.structs.replace(self, is_fixed=None not in (self.incident.until, self.incident.cause))
+        """Return a copy that is marked as final (`is_fixed`) if the incident is over and has a cause, and else is not.
+
+        Later analyses do not change a final incident.
+        """
+        is_over_and_explained = self.incident.until is not None and self.incident.cause is not None
+        return msgspec.structs.replace(self, is_fixed=is_over_and_explained)
 
 
 class DelayChart(msgspec.Struct, frozen=True, kw_only=True):
     """The operator delay in equal intervals; interval i lies between bounds i and i + 1.
 
-    An interval has the requests whose wait ended in it, and those that still waited at its end. From metrics it has
-    only the range from ``low_seconds`` to ``high_seconds`` at its worst time. None means that there is no value: in
-    ``gaps`` nothing was observed, and elsewhere nothing was requested.
+    The median, the 95th percentile and the longest delay of an interval are about the requests whose wait ended in it,
+    and those that still waited at its end. Metrics show no single requests. An interval from metrics therefore has only
+    a range, from ``low_seconds`` to ``high_seconds``, for the worst moment in it.
+
+    An interval may have None for all its values. Within ``gaps``, that means that the operator was not observed.
+    Elsewhere it means that there was no request.
     """
 
     bounds: tuple[float, ...]
@@ -103,25 +146,28 @@ class DelayChart(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class DelayHistory(NamedTuple):
-    """The operator delay of a time range; ``delay`` is None if it has neither requests nor metrics."""
+    """The operator delay of a time range, as a chart and in total."""
 
     chart: DelayChart
-    delay: Delay | None
-    p95_seconds: float | None
+    delay: Delay | None  # the share of requests in time; None if the range has neither requests nor metrics
+    p95_seconds: float | None  # the 95th percentile of the requests' delays; None without requests
     objective_since: float | None = None
-    """Where the figures begin, if another objective has judged earlier requests.
+    """The time from which ``delay`` and ``p95_seconds`` count, if the objective was changed in the range; else None.
 
-    It is the end of the last interval with such a request, and not the time at which the objective was changed. On an
-    idle platform it may be hours before that change. While that interval lasts, it is in the future.
+    This is the end of the last interval that the earlier objective has judged, and not the time of the change itself.
+    On an idle platform it may be hours before the change. While that interval still lasts, the time is in the future.
     """
 
 
 class IncidentDetails(msgspec.Struct, frozen=True, kw_only=True):
-    """The larger parts of an incident; those of earlier releases have none."""
+    """The requests and charts of an incident, which are large and are therefore stored apart from the incident.
 
-    requests: tuple[Request, ...] = ()  # the late ones that waited longest, in that order
+    All fields are empty for an incident of an earlier release that did not keep them.
+    """
+
+    requests: tuple[Request, ...] = ()  # the late requests that waited longest, the longest first
     delay: DelayChart | None = None
-    timeline: Timeline | None = None  # backlog, busy workers and their limit
+    timeline: Timeline | None = None  # the length of the queue, the busy workers and their limit
 
 
 class DeliveryState(enum.StrEnum):
@@ -133,7 +179,7 @@ class DeliveryState(enum.StrEnum):
 
 
 class Delivery(NamedTuple):
-    """One notice for one receiver; ``time`` is when it got its state."""
+    """The delivery of one notice to one receiver. ``time`` is when the delivery got its present ``state``."""
 
     receiver: str
     kind: str
