@@ -1,4 +1,23 @@
-"""Cuts an incident into parts and judges each by its own data; `advisor.diagnosis.phases` joins them."""
+"""Finds the phases of an incident: cuts its time into parts, and diagnoses each part from that part's data alone.
+
+An incident is a time in which jobs waited too long for the operator. Its cause may change while it lasts, and a
+diagnosis of the whole time would mix the causes. A phase is a part of an incident with one cause and one set of
+settings. The phases are found in four steps:
+
+1. Cut the time at each event that can change the cause abruptly: a rollout of new settings, a start of the operator,
+   and the begin and end of an outage or of failing writes.
+2. Slice the time between two cuts, because the cause of a queue can also change without such an event. The last 90 s
+   are a slice of their own, so that the present cause is found from recent data.
+3. Diagnose each part.
+4. Join neighbouring parts with the same cause. `advisor.diagnosis.phases` does that.
+
+Suppose that jobs are late from second 0 to second 600, and the operator is down from 300 to 420. The cuts are at 0,
+300, 420 and 600. The first piece is sliced at 105 and 210, the outage is too short to be sliced, and the last piece is
+sliced at 510. That gives six parts. They are joined into three phases: a queue, the outage, and a queue again.
+
+The service analyses an ongoing incident again and again. The past phases then stay as they are. The new analysis begins
+180 s before the time that the last analysis has reached, but not before the present phase.
+"""
 
 import dataclasses
 import math
@@ -31,182 +50,345 @@ if TYPE_CHECKING:
     from advisor.signals.observations import Observations
 
 _MAX_CUTS: Final = 20
+"""No further event cuts an incident once it has this many cuts. Rollouts always cut it, and of the other events the
+latest are taken first. Each part costs a diagnosis, so a crash loop of hours must not give hundreds of parts."""
 _MAX_SLICES: Final = 8
-"""With these, an incident of any length costs a bounded number of diagnoses; its last minutes are always judged."""
+"""The time between two cuts is divided into at most this many slices, plus a slice for its last 90 s. A longer time
+gets longer slices, so that an incident of any length costs a bounded number of diagnoses."""
 _MIN_PART_SECONDS: Final = 10.0
-"""Metrics, log and objects date the same stop a little differently."""
-_BEFORE_SECONDS: Final = 600.0
+"""An event that is less than this far from an existing cut makes no further cut. Metrics, log and objects each date the
+same stop of the operator a little differently, and that stop should cut the incident only once."""
+_MAX_BASELINE_SECONDS: Final = 600.0
+"""The writes during an incident are compared with those of up to this much time before the incident."""
 
 
 class _Part(NamedTuple):
+    """A time of an incident that is diagnosed by itself."""
+
     window: Window
-    is_rollout: bool = False
+    is_rollout: bool = False  # whether it begins with a rollout of new settings
 
 
 @dataclasses.dataclass(frozen=True)
 class PhaseFinder:
-    """Finds the phases of the incidents in one observation; ``whole`` is the time of its samples.
+    """Finds the phases of the incidents in one observation of the operator.
 
-    ``has_episodes`` means that the report diagnoses the episodes of all that time. An incident with a single cause
-    is then left to its episode.
+    Apart from incidents, a report also divides its data into episodes, such as a burst of work, and diagnoses each
+    episode. An incident with a single cause needs no second diagnosis, and takes the cause of its episode.
     """
 
     observed: "Observations"
-    whole: Window
-    measure: Measure
-    reasons: Sequence[Reason]
-    make_case: Callable[[Episode], Case]
-    min_scrapes: int
-    has_episodes: bool = True
+    whole: Window  # the time that the samples cover; an incident may have begun before it
+    measure: Measure  # the operator delay, with the waits of the late requests
+    reasons: Sequence[Reason]  # the failures that Kubernetes or the operator has stated
+    make_case: Callable[[Episode], Case]  # computes the figures that the diagnosis of a time needs
+    min_scrapes: int  # the cause of a queue is only believed if its part has this many scrapes
+    has_episodes: bool = True  # whether the report diagnoses the episodes of all the time in `whole`
 
     def add_phases(self, incident: Incident) -> Incident:
-        """Return an incident with its phases up to now. A new one that cannot be divided is left to its episode."""
-        *past, present = incident.list_phases()
-        is_new = not past and present.cause is None
-        start = present.since if is_new else max(present.since, present.until - 2.0 * self._lasting_seconds)
-        rollouts = self._list_rollouts(incident)
-        start = min((start, *rollouts))
-        parts = list(self._cut(Window(start, max(start, incident.last_late)), incident))
-        calm_rollouts = [time for time in rollouts if incident.until is None and time >= incident.last_late]
-        may_be_left = is_new and self.has_episodes
-        if may_be_left and len(parts) <= 1 and not calm_rollouts:
-            return replace(incident, phases=())
-        judged = (
-            self._judge(part, incident) for part in parts if part.is_rollout or part.window.end > self.whole.start
-        )
-        phases = join_parts((*past, present), add_up(judged, self._lasting_seconds))
-        if may_be_left and len(phases) == 1 and phases[0].kind is PhaseKind.QUEUE and incident.until is not None:
-            return replace(incident, phases=())
-        phases[-1] = replace(phases[-1], until=max(phases[-1].since, incident.last_late))
-        for time in calm_rollouts:
-            phases[-1:] = [replace(phases[-1], until=time), IncidentPhase(since=time, until=time, is_rollout=True)]
-        known = {phase.since: phase for phase in incident.phases}
-        return incident.with_phases(
-            limit_phases([self._complete(phase, known.get(phase.since), incident) for phase in phases])
-        )
+        """Return the incident with its phases up to now. Phases that were past in an earlier analysis stay.
 
-    def _complete(self, phase: IncidentPhase, known: IncidentPhase | None, incident: Incident) -> IncidentPhase:
-        """Add the waiting of a phase. One that has just ended gets the account of its whole time."""
-        if known is not None and phase == known and known is not incident.phases[-1]:
-            return phase
-        counted = known or IncidentPhase(since=phase.since, until=phase.since)
-        # The samples may no longer reach back to its begin.
-        added_seconds = self.measure.sum_waiting(Window(*sorted((counted.until, phase.until))))
-        seconds = counted.waiting_seconds + math.copysign(added_seconds, phase.until - counted.until)
-        has_ended = incident.until is not None or phase.until < incident.last_late
-        if has_ended and phase.kind is PhaseKind.QUEUE and phase.cause and phase.until > self.whole.start:
-            judged = self._judge(_Part(Window(phase.since, phase.until)), incident)
-            found = judged.phase
-            if found.cause is phase.cause and not judged.loses_slow_part(phase):
-                phase = replace(found, is_rollout=phase.is_rollout, next_step=phase.next_step, command=phase.command)
-        elif has_ended and known is not None and known.is_stated and known.has_cause_of(phase):
-            phase = replace(known, until=phase.until)
-        return replace(phase, waiting_seconds=round(max(0.0, seconds), 3))
+        An incident that is analysed for the first time may be returned without phases, and later gets the cause of the
+        report's episode at that time. That happens if the incident is too short to be divided, or if it is over and was
+        one queue with one cause throughout.
+        """
+        *past_phases, present_phase = incident.list_phases()
+        is_first_analysis = not past_phases and present_phase.cause is None
+        can_use_episode = is_first_analysis and self.has_episodes
+        rollouts = self._list_new_rollouts(incident)
+        window = self._choose_window(incident, rollouts, is_first_analysis=is_first_analysis)
+        parts = list(self._cut_into_parts(window, rollouts, incident))
+        # An incident stays open for a calm time after its last late request. A rollout in that time lies in no part.
+        calm_rollouts = [time for time in rollouts if time >= incident.last_late] if incident.until is None else []
+        if can_use_episode and len(parts) <= 1 and not calm_rollouts:
+            return replace(incident, phases=())
+
+        # A part from before the first sample cannot be diagnosed. It is only kept if it marks a rollout.
+        usable_parts = (part for part in parts if part.is_rollout or part.window.end > self.whole.start)
+        judged_parts = (self._judge_part(part, incident) for part in usable_parts)
+        phases = join_parts((*past_phases, present_phase), add_up(judged_parts, self._lasting_seconds))
+        is_single_queue = len(phases) == 1 and phases[0].kind is PhaseKind.QUEUE
+        if can_use_episode and is_single_queue and incident.until is not None:
+            return replace(incident, phases=())
+
+        phases[-1] = replace(phases[-1], until=max(phases[-1].since, incident.last_late))
+        # Such a rollout still begins a phase. The phase before it is then past, and keeps the action that led to it.
+        for time in calm_rollouts:
+            phases[-1] = replace(phases[-1], until=time)
+            phases.append(IncidentPhase(since=time, until=time, is_rollout=True))
+        earlier_by_since = {phase.since: phase for phase in incident.phases}
+        completed = [self._complete_phase(phase, earlier_by_since.get(phase.since), incident) for phase in phases]
+        return incident.with_phases(limit_phases(completed))
 
     @cached_property
     def _lasting_seconds(self) -> float:
+        """The time for which a queue must be observed before a new cause is believed.
+
+        That is 90 s, or the time of ``min_scrapes`` scrapes if that is longer: 240 s for four scrapes a minute apart.
+        """
         return max(LASTING_SECONDS, self.min_scrapes * self.observed.usual_pause_seconds)
 
+    def _choose_window(self, incident: Incident, rollouts: Sequence[float], *, is_first_analysis: bool) -> Window:
+        """Return the time of an incident that has to be diagnosed now. It ends with the last late request.
+
+        The first analysis takes the whole incident. A later analysis begins two lasting times (usually 180 s) before
+        the time that the last analysis has reached, but not before the present phase. If one of the new ``rollouts`` is
+        earlier than that, the window begins with that rollout.
+        """
+        present_phase = incident.list_phases()[-1]
+        start = present_phase.since
+        if not is_first_analysis:
+            start = max(start, present_phase.until - 2.0 * self._lasting_seconds)
+        start = min((start, *rollouts))
+        return Window(start, max(start, incident.last_late))
+
+    def _list_new_rollouts(self, incident: Incident) -> list[float]:
+        """Return the times of the rollouts of new settings that have to begin a new phase of an incident.
+
+        Rollouts from before the present phase are left out, and so is the rollout with which that phase began. A
+        rollout in the first minute of the incident is left out too: it is taken as the begin of the incident itself.
+        """
+        present_phase = incident.list_phases()[-1]
+        if present_phase.is_rollout:
+            # A rollout within 90 s after the begin of this phase counts as the rollout that began the phase.
+            handled_until = present_phase.since + LASTING_SECONDS
+        else:
+            # A rollout that is dated up to 10 s before this phase counts as happening at the begin of the phase.
+            handled_until = present_phase.since - _MIN_PART_SECONDS
+
+        opening_until = incident.since + USUAL_HANDOVER_SECONDS
+        is_explained_queue = present_phase.kind is PhaseKind.QUEUE and present_phase.cause is not None
+        if is_explained_queue:
+            # Suppose that a queue is explained after 20 s, and the user rolls out the fix at 40 s. The incident did not
+            # begin with that rollout. The rollout must begin a new phase, or the action that led to it would be lost.
+            explained_until = max(present_phase.until, incident.since + _MIN_PART_SECONDS)
+            opening_until = min(opening_until, explained_until)
+
+        ignored_until = max(handled_until, opening_until)
+        rollouts = map(self._date_takeover, self.observed.all_rollouts)
+        return [max(time, present_phase.since) for time in rollouts if time > ignored_until]
+
+    def _date_takeover(self, started_at: float) -> float:
+        """Return the time from which a process of the operator that started at ``started_at`` counts as running.
+
+        A new process first has to get the lease. So if a downtime of at least a minute ends within the minute after the
+        start, return the end of that downtime. Otherwise return ``started_at`` itself.
+        """
+        for downtime in self.measure.downtimes:
+            is_outage = downtime.seconds >= USUAL_HANDOVER_SECONDS
+            ends_soon_after_start = 0.0 <= downtime.end - started_at <= USUAL_HANDOVER_SECONDS
+            if is_outage and ends_soon_after_start:
+                return downtime.end
+        return started_at
+
     def _list_outages(self, incident: Incident) -> list[Window]:
-        """Return the times in which the operator was down for longer than a rollout takes."""
+        """Return the times in which the operator was down for at least a minute. A rollout takes less than that."""
         gaps = self.observed.find_outages([incident.window])
         return [window for window in (*self.measure.downtimes, *gaps) if window.seconds >= USUAL_HANDOVER_SECONDS]
 
-    def _date_start(self, time: float) -> float:
-        """Return when a process began to count: one that ends a downtime first has to get the lease."""
-        ends = (down.end for down in self.measure.downtimes if down.seconds >= USUAL_HANDOVER_SECONDS)
-        return next((end for end in ends if 0.0 <= end - time <= USUAL_HANDOVER_SECONDS), time)
+    def _list_stops_and_resumptions(self, incident: Incident) -> Iterator[float]:
+        """Yield the times at which the operator or its writes stopped or resumed, in no particular order.
 
-    def _list_rollouts(self, incident: Incident) -> list[float]:
-        """Return the rollouts that no phase has begun with yet. One that begins the incident divides nothing."""
-        present = incident.list_phases()[-1]
-        known_until = present.since + (LASTING_SECONDS if present.is_rollout else -_MIN_PART_SECONDS)
-        begin_until = incident.since + USUAL_HANDOVER_SECONDS
-        if present.kind is PhaseKind.QUEUE and present.cause is not None:
-            # A queue that was explained before a rollout did not begin with it, and has to keep its action.
-            begin_until = min(begin_until, max(present.until, incident.since + _MIN_PART_SECONDS))
-        known_until = max(known_until, begin_until)
-        times = (time for time in map(self._date_start, self.observed.all_rollouts) if time > known_until)
-        return [max(time, present.since) for time in times]
-
-    def _list_changes(self, incident: Incident) -> Iterator[float]:
-        """Yield the times at which the operator or its writes stopped or resumed."""
+        These are the begin and end of each outage and of each time of failing writes, and each start of a process. A
+        stated failure that can stop all requests, such as a broken webhook, adds its begin, and its end if it has one.
+        """
         for window in (*self._list_outages(incident), *self.observed.failing_writes):
-            yield from (window.start, window.end)
-        yield from map(self._date_start, self.observed.starts)
+            yield window.start
+            yield window.end
+        yield from map(self._date_takeover, self.observed.starts)
         for reason in filter(can_stop_requests, self.reasons):
-            instants = (reason.first_seen, reason.resumed_at or (None if reason.is_ongoing else reason.last_seen))
-            yield from (datetime.fromisoformat(instant).timestamp() for instant in instants if instant)
+            for instant in (reason.first_seen, _get_end(reason)):
+                if instant:
+                    yield datetime.fromisoformat(instant).timestamp()
 
-    def _cut(self, window: Window, incident: Incident) -> Iterator[_Part]:
-        rollouts = [time for time in self._list_rollouts(incident) if time < window.end]
-        cuts = [*rollouts, window.start, window.end]
-        for time in sorted(self._list_changes(incident), reverse=True):
-            if time in window and len(cuts) < _MAX_CUTS and all(abs(time - cut) >= _MIN_PART_SECONDS for cut in cuts):
+    def _cut_into_parts(self, window: Window, rollouts: Sequence[float], incident: Incident) -> Iterator[_Part]:
+        """Yield the parts of a window in order of time; none if the window has no length.
+
+        The window is cut at each of the ``rollouts``, and wherever the operator or its writes stopped or resumed. A
+        stop or resumption makes no cut if another cut is less than 10 s away, or if there are 20 cuts already; the
+        latest are taken first. The time between two cuts is then sliced.
+        """
+        rollout_cuts = [time for time in rollouts if time < window.end]
+        cuts = [*rollout_cuts, window.start, window.end]
+        for time in sorted(self._list_stops_and_resumptions(incident), reverse=True):
+            if time not in window or len(cuts) >= _MAX_CUTS:
+                continue
+            is_far_from_other_cuts = all(abs(time - cut) >= _MIN_PART_SECONDS for cut in cuts)
+            if is_far_from_other_cuts:
                 cuts.append(time)
         for start, end in pairwise(sorted(set(cuts))):
-            slices = pairwise(self._slice(start, end))
-            yield from (_Part(Window(since, until), since in rollouts) for since, until in slices)
+            for since, until in pairwise(self._list_slice_bounds(start, end)):
+                yield _Part(Window(since, until), is_rollout=since in rollout_cuts)
 
-    def _slice(self, start: float, end: float) -> list[float]:
-        """Return bounds that set the last minutes apart, and divide the sampled time before them evenly."""
-        first, last = max(start, self.whole.start), end - self._lasting_seconds
-        count = min(_MAX_SLICES, int((last - first) / self._lasting_seconds))
-        return [start, *(first + (last - first) * step / count for step in range(1, count + 1)), end]
+    def _list_slice_bounds(self, start: float, end: float) -> list[float]:
+        """Return the bounds of the slices into which the time between two cuts is divided, from ``start`` to ``end``.
 
-    def _judge(self, part: _Part, incident: Incident) -> JudgedPart:
+        The last slice has the lasting time, usually 90 s. The sampled time before it is divided into at most eight
+        equal slices of at least that length. So 0 to 300 gives [0, 105, 210, 300]. A time with less than 180 s of
+        samples is not divided: 0 to 120 gives [0, 120].
+        """
+        sampled_start = max(start, self.whole.start)
+        last_slice_start = end - self._lasting_seconds
+        divided_seconds = last_slice_start - sampled_start
+        slice_count = min(_MAX_SLICES, int(divided_seconds / self._lasting_seconds))
+        slice_ends = (sampled_start + divided_seconds * number / slice_count for number in range(1, slice_count + 1))
+        return [start, *slice_ends, end]
+
+    def _judge_part(self, part: _Part, incident: Incident) -> JudgedPart:
+        """Diagnose one part of an incident from the samples of its own time, and return it as a candidate for a phase.
+
+        The candidate has no cause if the part has no samples, or if its samples are too weak for the cause that they
+        suggest.
+        """
         window = part.window
         gaps = self.observed.find_outages([incident.window])
-        is_down = any(2.0 * gap.overlap(window.start, window.end) > window.seconds for gap in gaps)
+        is_mostly_in_gap = any(2.0 * gap.overlap(window.start, window.end) > window.seconds for gap in gaps)
         sampled = Window(max(window.start, self.whole.start), max(window.end, self.whole.start))
-        if not sampled.seconds:  # a rollout before the first sample still begins a phase
-            return JudgedPart(IncidentPhase(since=window.start, until=window.end, is_rollout=part.is_rollout), False)
-        case = self.make_case(Episode(EpisodeKind.LOAD, sampled, "a part of an incident", is_outage=is_down))
+        if not sampled.seconds:
+            # Nothing can be diagnosed before the first sample, but a rollout at that time still begins a phase.
+            unexplained = IncidentPhase(since=window.start, until=window.end, is_rollout=part.is_rollout)
+            return JudgedPart(unexplained, has_lasted=False)
+
+        case = self.make_case(Episode(EpisodeKind.LOAD, sampled, "a part of an incident", is_outage=is_mostly_in_gap))
         diagnosis = diagnose_with_reasons(case, self.reasons)
-        if not (is_down or covers_most(self.measure.downtimes, window)):  # the seconds before an exit, or a handover
+        was_mostly_down = is_mostly_in_gap or covers_most(self.measure.downtimes, window)
+        if not was_mostly_down:
+            # The operator also lacks its lease in the seconds before an exit, and while a new process takes over. These
+            # seconds do not explain a part in which it was running for most of the time.
             diagnosis = _drop_finding(diagnosis, FindingCode.NOT_LEADER)
-        is_first, do_writes_fail = window.start <= incident.since, self.observed.do_writes_fail(sampled)
-        reasons = select_reasons(self.reasons, window, case, is_first=is_first, do_writes_fail=do_writes_fail)
-        reasons = [reason for reason in reasons if not self._is_minor_back_off(reason, window)]
-        narrowed, before = self.measure.narrow(incident, window), self._make_case_before(incident)
-        phase, _, _ = explain_time(narrowed, diagnosis, before, reasons, self.measure)
-        is_sampled = len(select_scrapes(self.observed.scrapes, sampled)) >= self.min_scrapes
-        # The first seconds of a new process show only its handover and its initial list.
-        is_too_short = phase.kind is PhaseKind.QUEUE and not (is_sampled and sampled.seconds >= LASTING_SECONDS / 2.0)
-        # Metrics assume that failures last until a write succeeds; that continues a phase, but begins none.
-        is_failing = phase.kind is PhaseKind.FAILING_WRITES
-        if is_too_short or (is_failing and not phase.is_stated and not self.observed.count_failed_writes(sampled)):
+        reasons = self._select_reasons(window, sampled, case, incident)
+        part_as_incident = self.measure.narrow(incident, window)
+        phase, _, _ = explain_time(part_as_incident, diagnosis, self._make_case_before(incident), reasons, self.measure)
+
+        has_enough_scrapes = len(select_scrapes(self.observed.scrapes, sampled)) >= self.min_scrapes
+        if not self._can_support_cause(sampled, phase, has_enough_scrapes=has_enough_scrapes):
             phase = IncidentPhase(since=window.start, until=window.end)
         return JudgedPart(
             replace(phase, is_rollout=part.is_rollout),
-            has_lasted=is_sampled and sampled.seconds >= self._lasting_seconds - 1.0,
+            has_lasted=has_enough_scrapes and sampled.seconds >= self._lasting_seconds - 1.0,
             shown=frozenset(finding.code for finding in diagnosis.findings),
             suspect_parts=list_suspect_parts(case),
         )
 
-    def _is_minor_back_off(self, reason: Reason, window: Window) -> bool:
-        """Whether the cause of a reason is gone, and most of the waiting in a window is that of later requests.
+    def _can_support_cause(self, sampled: Window, phase: IncidentPhase, *, has_enough_scrapes: bool) -> bool:
+        """Whether the samples of a part of an incident are strong enough for the cause that was found in them.
 
-        A request that began to wait after the writes had resumed has never failed, so it is in no back-off.
+        A queue needs enough scrapes and at least 45 s. The first seconds of a new process show only how it takes over
+        and reads all objects, which says nothing about the queue that follows.
+
+        Failing writes need a stated error, or at least one write that failed in this time. Metrics assume that failures
+        go on until a write succeeds. That assumption may continue a phase, but must not begin one.
+
+        Any other cause, such as an operator that is down, is always supported.
+        """
+        if phase.kind is PhaseKind.QUEUE:
+            return has_enough_scrapes and sampled.seconds >= LASTING_SECONDS / 2.0
+        if phase.kind is PhaseKind.FAILING_WRITES:
+            return phase.is_stated or bool(self.observed.count_failed_writes(sampled))
+        return True
+
+    def _select_reasons(self, window: Window, sampled: Window, case: Case, incident: Incident) -> list[Reason]:
+        """Return the failures, stated by Kubernetes or the operator, that may explain one part of an incident."""
+        reasons = select_reasons(
+            self.reasons,
+            window,
+            case,
+            is_first=window.start <= incident.since,
+            do_writes_fail=self.observed.do_writes_fail(sampled),
+        )
+        return [reason for reason in reasons if not self._is_minor_back_off(reason, window)]
+
+    def _is_minor_back_off(self, reason: Reason, window: Window) -> bool:
+        """Whether a failure is over, and the objects that still await their retry explain little of a window's waiting.
+
+        Suppose that a webhook was down until 10:00, and two objects are still in back-off. Sixty jobs arrive at 10:01
+        and wait too. They have never failed, so the back-off cannot be their cause. Return True if such later requests
+        account for more than half of the waiting in the window. Return False while the failure itself goes on.
         """
         if reason.resumed_at is None:
             return False
         resumed_at = datetime.fromisoformat(reason.resumed_at).timestamp()
-        later = (wait for wait in self.measure.late if wait.request is not None and wait.since > resumed_at)
-        later_seconds = sum(wait.weight * window.overlap(wait.since, wait.until) for wait in later)
+        later_waits = (wait for wait in self.measure.late if wait.request is not None and wait.since > resumed_at)
+        later_seconds = sum(wait.weight * window.overlap(wait.since, wait.until) for wait in later_waits)
         return 2.0 * later_seconds > self.measure.sum_waiting(window)
 
     def _make_case_before(self, incident: Incident) -> Case | None:
-        """Return the calm time before an incident, with which its writes are compared.
+        """Return the figures of up to ten minutes before an incident, which show how fast writes usually are.
 
-        That time leaves the data while an incident lasts. Its last seconds must not overturn what all of it has shown.
+        Return None if there are no samples from before the incident. While an incident lasts, the time before it moves
+        out of the analysed range. A last few seconds of that time must not overturn what all of it has shown. So also
+        return None if the incident already has phases, and less than 90 s remain.
         """
-        window = Window(min(incident.since, max(self.whole.start, incident.since - _BEFORE_SECONDS)), incident.since)
-        if not window.seconds or (incident.phases and window.seconds < LASTING_SECONDS):
+        earliest = max(self.whole.start, incident.since - _MAX_BASELINE_SECONDS)
+        window = Window(min(incident.since, earliest), incident.since)
+        is_only_remainder = bool(incident.phases) and window.seconds < LASTING_SECONDS
+        if not window.seconds or is_only_remainder:
             return None
         return self.make_case(Episode(EpisodeKind.LOAD, window, "before an incident"))
 
+    def _complete_phase(self, phase: IncidentPhase, earlier: IncidentPhase | None, incident: Incident) -> IncidentPhase:
+        """Return a phase with its total waiting time, and with its final explanation if it has just ended.
+
+        ``earlier`` is the same phase as the last analysis left it, or None for a new phase. A phase that was already
+        past in the last analysis, and has not changed, is returned as it is.
+        """
+        is_unchanged_past_phase = earlier is not None and phase == earlier and earlier is not incident.phases[-1]
+        if is_unchanged_past_phase:
+            return phase
+        waiting_seconds = self._sum_waiting_seconds(phase, earlier)
+        has_ended = incident.until is not None or phase.until < incident.last_late
+        if has_ended:
+            phase = self._explain_ended_phase(phase, earlier, incident)
+        return replace(phase, waiting_seconds=round(max(0.0, waiting_seconds), 3))
+
+    def _sum_waiting_seconds(self, phase: IncidentPhase, earlier: IncidentPhase | None) -> float:
+        """Return how long the late requests waited during a phase, added up over all of them.
+
+        The data may no longer reach back to the begin of a long phase. So the sum continues that of ``earlier``, which
+        is the same phase in the last analysis, and adds only the waiting since then. If the phase now turns out to have
+        ended sooner than the last analysis thought, the waiting after its new end is subtracted.
+        """
+        counted_until = phase.since if earlier is None else earlier.until
+        counted_seconds = 0.0 if earlier is None else earlier.waiting_seconds
+        between_ends = Window(min(counted_until, phase.until), max(counted_until, phase.until))
+        change_seconds = math.copysign(self.measure.sum_waiting(between_ends), phase.until - counted_until)
+        return counted_seconds + change_seconds
+
+    def _explain_ended_phase(
+        self, phase: IncidentPhase, earlier: IncidentPhase | None, incident: Incident
+    ) -> IncidentPhase:
+        """Return a phase that has just ended, with the explanation that it keeps from now on.
+
+        While a queue lasts, its evidence comes from its last minutes. Now the whole phase is diagnosed once more. The
+        result replaces that evidence, unless it finds another cause or no longer names the slow webhook or priority
+        level. The phase keeps its action in either case.
+
+        A stated failure, such as a webhook's error, keeps the wording that it had in the last analysis (``earlier``),
+        when it was still going on. Any other phase is returned as it is.
+        """
+        is_explained_queue = phase.kind is PhaseKind.QUEUE and phase.cause is not None
+        has_samples = phase.until > self.whole.start
+        if is_explained_queue and has_samples:
+            judged = self._judge_part(_Part(Window(phase.since, phase.until)), incident)
+            if judged.phase.cause is not phase.cause or judged.loses_slow_part(phase):
+                return phase
+            return replace(judged.phase, is_rollout=phase.is_rollout, next_step=phase.next_step, command=phase.command)
+        if earlier is not None and earlier.is_stated and earlier.has_cause_of(phase):
+            return replace(earlier, until=phase.until)
+        return phase
+
+
+def _get_end(reason: Reason) -> str | None:
+    """Return when a stated failure ended, in RFC 3339; None while it goes on.
+
+    If its objects still await their retry, the failure ended when writes began to succeed again.
+    """
+    if reason.resumed_at:
+        return reason.resumed_at
+    return None if reason.is_ongoing else reason.last_seen
+
 
 def _drop_finding(diagnosis: Diagnosis, code: FindingCode) -> Diagnosis:
-    others = tuple(finding for finding in diagnosis.findings if finding.code is not code)
-    return dataclasses.replace(diagnosis, findings=others or diagnosis.findings)
+    """Return a diagnosis without the findings that have this code. If no other finding would remain, all are kept."""
+    other_findings = tuple(finding for finding in diagnosis.findings if finding.code is not code)
+    return dataclasses.replace(diagnosis, findings=other_findings or diagnosis.findings)
