@@ -1,4 +1,4 @@
-"""Makes the chain of a Ray object: marks the link that blocks, with its reason and the next step."""
+"""Makes the chain of a Ray object: marks the link that blocks, with its reason and what to do next."""
 
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -26,6 +26,7 @@ from advisor.model.reason import (
     Statement,
     StatementSource,
 )
+from advisor.reasons.chains.draft_link import ANALYZE_COMMAND, DraftLink
 from advisor.reasons.chains.observations import (
     get_log_place,
     leaves_cause_open,
@@ -33,13 +34,12 @@ from advisor.reasons.chains.observations import (
     list_observations,
     list_unjudged_warnings,
 )
-from advisor.reasons.chains.owed_steps import add_owed_steps
-from advisor.reasons.chains.owner_steps import list_steps
-from advisor.reasons.chains.repetitions import add_repeated_steps
-from advisor.reasons.chains.running_steps import add_running_steps
+from advisor.reasons.chains.owed_links import add_owed_links
+from advisor.reasons.chains.owner_links import list_links
+from advisor.reasons.chains.repetitions import add_repeated_links
+from advisor.reasons.chains.running_links import add_running_links
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.chains.start_times import split_start
-from advisor.reasons.chains.step import ANALYZE_COMMAND, DraftLink
 from advisor.reasons.component import Pattern
 from advisor.reasons.explanation import explain
 from advisor.reasons.grouping import Blocked
@@ -88,20 +88,20 @@ _LOOP_FIX: Final = "Its log shows what it waits for. Check that this exists, and
 def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
     """Return the chain of one Ray object."""
     now = snapshot.now
-    reached = add_running_steps(snapshot, top, list_steps(snapshot, top))
-    listed = (*_list_spec_steps(snapshot, top), *add_owed_steps(snapshot, top, reached))
+    reached = add_running_links(snapshot, top, list_links(snapshot, top))
+    listed = (*_list_spec_links(snapshot, top), *add_owed_links(snapshot, top, reached))
     scoped = (
-        _name_scope(step, top, snapshot.list_other_scope(top)) for step in add_repeated_steps(snapshot, top, listed)
+        _name_scope(link, top, snapshot.list_other_scope(top)) for link in add_repeated_links(snapshot, top, listed)
     )
-    steps = [judged for step in scoped for judged in _judge(step, now)]
-    marked = _mark(steps, now)
-    state = _get_state(top, steps, marked)
+    links = [judged for link in scoped for judged in _judge(link, now)]
+    marked = _mark(links, now)
+    state = _get_state(top, links, marked)
     return Chain(
         kind=top.kind,
         namespace=top.namespace,
         name=top.name,
         state=state,
-        links=(*map(_make_link, steps), *_list_unreached(top, steps)),
+        links=(*map(_make_link, links), *_list_unreached(top, links)),
         cause=None if marked is None else _make_cause(snapshot, marked, top),
         created=None if top.created_at is None else format_instant(top.created_at),
         start_seconds=split_start(snapshot, top) if state in (ChainState.READY, ChainState.FINISHED) else {},
@@ -209,7 +209,7 @@ class ChainCollector:
         return Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds, self._behaviour)
 
 
-def _list_spec_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[DraftLink]:
+def _list_spec_links(snapshot: Snapshot, top: ObjectChange) -> Iterator[DraftLink]:
     """Yield what an object's spec shows: a contradiction that blocks it, and those that do not."""
     if holds := [hold for hold in snapshot.list_holds(top) if hold.statement.source is StatementSource.SPEC]:
         yield DraftLink(LinkKind.OBJECT, LinkState.WAITING, "its spec cannot work", top.id, holds)
@@ -218,12 +218,12 @@ def _list_spec_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[DraftLin
             yield DraftLink(LinkKind.OBJECT, LinkState.DONE, statement.message, top.id)
 
 
-def _name_scope(step: DraftLink, top: ObjectChange, watched: Sequence[str]) -> DraftLink:
-    """Return a step that waits for the operator with its reason, if that operator watches only other namespaces."""
-    if not watched or step.kind is not LinkKind.OPERATOR or step.state is not LinkState.WAITING:
-        return step
+def _name_scope(link: DraftLink, top: ObjectChange, watched: Sequence[str]) -> DraftLink:
+    """Return a link that waits for the operator with its reason, if that operator watches only other namespaces."""
+    if not watched or link.kind is not LinkKind.OPERATOR or link.state is not LinkState.WAITING:
+        return link
     return replace(
-        step,
+        link,
         detail=_NOT_WATCHED,
         holds=(),
         reason=ReasonKind.OTHER,
@@ -235,46 +235,46 @@ def _name_scope(step: DraftLink, top: ObjectChange, watched: Sequence[str]) -> D
     )
 
 
-def _judge(step: DraftLink, now: float) -> Iterator[DraftLink]:
-    """Yield the step, as blocked if it has waited unusually long; first an operator step if that is the cause."""
-    if step.state is not LinkState.WAITING:
-        yield step
+def _judge(link: DraftLink, now: float) -> Iterator[DraftLink]:
+    """Yield the link, as blocked if it has waited unusually long; first a link of the operator if that is the cause."""
+    if link.state is not LinkState.WAITING:
+        yield link
         return
-    hold = find_best_hold(step.holds, now)
-    if hold is not None and hold.match.stops_operator and step.kind is not LinkKind.OPERATOR:
+    hold = find_best_hold(link.holds, now)
+    if hold is not None and hold.match.stops_operator and link.kind is not LinkKind.OPERATOR:
         state = LinkState.BLOCKED if hold.is_unusual(now) else LinkState.WAITING
         yield DraftLink(LinkKind.OPERATOR, state, "its reconciles fail", holds=[hold], command=ANALYZE_COMMAND)
-        yield replace(step, holds=(), since=None)
+        yield replace(link, holds=(), since=None)
     elif hold is not None and hold.is_unusual(now):
-        yield replace(step, state=LinkState.BLOCKED)
+        yield replace(link, state=LinkState.BLOCKED)
     elif hold is not None and hold.match.pattern.is_last_word:
-        yield step  # such as a node on its way, however long the Pod has waited before
-    elif step.since is not None and now - step.since >= step.usual_seconds:
-        yield replace(step, state=LinkState.BLOCKED)
+        yield link  # such as a node on its way, however long the Pod has waited before
+    elif link.since is not None and now - link.since >= link.usual_seconds:
+        yield replace(link, state=LinkState.BLOCKED)
     else:
-        yield step
+        yield link
 
 
-def _mark(steps: Sequence[DraftLink], now: float) -> DraftLink | None:
-    """Return the first step with a stated cause; else one that failed; else the first one that is not done."""
+def _mark(links: Sequence[DraftLink], now: float) -> DraftLink | None:
+    """Return the first link with a stated cause; else one that failed; else the first one that is not done."""
 
-    def rank(step: DraftLink) -> tuple[bool, bool]:
-        hold = find_best_hold(step.holds, now)
+    def rank(link: DraftLink) -> tuple[bool, bool]:
+        hold = find_best_hold(link.holds, now)
         has_cause = hold is not None and hold.is_unusual(now) and not hold.match.is_symptom
-        has_cause |= step.reason is not None and step.state is LinkState.BLOCKED
-        return not has_cause, step.state is not LinkState.FAILED
+        has_cause |= link.reason is not None and link.state is LinkState.BLOCKED
+        return not has_cause, link.state is not LinkState.FAILED
 
     pending = [
-        step
-        for step in steps
-        if step.state in (LinkState.WAITING, LinkState.BLOCKED, LinkState.FAILED)
-        or (step.state is LinkState.UNKNOWN and step.fix)
+        link
+        for link in links
+        if link.state in (LinkState.WAITING, LinkState.BLOCKED, LinkState.FAILED)
+        or (link.state is LinkState.UNKNOWN and link.fix)
     ]
     return min(pending, key=rank, default=None)
 
 
-def _get_state(top: ObjectChange, steps: Sequence[DraftLink], marked: DraftLink | None) -> ChainState:
-    if any(step.state is LinkState.FAILED for step in steps):
+def _get_state(top: ObjectChange, links: Sequence[DraftLink], marked: DraftLink | None) -> ChainState:
+    if any(link.state is LinkState.FAILED for link in links):
         return ChainState.FAILED
     if marked is not None:
         return ChainState(marked.state.value)
@@ -283,59 +283,59 @@ def _get_state(top: ObjectChange, steps: Sequence[DraftLink], marked: DraftLink 
     return ChainState.READY if top.ready or top.state == "ready" else ChainState.UNKNOWN
 
 
-def _make_link(step: DraftLink) -> Link:
-    shown = "" if step.subject is None else f"{step.subject.kind}/{step.subject.name}"
-    return Link(kind=step.kind, state=step.state, object=shown, detail=step.detail)
+def _make_link(link: DraftLink) -> Link:
+    shown = "" if link.subject is None else f"{link.subject.kind}/{link.subject.name}"
+    return Link(kind=link.kind, state=link.state, object=shown, detail=link.detail)
 
 
-def _list_unreached(top: ObjectChange, steps: Sequence[DraftLink]) -> Iterator[Link]:
+def _list_unreached(top: ObjectChange, links: Sequence[DraftLink]) -> Iterator[Link]:
     """Yield the links after the last one that was reached; a RayCluster need not have workers."""
     order = (LinkKind.CLUSTER, LinkKind.HEAD, *_LAST_LINKS.get(top.kind, ()))
-    reached = max((order.index(step.kind) for step in steps if step.kind in order), default=-1)
+    reached = max((order.index(link.kind) for link in links if link.kind in order), default=-1)
     if (
-        steps[-1].kind is LinkKind.OBJECT
-        or (top.state in FINISHED_STATES and steps[-1].kind is LinkKind.HEAD)
-        or all(step.state is LinkState.DONE for step in steps)
+        links[-1].kind is LinkKind.OBJECT
+        or (top.state in FINISHED_STATES and links[-1].kind is LinkKind.HEAD)
+        or all(link.state is LinkState.DONE for link in links)
     ):
         return
-    is_unknown = all(step.state in (LinkState.DONE, LinkState.UNKNOWN) for step in steps)
+    is_unknown = all(link.state in (LinkState.DONE, LinkState.UNKNOWN) for link in links)
     for kind in order[reached + 1 :]:
         yield Link(kind=kind, state=LinkState.UNKNOWN if is_unknown else LinkState.NOT_REACHED)
 
 
-def _make_cause(snapshot: Snapshot, step: DraftLink, top: ObjectChange) -> Cause:
-    now, is_usual = snapshot.now, step.state is LinkState.WAITING
-    hold = find_best_hold(step.holds, now)
+def _make_cause(snapshot: Snapshot, link: DraftLink, top: ObjectChange) -> Cause:
+    now, is_usual = snapshot.now, link.state is LinkState.WAITING
+    hold = find_best_hold(link.holds, now)
     # An earlier submitter explains the link in place of the present one.
     is_of_pod = hold is not None and hold.subject.kind == "Pod"
-    statements = snapshot.get_statements(hold.subject if hold and is_of_pod else step.subject)
+    statements = snapshot.get_statements(hold.subject if hold and is_of_pod else link.subject)
     shown = (*statements, *list_unjudged_warnings(snapshot, top))
     observations = tuple(list_observations(shown, hold)) if leaves_cause_open(hold) else ()
     if hold is None or not (is_usual or hold.is_unusual(now)):
         is_looping = any(remark.reason == RayReason.REPEATED_LINE for remark in list_log_remarks(statements))
-        fix = _LOOP_FIX if is_looping else step.fix
+        fix = _LOOP_FIX if is_looping else link.fix
         return Cause(
-            link=step.kind,
-            summary=step.detail,
-            reason=step.reason,
-            message=step.message if hold is None else hold.statement.text,
-            since=format_instant(step.since) if step.since and step.kind in _TIMED_LINKS else None,
-            fix=_add_usual_time(fix, step.usual_seconds) if is_usual and step.looks_healthy else fix,
-            next_step=step.command,
-            owner=step.owner,
+            link=link.kind,
+            summary=link.detail,
+            reason=link.reason,
+            message=link.message if hold is None else hold.statement.text,
+            since=format_instant(link.since) if link.since and link.kind in _TIMED_LINKS else None,
+            fix=_add_usual_time(fix, link.usual_seconds) if is_usual and link.looks_healthy else fix,
+            next_step=link.command,
+            owner=link.owner,
             observations=observations,
         )
     meaning, fix, command, owner = explain(hold, top.id, get_log_place(statements, hold))
-    is_own = hold.match.is_vague or (not hold.match.pattern.meaning and (is_usual or step.kind is LinkKind.QUEUE))
-    is_healthy = is_usual and hold.match.is_known and step.looks_healthy
+    is_own = hold.match.is_vague or (not hold.match.pattern.meaning and (is_usual or link.kind is LinkKind.QUEUE))
+    is_healthy = is_usual and hold.match.is_known and link.looks_healthy
     return Cause(
-        link=step.kind,
-        summary=step.detail if is_own else meaning,
+        link=link.kind,
+        summary=link.detail if is_own else meaning,
         reason=hold.match.kind,
         message=hold.statement.text,
         since=format_instant(min(hold.first, hold.get_last(now))),
         fix=_add_usual_time(fix, hold.usual_seconds) if is_healthy else fix,
-        next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR and hold.retry_by is None else command,
+        next_step=ANALYZE_COMMAND if link.kind is LinkKind.OPERATOR and hold.retry_by is None else command,
         owner=owner,
         retry_by=None if hold.retry_by is None else format_instant(hold.retry_by),
         observations=observations,

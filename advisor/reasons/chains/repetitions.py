@@ -7,8 +7,8 @@ from advisor.delay.steps.owed import get_details
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, Owner, StatementSource
+from advisor.reasons.chains.draft_link import DraftLink, format_kubectl
 from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import DraftLink, format_kubectl
 from advisor.reasons.sequences.deletions import REDIS_CLEANUP_SECONDS, REDIS_FINALIZER, USUAL_DELETION_SECONDS
 from advisor.reasons.sequences.drivers import OLD_CLUSTERS, OLD_NAMES
 
@@ -16,10 +16,10 @@ _MANY_NAMES: Final = 10
 """Ray's autoscaler leaves the few names of its last scale-down until its next write."""
 
 
-def add_repeated_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[DraftLink]) -> list[DraftLink]:
-    """Return the steps of an object with its loops. Without a log, only the state shows repeated deletions."""
-    if top.state in FINISHED_STATES or steps[-1].kind is LinkKind.OBJECT:
-        return list(steps)
+def add_repeated_links(snapshot: Snapshot, top: ObjectChange, links: Sequence[DraftLink]) -> list[DraftLink]:
+    """Return the links of an object with its loops. Without a log, only the state shows repeated deletions."""
+    if top.state in FINISHED_STATES or links[-1].kind is LinkKind.OBJECT:
+        return list(links)
     cluster = snapshot.get_cluster(top)
     holds = snapshot.list_holds(top) + (snapshot.list_holds(cluster) if cluster and cluster is not top else [])
     before, after = list[DraftLink](), list[DraftLink]()
@@ -27,14 +27,14 @@ def add_repeated_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[Dr
         if hold.loop is not None and not hold.role:
             is_cleanup = hold.match.pattern.meaning in (OLD_CLUSTERS.meaning, OLD_NAMES.meaning)
             kind = LinkKind.CLEANUP if is_cleanup else LinkKind.OBJECT
-            step = DraftLink(kind, LinkState.WAITING, "never settles", hold.subject, [hold])
-            (after if is_cleanup else before).append(step)
+            link = DraftLink(kind, LinkState.WAITING, "never settles", hold.subject, [hold])
+            (after if is_cleanup else before).append(link)
     after = after or [*_list_old_clusters(snapshot, top), *(_list_old_names(snapshot, cluster) if cluster else ())]
-    return [*before, *steps, *after]
+    return [*before, *links, *after]
 
 
 def _list_old_clusters(snapshot: Snapshot, service: ObjectChange) -> Iterator[DraftLink]:
-    """Yield a step if a RayService has RayClusters whose deletion takes longer than usual."""
+    """Yield a link if a RayService has RayClusters whose deletion takes longer than usual."""
     held = [
         (cluster, stated)
         for cluster in (snapshot.get_clusters(service) if service.kind == "RayService" else ())

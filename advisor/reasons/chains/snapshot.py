@@ -93,20 +93,20 @@ class Snapshot:
         return self._children.get((owner.id, "RayCluster"), ())
 
     def list_owed(self, actor: ObjectChange) -> Sequence[Owed]:
-        """Return the next steps in the reconciles of a Ray object, also those for a later time."""
+        """Return the next operator steps in the reconciles of a Ray object, also those for a later time."""
         if actor.id not in self._owed:
-            # Between two attempts, the step follows from the absence of a RayCluster.
+            # Between two attempts, the operator step follows from the absence of a RayCluster.
             is_unknown = actor.state in ("Suspending", "Retrying") and "RayCluster" in self.unread
             steps = [] if is_unknown else list_owed(self._make_family(actor), self._get_behaviour(actor))
             self._owed[actor.id] = [owed for owed in steps if owed.actor is actor]
         return self._owed[actor.id]
 
     def list_due(self, actor: ObjectChange) -> list[Owed]:
-        """Return those of its next steps that are due."""
+        """Return those of its next operator steps that are due."""
         return [owed for owed in self.list_owed(actor) if not owed.is_timed or (owed.due_at or 0.0) <= self.now]
 
     def find_owed(self, actor: ObjectChange, *steps: OperatorStep) -> Owed | None:
-        """Return the first of these steps that is due for a Ray object."""
+        """Return the first of these operator steps that is due for a Ray object."""
         return next((owed for step in steps for owed in self.list_due(actor) if owed.step is step), None)
 
     def is_scaled(self, cluster: ObjectChange) -> bool | None:
@@ -188,7 +188,7 @@ def _is_state(hold: Hold) -> bool:
     is_suspension = hold.statement.source is StatementSource.STATUS and hold.statement.reason == "Suspended"
     return (
         is_suspension
-        or hold.statement.source is StatementSource.RAY  # the steps of a scale-up compare it with the spec
+        or hold.statement.source is StatementSource.RAY  # the links of a scale-up compare it with the spec
         or hold.usual_seconds == ONLY_IF_PASTED
         or (hold.match.kind is ReasonKind.CLUSTER_NOT_READY and hold.match.is_vague)
     )

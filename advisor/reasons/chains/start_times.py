@@ -6,7 +6,7 @@ from typing import Final
 from advisor.delay.steps.owed import get_details
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.start import StartPhase
-from advisor.reasons.chains.cluster_steps import list_ray_pods
+from advisor.reasons.chains.cluster_links import list_ray_pods
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.signals.objects.start_phases import ClusterTimes, attribute_start
 

@@ -17,9 +17,9 @@ from advisor.errors import AdvisorError, InputNotFoundError, SettingsError, near
 from advisor.model.chain import Chain, ChainReport, ChainState, LinkKind
 from advisor.model.inputs.source_data import ObjectChange, ReadNote
 from advisor.model.reason import RAY_KINDS, ObjectId
+from advisor.reasons.chains.draft_link import ANALYZE_COMMAND
 from advisor.reasons.chains.marking import list_unready_chains, make_chain
 from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import ANALYZE_COMMAND
 from advisor.reasons.judge import Judge
 from advisor.reasons.sequences.retries import is_outage
 from advisor.reasons.sequences.undone_writes import SCALE_DOWN_PREFIX

@@ -1,4 +1,4 @@
-"""Adds to the steps of a start what only Ray states, and what does not end after it."""
+"""Adds to the links of a start what only Ray states, and what does not end after it."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -10,49 +10,49 @@ from advisor.model.formatting import format_age
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, StatementSource
-from advisor.reasons.chains.scale_steps import ScaleUp, get_ray_statement
+from advisor.reasons.chains.draft_link import DraftLink, format_kubectl, make_operator_link
+from advisor.reasons.chains.scale_links import ScaleUp, get_ray_statement
 from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import DraftLink, format_kubectl, make_operator_step
 from advisor.reasons.demand import describe_totals
 
 _ENDED_JOB_STATES: Final = ("SUCCEEDED", "FAILED", "STOPPED")
 _EXIT_USUAL_SECONDS: Final = 60.0
 
 
-def add_running_steps(snapshot: Snapshot, top: ObjectChange, steps: Sequence[DraftLink]) -> list[DraftLink]:
-    """Return the steps of an object with those of its scale-up, and of its end."""
+def add_running_links(snapshot: Snapshot, top: ObjectChange, links: Sequence[DraftLink]) -> list[DraftLink]:
+    """Return the links of an object with those of its scale-up, and of its end."""
     cluster = snapshot.get_cluster(top)
     if top.state in FINISHED_STATES:
-        return [*_add_submitter_error(snapshot, top, steps), *_list_kept_cluster(snapshot, top, cluster)]
-    steps = list(steps)
+        return [*_add_submitter_error(snapshot, top, links), *_list_kept_cluster(snapshot, top, cluster)]
+    links = list(links)
     place = next(
-        (n for n, step in enumerate(steps, 1) if (step.kind, step.state) == (LinkKind.HEAD, LinkState.DONE)), 0
+        (n for n, link in enumerate(links, 1) if (link.kind, link.state) == (LinkKind.HEAD, LinkState.DONE)), 0
     )
     heads = [pod for pod in snapshot.get_pods(cluster.id) if pod.node_type == "head"] if cluster else []
     if cluster is None or not place or not heads:
-        return steps
-    if ending := _find_ending_step(snapshot, top, cluster):
-        return [*steps, ending]
+        return links
+    if ending := _find_ending_link(snapshot, top, cluster):
+        return [*links, ending]
     scale_up = ScaleUp(snapshot, top, cluster, heads[-1])
-    own, later = list(scale_up.list_steps()), steps[place:]
-    if all(step.state is LinkState.DONE for step in (*steps, *own)) and not get_ray_statement(
+    own, later = list(scale_up.list_links()), links[place:]
+    if all(link.state is LinkState.DONE for link in (*links, *own)) and not get_ray_statement(
         cluster, RayReason.STATUS
     ):
         own.insert(0, DraftLink(LinkKind.DEMAND, LinkState.UNKNOWN, "whether Ray's work waits was not read"))
-    if any(step.kind is LinkKind.OPERATOR for step in own):
-        later = [step for step in later if step.kind is not LinkKind.OPERATOR]
+    if any(link.kind is LinkKind.OPERATOR for link in own):
+        later = [link for link in later if link.kind is not LinkKind.OPERATOR]
     elif get_ray_statement(cluster, RayReason.NO_POD):
         later = [
-            replace(step, since=scale_up.requested_at) if step.kind is LinkKind.OPERATOR else step for step in later
+            replace(link, since=scale_up.requested_at) if link.kind is LinkKind.OPERATOR else link for link in later
         ]
-    return [*steps[:place], *own, *later]
+    return [*links[:place], *own, *later]
 
 
-def _add_submitter_error(snapshot: Snapshot, job: ObjectChange, steps: Sequence[DraftLink]) -> list[DraftLink]:
+def _add_submitter_error(snapshot: Snapshot, job: ObjectChange, links: Sequence[DraftLink]) -> list[DraftLink]:
     """Give a failed submission the error in the submitter's log."""
     holds = snapshot.list_holds(*snapshot.get_pods(job.id))
     errors = [hold for hold in holds if hold.statement.source is StatementSource.CONTAINER_LOG]
-    return [replace(step, holds=errors) if errors and step.kind is LinkKind.SUBMITTER else step for step in steps]
+    return [replace(link, holds=errors) if errors and link.kind is LinkKind.SUBMITTER else link for link in links]
 
 
 def _describe_held(snapshot: Snapshot, cluster: ObjectChange) -> str:
@@ -65,7 +65,7 @@ def _describe_held(snapshot: Snapshot, cluster: ObjectChange) -> str:
 
 
 def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange | None) -> list[DraftLink]:
-    """Return a step for the RayCluster of a RayJob that has ended, if it still runs and no deletion is due."""
+    """Return a link for the RayCluster of a RayJob that has ended, if it still runs and no deletion is due."""
     details = get_details(job)
     if cluster is None or details.is_cluster_selected or not (held := _describe_held(snapshot, cluster)):
         return []
@@ -77,8 +77,8 @@ def _list_kept_cluster(snapshot: Snapshot, job: ObjectChange, cluster: ObjectCha
     return [DraftLink(LinkKind.CLEANUP, LinkState.DONE, f"kept{age}: {held}; {plan}", cluster.id)]
 
 
-def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange) -> DraftLink | None:
-    """Return the step of a RayJob that runs on although its job has ended.
+def _find_ending_link(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChange) -> DraftLink | None:
+    """Return the link of a RayJob that runs on although its job has ended.
 
     KubeRay ends it only when the submitter has ended too; from 1.4 on after five minutes at the latest
     (ray-project/kuberay, ray-operator/controllers/ray/rayjob_controller.go).
@@ -88,7 +88,7 @@ def _find_ending_step(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChan
         return None
     held = "" if details.is_cluster_selected else _describe_held(snapshot, cluster)
     idle = f", with {held} idle" if held else ""
-    operator = make_operator_step(snapshot, f"the job has ended, but the RayJob runs on{idle}", job)
+    operator = make_operator_link(snapshot, f"the job has ended, but the RayJob runs on{idle}", job)
     if logged is not None and details.work_state not in _ENDED_JOB_STATES:
         fix = "The operator is down or behind, or cannot reach Ray's dashboard; the command below says which."
         return replace(operator, since=logged.at or operator.since, message=logged.message, fix=fix)

@@ -1,4 +1,4 @@
-"""A link before it is judged, and the steps that all kinds of Ray objects share."""
+"""A link before it is judged, and the links that all kinds of Ray objects share."""
 
 import math
 import shlex
@@ -50,7 +50,7 @@ class DraftLink:
     looks_healthy: bool = True  # whether what was read is as in a healthy start, so that its wait may be called usual
     owner: Owner | None = None
     reason: ReasonKind | None = None  # if it follows from several statements, and not from one hold
-    owed: Owed | None = None  # the step of the operator that it shows
+    owed: Owed | None = None  # the operator step that it shows
 
 
 def format_kubectl(verb: str, subject: ObjectId, options: str = "") -> str:
@@ -66,16 +66,16 @@ def get_last_change(*objects: ObjectChange) -> float | None:
     return max(filter(None, times), default=None)
 
 
-def make_operator_step(
+def make_operator_link(
     snapshot: Snapshot, detail: str, *objects: ObjectChange, since: float | None = None
 ) -> DraftLink:
-    """Return a step that waits for the operator; by default, since the objects last changed.
+    """Return a link that waits for the operator; by default, since the objects last changed.
 
     If they have something that is not understood, it is unknown whose turn it is.
     """
     since = since or get_last_change(*objects)
     is_late = since is not None and snapshot.now - since >= OPERATOR_USUAL_SECONDS
-    if is_late and not snapshot.operator_holds and (unknown := find_unknown_step(snapshot, *objects)):
+    if is_late and not snapshot.operator_holds and (unknown := find_unknown_link(snapshot, *objects)):
         return replace(unknown, detail=f"{detail.replace('it has', 'KubeRay has', 1)}; {unknown.detail}")
     return DraftLink(
         LinkKind.OPERATOR,
@@ -90,8 +90,8 @@ def make_operator_step(
     )
 
 
-def find_unknown_step(snapshot: Snapshot, *objects: ObjectChange) -> DraftLink | None:
-    """Return a step that names the unknown fields, conditions and Events of an object, or that Events are unread."""
+def find_unknown_link(snapshot: Snapshot, *objects: ObjectChange) -> DraftLink | None:
+    """Return a link that names the unknown fields, conditions and Events of an object, or that Events are unread."""
     owners = [change for change in objects if change.kind != "Pod"]
     for change in owners:
         unknown = [hold.statement for hold in snapshot.list_holds(change) if not hold.match.is_known]
@@ -115,7 +115,7 @@ def find_unknown_step(snapshot: Snapshot, *objects: ObjectChange) -> DraftLink |
 
 
 def list_explaining_holds(snapshot: Snapshot, change: ObjectChange) -> list[Hold]:
-    """Return the holds of a Ray object that may explain a missing step: known ones, apart from its queue's."""
+    """Return the holds of a Ray object that may explain a missing operator step: known ones, apart from its queue's."""
     holds = snapshot.list_holds(change)
     drivers = {hold.match.kind for hold in holds if hold.loop and hold.role}  # shown with the Pods that they cost
     holds = [hold for hold in holds if not hold.loop and hold.match.kind not in drivers]
@@ -126,11 +126,11 @@ def _is_about_queue(hold: Hold) -> bool:
     return hold.match.stage is Stage.QUEUE and not hold.statement.subject
 
 
-def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectChange) -> DraftLink:
-    """Return the step of a Pod that is not ready; its wait is usual only if nothing shows or may hide a fault."""
+def make_pod_link(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectChange) -> DraftLink:
+    """Return the link of a Pod that is not ready; its wait is usual only if nothing shows or may hide a fault."""
     subject, holds = pod.id, snapshot.list_holds(pod)
     command = format_kubectl("describe", subject)
-    step = DraftLink(
+    link = DraftLink(
         kind,
         LinkState.WAITING,
         detail,
@@ -143,14 +143,14 @@ def make_pod_step(snapshot: Snapshot, kind: LinkKind, detail: str, pod: ObjectCh
     if ended := next((statement for statement in pod.statements if statement.exit_code is not None), None):
         options = f"--container={ended.about} {'--previous' if ended.count else '--tail=50'}"
         fix, command = "A container has ended: read its log.", format_kubectl("logs", subject, options)
-        return replace(step, message=ended.text, fix=fix, command=command, looks_healthy=False)
+        return replace(link, message=ended.text, fix=fix, command=command, looks_healthy=False)
     if "Event" in snapshot.unread:
-        return replace(step, fix="The Pod's Events, which were not read, may say why.", looks_healthy=False)
+        return replace(link, fix="The Pod's Events, which were not read, may say why.", looks_healthy=False)
     if not holds and pod.phase == "Pending" and pod.pod_start is not None and pod.pod_start.scheduled is None:
         fix = "No scheduler has looked at the Pod. Check that its scheduler runs and keeps up, and any nodeName."
-        return replace(step, usual_seconds=_SCHEDULER_USUAL_SECONDS, fix=fix, owner=Owner.PLATFORM)
+        return replace(link, usual_seconds=_SCHEDULER_USUAL_SECONDS, fix=fix, owner=Owner.PLATFORM)
     lead = "" if holds else "Nothing that was read states a reason. "
-    return replace(step, fix=f"{lead}The Pod's Events and its log show how far it is.")
+    return replace(link, fix=f"{lead}The Pod's Events and its log show how far it is.")
 
 
 def is_suspended(snapshot: Snapshot, change: ObjectChange) -> bool:
@@ -160,8 +160,8 @@ def is_suspended(snapshot: Snapshot, change: ObjectChange) -> bool:
     return (change.state or "").lower() == "suspended" and not snapshot.get_pods(change.id)
 
 
-def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bool = False) -> DraftLink | None:
-    """Return the step of an object that is suspended, or has a Workload; ``is_admitted`` by its owner's Workload."""
+def find_queue_link(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bool = False) -> DraftLink | None:
+    """Return the link of an object that is suspended, or has a Workload; ``is_admitted`` by its owner's Workload."""
     workload, queue = snapshot.get_workload(change), get_details(change).queue
     holds = snapshot.list_holds(workload) if workload else []
     if not holds and not is_suspended(snapshot, change):
@@ -210,8 +210,8 @@ def find_queue_step(snapshot: Snapshot, change: ObjectChange, *, is_admitted: bo
     )
 
 
-def find_object_step(snapshot: Snapshot, change: ObjectChange) -> DraftLink | None:
-    """Return the step of an object that is being deleted, is invalid, or that KubeRay has given up."""
+def find_object_link(snapshot: Snapshot, change: ObjectChange) -> DraftLink | None:
+    """Return the link of an object that is being deleted, is invalid, or that KubeRay has given up."""
     subject, holds = change.id, snapshot.list_holds(change)
     command = format_kubectl("describe", subject)
     for statement in change.statements:

@@ -1,6 +1,6 @@
-"""The steps of a scale-up in a running RayCluster: Ray's demand, and its autoscaler.
+"""The links of a scale-up in a running RayCluster: Ray's demand, and its autoscaler.
 
-The steps that follow, from the operator's Pod to the ready worker, are those of any start.
+The links that follow, from the operator's Pod to the ready worker, are those of any start.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,9 +14,9 @@ from advisor.model.formatting import format_age, format_names
 from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER, NodeGroup, RayReason, Scaling
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import Owner, ReasonKind, Statement, StatementSource
-from advisor.reasons.chains.owed_steps import make_owed_step
+from advisor.reasons.chains.draft_link import START_USUAL_SECONDS, DraftLink, format_kubectl, get_last_change
+from advisor.reasons.chains.owed_links import make_owed_link
 from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import START_USUAL_SECONDS, DraftLink, format_kubectl, get_last_change
 from advisor.reasons.component import Circumstance
 from advisor.reasons.components.ray import DEMAND_FIXES
 from advisor.reasons.demand import (
@@ -79,26 +79,26 @@ class ScaleUp:
         request = self._get(RayReason.NO_POD, RayReason.REQUEST)
         return None if request is None else request.since
 
-    def list_steps(self) -> Iterator[DraftLink]:
-        """Yield the steps about which Ray has stated something."""
-        demand = self._find_demand_step()
+    def list_links(self) -> Iterator[DraftLink]:
+        """Yield the links about which Ray has stated something."""
+        demand = self._find_demand_link()
         yield from filter(None, [demand])
         is_unpinned = any("'node:" not in line for _, line in self._requests)
         is_its_turn = is_unpinned and demand is not None and demand.state is LinkState.DONE
-        yield from self._list_autoscaler_steps(is_its_turn=is_its_turn)
+        yield from self._list_autoscaler_links(is_its_turn=is_its_turn)
 
-    def _find_demand_step(self) -> DraftLink | None:
+    def _find_demand_link(self) -> DraftLink | None:
         subject = self._cluster.id
         if not self._requests or not self._scaling.groups:
             if self._demand is not None:
                 return DraftLink(LinkKind.DEMAND, LinkState.DONE, "work waits for resources")
             is_read = self._get(RayReason.STATUS) is not None
             return DraftLink(LinkKind.DEMAND, LinkState.DONE, self._add_idle("nothing waits")) if is_read else None
-        steps = [replace(self._judge_request(request, line), message=line) for request, line in self._requests]
-        step = min(steps, key=lambda step: (step.state is not LinkState.BLOCKED, step.state is not LinkState.WAITING))
-        if self._is_job_pending and step.fix:
-            step = replace(step, fix=f"{step.fix} {_ENTRYPOINT}")
-        return replace(step, since=self._since, command=format_kubectl("describe", subject))
+        links = [replace(self._judge_request(request, line), message=line) for request, line in self._requests]
+        link = min(links, key=lambda link: (link.state is not LinkState.BLOCKED, link.state is not LinkState.WAITING))
+        if self._is_job_pending and link.fix:
+            link = replace(link, fix=f"{link.fix} {_ENTRYPOINT}")
+        return replace(link, since=self._since, command=format_kubectl("describe", subject))
 
     def _judge_request(self, request: Request, line: str) -> DraftLink:
         groups, has_autoscaler = self._scaling.groups, self._scaling.has_autoscaler
@@ -136,25 +136,25 @@ class ScaleUp:
             fix = DEMAND_FIXES[circumstance]
         return replace(blocked, state=LinkState.WAITING, detail=detail, fix=fix)
 
-    def _list_autoscaler_steps(self, *, is_its_turn: bool) -> Iterator[DraftLink]:
+    def _list_autoscaler_links(self, *, is_its_turn: bool) -> Iterator[DraftLink]:
         command = format_kubectl("logs", self._head.id, f"--container={AUTOSCALER_CONTAINER} --tail=100")
-        step = DraftLink(LinkKind.AUTOSCALER, LinkState.WAITING, "", command=command)
+        link = DraftLink(LinkKind.AUTOSCALER, LinkState.WAITING, "", command=command)
         failure = self._get(RayReason.ROUND_FAILED)
         doomed = {name for group in self._scaling.groups for name in group.to_delete}
         left = [pod for pod in self._pods if pod.name in doomed]
         if failure is not None:
             holds = [hold for hold in list_holds(self._cluster) if hold.statement is failure]
             detail = self._add_idle("its last round failed" if failure.count == 1 else "every round fails")
-            yield replace(step, detail=detail, subject=self._head.id, holds=holds)
+            yield replace(link, detail=detail, subject=self._head.id, holds=holds)
         elif left:
-            yield from self._list_removal_steps(step, left)
+            yield from self._list_removal_links(link, left)
         elif self._starting and self._scaling.has_autoscaler and (at := self.requested_at) is not None:
             yield replace(
-                step, state=LinkState.DONE, detail=f"asked for workers {format_age(self._snapshot.now - at)} ago"
+                link, state=LinkState.DONE, detail=f"asked for workers {format_age(self._snapshot.now - at)} ago"
             )
         elif is_its_turn and not self._starting and self._scaling.has_autoscaler:
             yield replace(
-                step,
+                link,
                 detail="it has not asked for a worker",
                 since=self._since and max(self._since, get_last_change(self._cluster, *self._pods) or 0.0),
                 usual_seconds=_REQUEST_USUAL_SECONDS,
@@ -162,7 +162,7 @@ class ScaleUp:
                 fix="Its log says what it decides. Label selectors and upscalingMode can keep it from using a group.",
             )
 
-    def _list_removal_steps(self, step: DraftLink, pods: Sequence[ObjectChange]) -> Iterator[DraftLink]:
+    def _list_removal_links(self, link: DraftLink, pods: Sequence[ObjectChange]) -> Iterator[DraftLink]:
         """Yield who holds the workers that the autoscaler wants removed; it changes nothing else meanwhile."""
         removal = self._get(RayReason.REMOVAL)
         kept = [pod for pod in pods if not is_deleting(pod)]
@@ -170,14 +170,14 @@ class ScaleUp:
             owed := self._snapshot.find_owed(self._cluster, OperatorStep.DELETE_PODS, OperatorStep.DELETE_FAILED_PODS)
         ):
             names = format_names([pod.name for pod in kept], _MAX_NAMED)
-            yield replace(step, state=LinkState.DONE, detail=self._add_idle("waits until workers are removed"))
-            turn = make_owed_step(self._snapshot, owed, f"it has not removed {names} for the autoscaler")
+            yield replace(link, state=LinkState.DONE, detail=self._add_idle("waits until workers are removed"))
+            turn = make_owed_link(self._snapshot, owed, f"it has not removed {names} for the autoscaler")
             if removal is not None and not owed.terminating_pod:
                 turn = replace(turn, since=removal.since, message=removal.message)
             yield turn
         elif removal is not None:
             yield replace(
-                step,
+                link,
                 detail="it waits until a deleted worker is gone",
                 subject=pods[0].id,
                 since=removal.since,
@@ -205,7 +205,7 @@ class ScaleUp:
         return f"{detail}; {amount} idle" + (f" for at least {format_age(seconds)}" if seconds >= 10.0 else "")
 
 
-def _describe_misfit(step: DraftLink, request: Request, shortfalls: dict[NodeGroup, list[str]]) -> DraftLink:
+def _describe_misfit(link: DraftLink, request: Request, shortfalls: dict[NodeGroup, list[str]]) -> DraftLink:
     """Name the resources that no group has enough of, and the group that comes nearest; a worker group if it can."""
 
     def get_distance(group: NodeGroup) -> tuple[int, float]:
@@ -222,7 +222,7 @@ def _describe_misfit(step: DraftLink, request: Request, shortfalls: dict[NodeGro
     )
     name = "the head" if nearest is groups[0] else f"the group {nearest.name}"
     return replace(
-        step,
+        link,
         detail=f"no group offers {Request(request.resources)} in one Pod",
         fix=f"The nearest is {name}, with {has}. Add a worker group that offers enough, or ask for less.",
     )

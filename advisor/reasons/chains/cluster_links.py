@@ -1,4 +1,4 @@
-"""The steps of a RayCluster: its creation, its head and its workers.
+"""The links of a RayCluster: its creation, its head and its workers.
 
 KubeRay calls it ready when it has exactly the desired Pods and all are ready (ray-project/kuberay,
 ray-operator/controllers/ray/raycluster_controller.go, calculateStatus). That state stays when a Pod fails later, so the
@@ -15,9 +15,7 @@ from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, StatementSource
 from advisor.model.start import PodStart, describe_phase
-from advisor.reasons.chains.owed_steps import make_leaving_step, make_owed_step
-from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import (
+from advisor.reasons.chains.draft_link import (
     ANALYZE_COMMAND,
     OPERATOR_USUAL_SECONDS,
     START_USUAL_SECONDS,
@@ -25,8 +23,10 @@ from advisor.reasons.chains.step import (
     format_kubectl,
     get_last_change,
     list_explaining_holds,
-    make_pod_step,
+    make_pod_link,
 )
+from advisor.reasons.chains.owed_links import make_leaving_link, make_owed_link
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.component import Stage
 from advisor.reasons.holds import HEAD_CONDITION, Hold
 from advisor.reasons.ranking import find_best_hold
@@ -43,8 +43,8 @@ def list_ray_pods(snapshot: Snapshot, cluster: ObjectId) -> list[ObjectChange]:
     return [pod for pod in pods if pod.phase != "Succeeded" and not is_deleting(pod)]
 
 
-def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[DraftLink]:
-    """Yield the steps of a RayCluster that exists and is not suspended."""
+def list_cluster_links(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[DraftLink]:
+    """Yield the links of a RayCluster that exists and is not suspended."""
     subject = cluster.id
     created = DraftLink(LinkKind.CLUSTER, LinkState.DONE, "created", subject)
     pods, holds = list_ray_pods(snapshot, subject), list_explaining_holds(snapshot, cluster)
@@ -53,37 +53,37 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[Dr
     # Without Pods in the data, only the lack of a status shows that none was created.
     if is_new and (owed := snapshot.find_owed(cluster, OperatorStep.CREATE_PODS, OperatorStep.WAIT)):
         yield created
-        yield make_owed_step(snapshot, owed, "it has not handled the RayCluster: there is no status")
+        yield make_owed_link(snapshot, owed, "it has not handled the RayCluster: there is no status")
         return
     if snapshot.has_unread_pods(cluster):
-        steps = list(_list_steps_by_status(cluster, [hold for hold in holds if hold not in own]))
+        links = list(_list_links_by_status(cluster, [hold for hold in holds if hold not in own]))
     else:
-        steps = list(_list_steps_by_pods(snapshot, cluster, pods, own))
-    is_complete = all(step.state is LinkState.DONE for step in steps)
+        links = list(_list_links_by_pods(snapshot, cluster, pods, own))
+    is_complete = all(link.state is LinkState.DONE for link in links)
     lacks_state = is_complete and cluster.state != "ready" and all(pod.ready for pod in pods)
     stated = [hold for hold in own if hold.statement.source is not StatementSource.SPEC]
-    unplaced = [] if any(step.holds is own for step in steps) else stated
+    unplaced = [] if any(link.holds is own for link in links) else stated
     if unplaced and (lacks_state or any(not hold.match.is_symptom for hold in unplaced)):
         yield replace(created, state=LinkState.WAITING, detail="the operator fails to reconcile it", holds=unplaced)
-        yield from steps
+        yield from links
         return
     yield created
-    yield from steps
+    yield from links
     if lacks_state:
-        yield _make_status_step(snapshot, cluster, pods)
+        yield _make_status_link(snapshot, cluster, pods)
 
 
-def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> DraftLink:
-    """Return the step of a RayCluster whose Pods are ready while its state is not."""
+def _make_status_link(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> DraftLink:
+    """Return the link of a RayCluster whose Pods are ready while its state is not."""
     if owed := snapshot.find_owed(cluster, OperatorStep.REPORT_READY):
-        return make_owed_step(snapshot, owed, "all Pods are ready, but the status does not say so yet", *pods)
+        return make_owed_link(snapshot, owed, "all Pods are ready, but the status does not say so yet", *pods)
     if (
         owed := snapshot.find_owed(cluster, OperatorStep.DELETE_PODS, OperatorStep.DELETE_FAILED_PODS)
     ) and owed.is_certain:
-        return make_owed_step(snapshot, owed)
+        return make_owed_link(snapshot, owed)
     if owed := snapshot.find_owed(cluster, OperatorStep.CREATE_PODS):
-        return make_owed_step(snapshot, owed, "it has not created all Pods of each group", *pods)
-    if leaving := _find_leaving_step(snapshot, cluster, LinkKind.CLUSTER, ("head", "worker")):
+        return make_owed_link(snapshot, owed, "it has not created all Pods of each group", *pods)
+    if leaving := _find_leaving_link(snapshot, cluster, LinkKind.CLUSTER, ("head", "worker")):
         return leaving
     wanted, workers = get_details(cluster).workers, sum(pod.node_type == "worker" for pod in pods)
     if wanted is None or workers <= wanted:
@@ -105,14 +105,14 @@ def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[
     )
 
 
-def _find_leaving_step(
+def _find_leaving_link(
     snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, roles: Sequence[str]
 ) -> DraftLink | None:
     pods = (pod for pod in snapshot.get_pods(cluster.id) if pod.node_type in roles)
-    return next((make_leaving_step(kind, pod) for pod in pods if pod.deletion), None)
+    return next((make_leaving_link(kind, pod) for pod in pods if pod.deletion), None)
 
 
-def _list_steps_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> Iterator[DraftLink]:
+def _list_links_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> Iterator[DraftLink]:
     """Yield head and workers as far as the RayCluster's status shows them."""
     subject, is_ready = cluster.id, cluster.state == "ready"
     waiting = DraftLink(
@@ -140,7 +140,7 @@ def _list_steps_by_status(cluster: ObjectChange, head_holds: Sequence[Hold]) -> 
         yield replace(waiting, kind=LinkKind.WORKERS, state=state, detail=detail, holds=())
 
 
-def _list_steps_by_pods(
+def _list_links_by_pods(
     snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange], own: Sequence[Hold]
 ) -> Iterator[DraftLink]:
     """Yield head and workers; what is stated about the RayCluster explains a missing Pod."""
@@ -149,32 +149,32 @@ def _list_steps_by_pods(
     wanted = (cluster.desired or 0) if wanted is None else wanted
     loops = {hold.role: hold for hold in snapshot.list_holds(cluster) if hold.loop}
     if "head" in loops:
-        yield _make_loop_step(LinkKind.HEAD, loops["head"])
+        yield _make_loop_link(LinkKind.HEAD, loops["head"])
     elif len(heads) > 1:
-        yield _make_extra_heads_step(cluster, heads)
+        yield _make_extra_heads_link(cluster, heads)
     elif heads:
-        yield _make_pods_step(snapshot, LinkKind.HEAD, heads, "")
+        yield _make_pods_link(snapshot, LinkKind.HEAD, heads, "")
     else:
-        yield _make_missing_step(snapshot, cluster, LinkKind.HEAD, "the head Pod", own)
+        yield _make_missing_link(snapshot, cluster, LinkKind.HEAD, "the head Pod", own)
     if "worker" in loops:
-        yield _make_loop_step(LinkKind.WORKERS, loops["worker"])
+        yield _make_loop_link(LinkKind.WORKERS, loops["worker"])
         return
     if workers:
-        step = _make_workers_step(snapshot, cluster, workers, wanted)
-        if len(workers) >= wanted or step.state is not LinkState.DONE:
-            yield step
+        link = _make_workers_link(snapshot, cluster, workers, wanted)
+        if len(workers) >= wanted or link.state is not LinkState.DONE:
+            yield link
     if len(heads) == 1 and len(workers) < wanted:
         missing = f"{wanted - len(workers)} of {wanted} worker Pods"
-        yield _make_missing_step(snapshot, cluster, LinkKind.WORKERS, missing, own)
+        yield _make_missing_link(snapshot, cluster, LinkKind.WORKERS, missing, own)
     elif wanted and not workers:
         yield DraftLink(LinkKind.WORKERS, LinkState.NOT_REACHED, f"0 of {wanted} created")
 
 
-def _make_loop_step(kind: LinkKind, hold: Hold) -> DraftLink:
+def _make_loop_link(kind: LinkKind, hold: Hold) -> DraftLink:
     return DraftLink(kind, LinkState.WAITING, "replaced again and again", hold.subject, [hold])
 
 
-def _make_extra_heads_step(cluster: ObjectChange, heads: Sequence[ObjectChange]) -> DraftLink:
+def _make_extra_heads_link(cluster: ObjectChange, heads: Sequence[ObjectChange]) -> DraftLink:
     return DraftLink(
         LinkKind.HEAD,
         LinkState.BLOCKED,
@@ -186,16 +186,16 @@ def _make_extra_heads_step(cluster: ObjectChange, heads: Sequence[ObjectChange])
     )
 
 
-def _make_workers_step(
+def _make_workers_link(
     snapshot: Snapshot, cluster: ObjectChange, workers: Sequence[ObjectChange], wanted: int
 ) -> DraftLink:
-    """Return the step of the workers that exist; for those of a RayService, KubeRay's probe also waits for Serve."""
+    """Return the link of the workers that exist; for those of a RayService, KubeRay's probe also waits for Serve."""
     count = f"{sum(bool(pod.ready) for pod in workers)} of {max(wanted, len(workers))} ready"
     is_served = (cluster.owner or "").startswith("RayService/") and "Event" not in snapshot.unread
     others = [pod for pod in workers if not (is_served and _awaits_replica(snapshot, pod))]
     if len(others) < len(workers):
         count += f"; {len(workers) - len(others)} running, and ready only with a Serve replica"
-    return _make_pods_step(snapshot, LinkKind.WORKERS, others, count)
+    return _make_pods_link(snapshot, LinkKind.WORKERS, others, count)
 
 
 def _awaits_replica(snapshot: Snapshot, pod: ObjectChange) -> bool:
@@ -206,13 +206,13 @@ def _awaits_replica(snapshot: Snapshot, pod: ObjectChange) -> bool:
     return not has_ended and all(hold.match.stage is Stage.READINESS for hold in snapshot.list_holds(pod))
 
 
-def _make_missing_step(
+def _make_missing_link(
     snapshot: Snapshot, cluster: ObjectChange, kind: LinkKind, missing: str, holds: Sequence[Hold]
 ) -> DraftLink:
     subject, details = cluster.id, get_details(cluster)
     if holds:
         return DraftLink(kind, LinkState.WAITING, f"{missing} cannot be created", subject, holds)
-    if kind is LinkKind.HEAD and (leaving := _find_leaving_step(snapshot, cluster, kind, ("head",))):
+    if kind is LinkKind.HEAD and (leaving := _find_leaving_link(snapshot, cluster, kind, ("head",))):
         return leaving
     is_scaled = snapshot.is_scaled(cluster)
     if kind is LinkKind.HEAD and is_scaled is False:
@@ -222,15 +222,15 @@ def _make_missing_step(
         return DraftLink(kind, LinkState.BLOCKED, detail, subject, fix=fix, command=format_kubectl("describe", subject))
     if owed := snapshot.find_owed(cluster, OperatorStep.CREATE_PODS, OperatorStep.DELETE_FAILED_PODS):
         doubt = "; KubeRay 1.5 never replaces that of a RayJob" if is_scaled is None else ""
-        return make_owed_step(snapshot, owed, f"it has not created {missing}{doubt}", *snapshot.get_pods(subject))
+        return make_owed_link(snapshot, owed, f"it has not created {missing}{doubt}", *snapshot.get_pods(subject))
     unknown = DraftLink(
         kind, LinkState.UNKNOWN, f"it lacks {missing}, and the data does not show whose turn it is", subject
     )
-    return _find_leaving_step(snapshot, cluster, kind, ("head", "worker")) or unknown
+    return _find_leaving_link(snapshot, cluster, kind, ("head", "worker")) or unknown
 
 
-def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectChange], count: str) -> DraftLink:
-    """Return the step of a group of Pods, represented by the Pod with the most specific statement."""
+def _make_pods_link(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectChange], count: str) -> DraftLink:
+    """Return the link of a group of Pods, represented by the Pod with the most specific statement."""
     unready = [pod for pod in pods if not pod.ready]
     if not unready:
         exits = [f"earlier, {hold.statement.text}" for hold in snapshot.list_holds(*pods)[:1]]
@@ -238,7 +238,7 @@ def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectCha
         return DraftLink(kind, LinkState.DONE, "; ".join((count or "ready", *exits)), subject)
     best = find_best_hold(snapshot.list_holds(*unready), snapshot.now)
     pod = next(pod for pod in unready if best is None or pod.name == best.subject.name)
-    return make_pod_step(snapshot, kind, "; ".join(filter(None, (count, _describe_pod(pod, snapshot.now)))), pod)
+    return make_pod_link(snapshot, kind, "; ".join(filter(None, (count, _describe_pod(pod, snapshot.now)))), pod)
 
 
 def _describe_pod(pod: ObjectChange, now: float) -> str:

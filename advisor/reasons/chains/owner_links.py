@@ -1,4 +1,4 @@
-"""The steps of a RayJob, a RayService or a RayCluster, in order.
+"""The links of a RayJob, a RayService or a RayCluster, in order.
 
 They follow ray-project/kuberay, ray-operator/controllers/ray: rayjob_controller.go and rayservice_controller.go.
 """
@@ -14,23 +14,23 @@ from advisor.delay.steps.rayjob import UNSUBMITTED_STATES
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, ObjectId, ReasonKind, StatementSource
-from advisor.reasons.chains.cluster_steps import list_cluster_steps, list_ray_pods
-from advisor.reasons.chains.owed_steps import make_owed_step
-from advisor.reasons.chains.snapshot import Snapshot
-from advisor.reasons.chains.step import (
+from advisor.reasons.chains.cluster_links import list_cluster_links, list_ray_pods
+from advisor.reasons.chains.draft_link import (
     ANALYZE_COMMAND,
     START_USUAL_SECONDS,
     DraftLink,
-    find_object_step,
-    find_queue_step,
-    find_unknown_step,
+    find_object_link,
+    find_queue_link,
+    find_unknown_link,
     format_kubectl,
     get_last_change,
     is_suspended,
     list_explaining_holds,
-    make_operator_step,
-    make_pod_step,
+    make_operator_link,
+    make_pod_link,
 )
+from advisor.reasons.chains.owed_links import make_owed_link
+from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.component import Stage
 from advisor.reasons.explanation import explain
 from advisor.reasons.holds import Hold, list_holds
@@ -49,64 +49,64 @@ _FAILED_ATTEMPT: Final = (Stage.CONFIG, Stage.MEMORY, Stage.PROGRAM, Stage.EXIT)
 """Stages at which a submitter fails by itself, and not because its Pod was removed."""
 
 
-def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[DraftLink]:
-    """Return the steps that a Ray object has reached."""
-    if (own := find_object_step(snapshot, top)) is not None:
+def list_links(snapshot: Snapshot, top: ObjectChange) -> list[DraftLink]:
+    """Return the links that a Ray object has reached."""
+    if (own := find_object_link(snapshot, top)) is not None:
         return [own]
     if top.state in FINISHED_STATES:
-        return list(_list_ended_steps(snapshot, top))
-    steps = list(filter(None, [find_queue_step(snapshot, top)]))
+        return list(_list_ended_links(snapshot, top))
+    links = list(filter(None, [find_queue_link(snapshot, top)]))
     # Kueue suspends a RayService's RayCluster, and not the RayService itself.
-    if is_suspended(snapshot, top) or (top.kind == "RayService" and not top.ready and not _are_done(steps)):
-        return steps
+    if is_suspended(snapshot, top) or (top.kind == "RayService" and not top.ready and not _are_done(links)):
+        return links
     if manager := get_details(top).other_manager:
         detail = f"spec.managedBy hands it to {manager}, so KubeRay in this cluster does not start it"
-        return [*steps, DraftLink(LinkKind.OBJECT, LinkState.UNKNOWN, detail, top.id)]
+        return [*links, DraftLink(LinkKind.OBJECT, LinkState.UNKNOWN, detail, top.id)]
     if top.kind == "RayCluster":
-        return [*steps, *list_cluster_steps(snapshot, top)]
+        return [*links, *list_cluster_links(snapshot, top)]
     if top.kind == "RayJob" and top.state in _OPERATOR_TURNS:
-        return [*steps, _make_turn_step(snapshot, top, _OPERATOR_TURNS[top.state])]
+        return [*links, _make_turn_link(snapshot, top, _OPERATOR_TURNS[top.state])]
     has_unknown_state = any(name.startswith("state ") for name in get_details(top).unknown)
-    if has_unknown_state and (unknown := find_unknown_step(snapshot, top)):
-        return [*steps, unknown]
-    steps += _list_owned_cluster_steps(snapshot, top)
+    if has_unknown_state and (unknown := find_unknown_link(snapshot, top)):
+        return [*links, unknown]
+    links += _list_owned_cluster_links(snapshot, top)
     if top.kind == "RayJob":
-        is_reached = top.ready or top.state not in (None, *UNSUBMITTED_STATES) or _are_done(steps)
-        return [*steps, *_list_job_steps(snapshot, top)] if is_reached else steps
-    has_head = any(step.kind is LinkKind.HEAD and step.state is LinkState.DONE for step in steps)
-    return [*steps, _make_serve_step(snapshot, top)] if has_head or top.ready else steps
+        is_reached = top.ready or top.state not in (None, *UNSUBMITTED_STATES) or _are_done(links)
+        return [*links, *_list_job_links(snapshot, top)] if is_reached else links
+    has_head = any(link.kind is LinkKind.HEAD and link.state is LinkState.DONE for link in links)
+    return [*links, _make_serve_link(snapshot, top)] if has_head or top.ready else links
 
 
-def _are_done(steps: Sequence[DraftLink]) -> bool:
-    return all(step.state is LinkState.DONE for step in steps)
+def _are_done(links: Sequence[DraftLink]) -> bool:
+    return all(link.state is LinkState.DONE for link in links)
 
 
-def _make_turn_step(snapshot: Snapshot, job: ObjectChange, detail: str) -> DraftLink:
-    """Return the step of a RayJob between two attempts, which lasts until its RayCluster is gone."""
+def _make_turn_link(snapshot: Snapshot, job: ObjectChange, detail: str) -> DraftLink:
+    """Return the link of a RayJob between two attempts, which lasts until its RayCluster is gone."""
     if owed := snapshot.find_owed(job, OperatorStep.DELETE_CLUSTER, OperatorStep.INITIALISE):
-        return make_owed_step(snapshot, owed, detail)
+        return make_owed_link(snapshot, owed, detail)
     cluster = snapshot.get_cluster(job)
-    if cluster is not None and (step := find_object_step(snapshot, cluster)):
-        return replace(step, kind=LinkKind.CLUSTER)
+    if cluster is not None and (link := find_object_link(snapshot, cluster)):
+        return replace(link, kind=LinkKind.CLUSTER)
     detail = "RayClusters were not read" if "RayCluster" in snapshot.unread else "the RayJob's status is behind it"
     return DraftLink(LinkKind.CLUSTER, LinkState.UNKNOWN, detail, snapshot.get_cluster_id(job))
 
 
-def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[DraftLink]:
+def _list_owned_cluster_links(snapshot: Snapshot, top: ObjectChange) -> Iterator[DraftLink]:
     wanted, holds = snapshot.get_cluster_id(top), list_explaining_holds(snapshot, top)
     if (cluster := snapshot.get_cluster(top)) is not None:
-        own = find_object_step(snapshot, cluster)
-        queue = find_queue_step(snapshot, cluster, is_admitted=snapshot.get_workload(top) is not None)
+        own = find_object_link(snapshot, cluster)
+        queue = find_queue_link(snapshot, cluster, is_admitted=snapshot.get_workload(top) is not None)
         yield from filter(None, [queue, own and replace(own, kind=LinkKind.CLUSTER)])
         if own is None and not is_suspended(snapshot, cluster):
-            yield from list_cluster_steps(snapshot, cluster)
+            yield from list_cluster_links(snapshot, cluster)
     elif wanted is not None and "RayCluster" in snapshot.unread:
         yield DraftLink(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", wanted)
         if list_ray_pods(snapshot, wanted):
             stand_in = ObjectChange(
                 t=top.t, event="EXISTING", state="ready", owner=f"{top.kind}/{top.name}", **wanted._asdict()
             )
-            yield from list(list_cluster_steps(snapshot, stand_in))[1:]
+            yield from list(list_cluster_links(snapshot, stand_in))[1:]
     elif wanted is not None and get_details(top).is_cluster_selected:
         detail = "the RayCluster that spec.clusterSelector names does not exist"
         fix = "Create that RayCluster, or submit the RayJob again with the name of one that exists."
@@ -116,9 +116,9 @@ def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator
         yield DraftLink(LinkKind.CLUSTER, LinkState.WAITING, "the RayCluster cannot be created", top.id, holds)
     elif (owed := snapshot.find_owed(top, OperatorStep.INITIALISE)) and (top.details or top.kind == "RayJob"):
         # A RayService has no state until it serves, so only its details show that it has no status.
-        yield make_owed_step(snapshot, owed, f"it has not handled the {top.kind}: its status names no RayCluster")
+        yield make_owed_link(snapshot, owed, f"it has not handled the {top.kind}: its status names no RayCluster")
     elif top.details and (owed := snapshot.find_owed(top, OperatorStep.CREATE_CLUSTER)):
-        yield make_owed_step(snapshot, owed, "it has not created the RayCluster")
+        yield make_owed_link(snapshot, owed, "it has not created the RayCluster")
     elif wanted is not None:
         yield DraftLink(
             LinkKind.CLUSTER, LinkState.UNKNOWN, "the RayCluster that its status names does not exist", wanted
@@ -144,10 +144,10 @@ def _format_submitter_log(snapshot: Snapshot, job: ObjectChange) -> str:
     return format_kubectl("describe", job.id)
 
 
-def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLink]:
+def _list_job_links(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLink]:
     details = get_details(job)
     if not job.ready:
-        yield _make_submitter_step(snapshot, job)
+        yield _make_submitter_link(snapshot, job)
         return
     yield DraftLink(LinkKind.SUBMITTER, LinkState.DONE, "submitted")
     if holds := [hold for hold in snapshot.list_holds(job) if hold.match.stage is Stage.CALL]:
@@ -155,7 +155,7 @@ def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLink
         return
     if details.work_state != "PENDING":
         state = LinkState.FAILED if details.work_state == "FAILED" else LinkState.DONE
-        yield _make_job_step(snapshot, job, state)
+        yield _make_job_link(snapshot, job, state)
         return
     yield DraftLink(
         LinkKind.JOB,
@@ -169,7 +169,7 @@ def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLink
     )
 
 
-def _make_job_step(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> DraftLink:
+def _make_job_link(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> DraftLink:
     details = get_details(job)
     detail = f"Ray reports {details.work_state}" if details.work_state else "Ray has the job"
     if state is LinkState.FAILED and details.work_state != "FAILED":
@@ -181,14 +181,14 @@ def _make_job_step(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> D
     return DraftLink(LinkKind.JOB, state, detail, message=details.work_message, fix=fix, command=command)
 
 
-def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> DraftLink:
-    """Return the step of a RayJob whose RayCluster was ready, and whose job Ray has not reported."""
+def _make_submitter_link(snapshot: Snapshot, job: ObjectChange) -> DraftLink:
+    """Return the link of a RayJob whose RayCluster was ready, and whose job Ray has not reported."""
     mode, holds = get_details(job).submission_mode, list_explaining_holds(snapshot, job)
     earlier = (job, *_get_cluster_objects(snapshot, job))
     owed = snapshot.find_owed(job, OperatorStep.SUBMIT_JOB)
     if job.state == "Waiting":
         if owed:
-            return make_owed_step(snapshot, owed, "spec.jobId is set, but it has not begun to follow the job")
+            return make_owed_link(snapshot, owed, "spec.jobId is set, but it has not begun to follow the job")
         detail = "in InteractiveMode, KubeRay waits for you to submit the job"
         fix = "Submit the job to the RayCluster, then set spec.jobId to its submission ID."
         return DraftLink(LinkKind.SUBMITTER, LinkState.BLOCKED, detail, fix=fix)
@@ -196,8 +196,8 @@ def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> DraftLink:
         if holds:
             return DraftLink(LinkKind.SUBMITTER, LinkState.WAITING, "the operator cannot submit the job", job.id, holds)
         detail = "the RayCluster is ready, but the job is not submitted yet"
-        return make_operator_step(snapshot, detail, *earlier, since=owed.due_at if owed else None)
-    step = DraftLink(
+        return make_operator_link(snapshot, detail, *earlier, since=owed.due_at if owed else None)
+    link = DraftLink(
         LinkKind.SUBMITTER,
         LinkState.WAITING,
         "Ray has not reported the job",
@@ -208,61 +208,61 @@ def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> DraftLink:
         fix=_SUBMITTER_FIX,
         command=_format_submitter_log(snapshot, job),
     )
-    return _follow_submitter_pod(snapshot, step, snapshot.get_pods(job.id))
+    return _follow_submitter_pod(snapshot, link, snapshot.get_pods(job.id))
 
 
-def _follow_submitter_pod(snapshot: Snapshot, step: DraftLink, pods: Sequence[ObjectChange]) -> DraftLink:
+def _follow_submitter_pod(snapshot: Snapshot, link: DraftLink, pods: Sequence[ObjectChange]) -> DraftLink:
     if not pods and "Pod" in snapshot.unread:
-        # Only its status would show whether the Pod has passed the step of an Event.
-        about_pods = [hold for hold in step.holds if hold.statement.subject.startswith("Pod/")]
-        holds = [hold for hold in step.holds if hold not in about_pods]
-        return replace(step, holds=holds, message=about_pods[-1].statement.text if about_pods else "")
+        # Only its status would show whether the Pod has passed the stage of an Event.
+        about_pods = [hold for hold in link.holds if hold.statement.subject.startswith("Pod/")]
+        holds = [hold for hold in link.holds if hold not in about_pods]
+        return replace(link, holds=holds, message=about_pods[-1].statement.text if about_pods else "")
     if not pods:
-        if step.subject is None or "Job" in snapshot.unread:
-            return step
+        if link.subject is None or "Job" in snapshot.unread:
+            return link
         fix = "The Job's conditions and Events say why; Kueue suspends Jobs that it manages."
-        return replace(step, detail="its Job has no Pod", fix=fix, command=format_kubectl("describe", step.subject))
-    # The RayJob has the Events of all its submitters, also about steps that have succeeded since.
+        return replace(link, detail="its Job has no Pod", fix=fix, command=format_kubectl("describe", link.subject))
+    # The RayJob has the Events of all its submitters, also about stages that have succeeded since.
     of_pods = {f"Pod/{pod.name}" for pod in pods}
     pod = pods[-1]
-    holds = [*snapshot.list_holds(pod), *(hold for hold in step.holds if hold.statement.subject not in of_pods)]
+    holds = [*snapshot.list_holds(pod), *(hold for hold in link.holds if hold.statement.subject not in of_pods)]
     if pod.phase != "Succeeded":
         # The Job gives each attempt a new Pod, which runs the same command and is about to fail in the same way.
         holds += [hold for hold in snapshot.list_holds(*pods[:-1]) if hold.match.stage in _FAILED_ATTEMPT]
     started = pod.pod_start.started if pod.pod_start else None
-    step = replace(step, subject=pod.id, holds=holds, since=started or pod.created_at)
+    link = replace(link, subject=pod.id, holds=holds, since=started or pod.created_at)
     if pod.phase == "Succeeded" and not holds:
-        return make_operator_step(snapshot, "the submitter has finished, but it has not read the job's status", pod)
+        return make_operator_link(snapshot, "the submitter has finished, but it has not read the job's status", pod)
     if pod.phase != "Pending":
-        return step
-    return replace(make_pod_step(snapshot, step.kind, "its Pod has not started", pod), holds=holds)
+        return link
+    return replace(make_pod_link(snapshot, link.kind, "its Pod has not started", pod), holds=holds)
 
 
-def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLink]:
-    """Yield the steps of a RayJob that is complete or has failed; its RayCluster may be gone."""
+def _list_ended_links(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLink]:
+    """Yield the links of a RayJob that is complete or has failed; its RayCluster may be gone."""
     stated = next((statement for statement in job.statements if statement.source is StatementSource.STATUS), None)
     if job.state == "Complete" or stated is None:
         has_failed = job.state == "Failed" or get_details(job).work_state == "FAILED"
-        yield _make_job_step(snapshot, job, LinkState.FAILED if has_failed else LinkState.DONE)
+        yield _make_job_link(snapshot, job, LinkState.FAILED if has_failed else LinkState.DONE)
         return
     hold = next((hold for hold in list_holds(job) if hold.statement.reason == stated.reason), None)
     message = (hold.statement if hold else stated).text
-    failed = replace(_make_job_step(snapshot, job, LinkState.FAILED), message=message, since=stated.at)
+    failed = replace(_make_job_link(snapshot, job, LinkState.FAILED), message=message, since=stated.at)
     if hold is None:
         yield failed
         return
     meaning, fix, command, owner = explain(hold, job.id)
-    link = hold.match.pattern.link or (LinkKind.JOB if stated.reason == "AppFailed" else LinkKind.OBJECT)
-    if link is LinkKind.OBJECT and not job.ready and (cluster := snapshot.get_cluster(job)) is not None:
-        yield from list_cluster_steps(snapshot, cluster)
+    link_kind = hold.match.pattern.link or (LinkKind.JOB if stated.reason == "AppFailed" else LinkKind.OBJECT)
+    if link_kind is LinkKind.OBJECT and not job.ready and (cluster := snapshot.get_cluster(job)) is not None:
+        yield from list_cluster_links(snapshot, cluster)
     detail = f"KubeRay ended it: {stated.reason or 'Failed'}" if hold.match.is_vague else meaning
-    command = failed.command if link is LinkKind.SUBMITTER else command
-    subject = job.id if link is LinkKind.OBJECT else None
-    failed = replace(failed, kind=link, reason=None if hold.match.kind.is_vague else hold.match.kind)
+    command = failed.command if link_kind is LinkKind.SUBMITTER else command
+    subject = job.id if link_kind is LinkKind.OBJECT else None
+    failed = replace(failed, kind=link_kind, reason=None if hold.match.kind.is_vague else hold.match.kind)
     yield replace(failed, detail=detail, subject=subject, fix=fix, command=command, owner=owner)
 
 
-def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> DraftLink:
+def _make_serve_link(snapshot: Snapshot, service: ObjectChange) -> DraftLink:
     details = get_details(service)
     holds = [hold for hold in snapshot.list_holds(service) if hold.match.is_known or not service.ready]
     if details.is_upgrading and details.work_state != "DEPLOY_FAILED":  # then it is the earlier RayCluster's failure
@@ -270,7 +270,7 @@ def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> DraftLink:
     if service.ready and not details.is_upgrading and details.work_state in ("", "RUNNING") and not holds:
         return DraftLink(LinkKind.SERVE, LinkState.DONE, "serving")
     if details.work_state == "RUNNING" and details.traffic_percent is not None:
-        return _make_traffic_step(service, holds)
+        return _make_traffic_link(service, holds)
     if details.work_state == "RUNNING":
         detail = "its applications run, but get no traffic"
         fix = f"Check that a Pod with a Serve proxy is ready. If so, {_DASHBOARD}."
@@ -293,8 +293,8 @@ def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> DraftLink:
     )
 
 
-def _make_traffic_step(service: ObjectChange, holds: Sequence[Hold]) -> DraftLink:
-    """Return the step of an incremental upgrade, which moves a share of the traffic in each interval."""
+def _make_traffic_link(service: ObjectChange, holds: Sequence[Hold]) -> DraftLink:
+    """Return the link of an incremental upgrade, which moves a share of the traffic in each interval."""
     details = get_details(service)
     course = "is rolled back" if details.is_rolling_back else "is under way"
     return DraftLink(
