@@ -1,5 +1,13 @@
-"""The one decision on settings: `decision.advise`.
+"""Decides which settings the operator should run with. `decision.advise` is the only entry point for that decision.
 
-Settings are chosen for the present *backlog*, and for the hardest *loads* that were seen. A *step* here is one rollout
-of other settings. A *request* is a user's, as in `advisor.delay`; the operator's own are *API requests*.
+The modules of this package share these words:
+
+- The *backlog* is the work that fills the operator's reconcile workers right now.
+- A *load* is a period of hard work that may come again, such as a nightly burst of 60 RayJobs. The advisor keeps the
+  few hardest loads of the last two weeks. Settings are chosen for the backlog and for these loads.
+- A *request* is what a user waits for, such as a new job, a scale-up or a deletion (see `advisor.delay`). The HTTP
+  requests that the operator sends to the API server are always called *API requests*.
+- The *objective* says how long requests may wait for the operator. By default, 95% of them must be served within
+  10 s, plus 0.1 s for each of their Pods. A load that misses the objective is *late*.
+- A *step* is one bounded change of the settings, such as from 1 to 10 workers. It takes one rollout of the operator.
 """

@@ -1,7 +1,16 @@
-"""Asks for the advice with the cells of a what-if run as its load and its candidates."""
+"""Chooses the settings to recommend from the table of a what-if run.
+
+A what-if run simulates one load with many combinations of settings. Each combination is a *cell* of the table. This
+module passes the cells to `advise` as the model of a load, and their values as the only ones that may be chosen. So
+`whatif` recommends by the same rules as a report, with one addition: the mean queue wait has to meet a target.
+
+Suppose that the target is 4 s, and the requests themselves are in time in every cell. The mean queue wait is 20 s with
+the present single worker, 4.1 s with 4 workers, 4 s with 8 and 1 s with 16. The cell with 8 workers is chosen, because
+it is the cheapest one that meets the target.
+"""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import product
 
 from advisor.advice.decision import advise
@@ -16,57 +25,91 @@ from advisor.simulator.forecast import Cell, Grid
 def choose_cell(
     grid: Grid, objective: Objective, policy: Policy, wait_target_seconds: float, measured_wait_seconds: float = 0.0
 ) -> Cell | None:
-    """Return the cell to choose; None if even that one may miss the target for the mean queue wait.
+    """Return the cell of a what-if table whose settings to recommend. That may be the cell of the present settings.
 
-    ``measured_wait_seconds`` is that wait with the present settings, which counts where the model has a shorter one.
+    Returns None if the mean queue wait of even the chosen cell may exceed ``wait_target_seconds``, or if the present
+    settings have not been simulated yet.
+
+    ``measured_wait_seconds`` is the mean queue wait that was measured with the present settings. If the simulator
+    gives these settings a shorter wait, the measured wait counts instead.
     """
 
-    def get_wait_share(cell: Cell) -> float:
+    def get_share_of_target(cell: Cell) -> float:
+        """Return the upper end of a cell's mean queue wait, divided by the target.
+
+        The result is infinite if the cell has no such wait, or if its run ended before all objects were ready.
+        """
         wait = cell.forecast.estimate("queue_wait_seconds_mean")
         if wait is None or not cell.is_complete:
             return math.inf
-        return max(wait.high, measured_wait_seconds if cell.is_now else 0.0) / wait_target_seconds
+        min_wait_seconds = measured_wait_seconds if cell.is_now else 0.0
+        return max(wait.high, min_wait_seconds) / wait_target_seconds
 
-    def rate(cell: Cell) -> Outcome:
-        seconds, strain = rate_run(cell.forecast.result, objective)
-        return Outcome(seconds, max(strain, get_wait_share(cell)))
+    def rate_cell(cell: Cell) -> Outcome:
+        """Return the outcome of a cell. A cell that misses the wait target counts as missing the objective."""
+        outcome = rate_run(cell.forecast.result, objective)
+        return Outcome(outcome.seconds, max(outcome.strain, get_share_of_target(cell)))
 
-    if (now := grid.now) is None:
+    present_cell = grid.now
+    if present_cell is None:
         return None
-    # The cells are in order of size, so of those that differ only in their burst the smallest sufficient one stays.
-    cells = {_get_sizing(now): now}
-    for cell in grid.cells:
-        known = cells.setdefault(_get_sizing(cell), cell)
-        if is_noticed_gain(rate(known), rate(cell), policy):
-            cells[_get_sizing(cell)] = cell
-    chosen = current = _get_sizing(now)
-    if values := _list_values(cells, current, policy, is_late=rate(now).strain > 1.0):
-        inputs = AdviceInputs.for_planned_load(lambda sizing: rate(cells[sizing]), current, values, objective, policy)
+    cells = _index_cells(grid, present_cell, rate_cell, policy)
+    current = _get_sizing(present_cell)
+    candidates = _list_candidates(cells, current, policy, is_late=rate_cell(present_cell).strain > 1.0)
+
+    chosen = current
+    if candidates:
+        inputs = AdviceInputs.for_planned_load(
+            lambda sizing: rate_cell(cells[sizing]), current, candidates, objective, policy
+        )
         chosen = Sizing.after(advise(inputs).advice)
-    return cells[chosen] if get_wait_share(cells[chosen]) <= 1.0 else None
+    meets_target = get_share_of_target(cells[chosen]) <= 1.0
+    return cells[chosen] if meets_target else None
 
 
 def _get_sizing(cell: Cell) -> Sizing:
     return Sizing.from_values(cell.settings.concurrency, cell.settings.qps, cell.settings.cpu_limit_cores)
 
 
-def _list_values(
+def _index_cells(
+    grid: Grid, present_cell: Cell, rate_cell: Callable[[Cell], Outcome], policy: Policy
+) -> dict[Sizing, Cell]:
+    """Return one cell for each combination of concurrency, QPS and CPU limit.
+
+    A table may have several cells that differ only in their burst, which the search does not choose. Of these, the
+    present cell or else the one with the smallest burst is taken, unless another burst gains noticeably.
+    """
+    cells = {_get_sizing(present_cell): present_cell}
+    for cell in grid.cells:  # from the smallest settings to the largest
+        sizing = _get_sizing(cell)
+        best_cell = cells.setdefault(sizing, cell)
+        if is_noticed_gain(rate_cell(best_cell), rate_cell(cell), policy):
+            cells[sizing] = cell
+    return cells
+
+
+def _list_candidates(
     cells: Mapping[Sizing, Cell], current: Sizing, policy: Policy, *, is_late: bool
 ) -> dict[str, Sequence[float]]:
-    """Return values whose every combination is finished; empty without any.
+    """Return for each setting the values that the search may try, in rising order.
 
-    They lie between the present value and the policy's limit, unless the table has no such value.
+    These are the table's values from the present value up to the policy's limit. If the table has no value of a setting
+    in that range, all of its values are returned. Every combination of the returned values has a finished cell. The
+    result is empty if no concurrency has been simulated with every QPS and CPU limit.
     """
-    others = [sizing for sizing in cells if sizing != current]
-    values: dict[str, Sequence[float]] = {}
+    other_sizings = [sizing for sizing in cells if sizing != current]
+    candidates: dict[str, Sequence[float]] = {}
     for name in SETTINGS:
-        tried = sorted({sizing.get(name) for sizing in others})
+        simulated_values = sorted({sizing.get(name) for sizing in other_sizings})
         highest = get_highest(name, current.get(name), policy, is_late=is_late)
-        values[name] = [value for value in tried if current.get(name) <= value <= highest] or tried
-    # An interrupted run lacks cells with the most workers.
-    values["concurrency"] = [
-        workers
-        for workers in values["concurrency"]
-        if all(Sizing(workers, qps, cores) in cells for qps, cores in product(values["qps"], values["cpu_cores"]))
-    ]
-    return values if values["concurrency"] else {}
+        allowed_values = [value for value in simulated_values if current.get(name) <= value <= highest]
+        candidates[name] = allowed_values or simulated_values
+
+    def has_all_cells(workers: float) -> bool:
+        combinations = product(candidates["qps"], candidates["cpu_cores"])
+        return all(Sizing(workers, qps, cores) in cells for qps, cores in combinations)
+
+    # A what-if run that was interrupted lacks some of the cells with the most workers. The search could ask for a
+    # missing cell, so these numbers of workers are left out.
+    candidates["concurrency"] = [workers for workers in candidates["concurrency"] if has_all_cells(workers)]
+    return candidates if candidates["concurrency"] else {}

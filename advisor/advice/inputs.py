@@ -1,4 +1,9 @@
-"""All that the advice follows from."""
+"""`AdviceInputs` holds everything from which `decision.advise` chooses settings, apart from its own last decision.
+
+For example, the inputs of a report may say: the operator runs with 1 worker and QPS 100 (`target`), a burst of 60
+RayJobs was late last night (`loads`), nothing waits now (`backlog` is None), and the user has not yet applied the 10
+workers that were recommended (`unapplied`).
+"""
 
 import math
 from collections.abc import Mapping, Sequence
@@ -10,7 +15,7 @@ from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
 from advisor.advice.patches import Target
-from advisor.advice.search import SETTINGS, Model, Sizing
+from advisor.advice.search import Model, Sizing
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Capacity, Day, RolloutTrial, Writes, find_latest
 from advisor.model.incident import Objective
@@ -26,25 +31,38 @@ if TYPE_CHECKING:
 class AdviceInputs:
     """The inputs of `advise`."""
 
-    target: Target  # the operator, with the settings that run now
+    target: Target  # the operator, with the settings that it runs with now
     findings: Findings
     objective: Objective
     policy: Policy
-    random: "RandomSource | None" = None  # without it nothing is simulated
-    loads: Sequence[KeptLoad] = ()  # the hardest first; they may have run with other settings
-    planned: Model | None = None  # a load that is described instead of measured
-    candidates: Mapping[str, Sequence[float]] = field(default_factory=dict)  # the only values to try, in rising order
-    changes: Sequence[MeasuredChange] = ()  # the newest first
+    # The source of the simulator's random numbers. If it is None, all loads are predicted by formulas.
+    random: "RandomSource | None" = None
+    # The hardest loads that were seen, the hardest first. They may have run with other settings than the present ones.
+    loads: Sequence[KeptLoad] = ()
+    # The model of a load that the user describes for a what-if run. Such a load was never measured.
+    planned: Model | None = None
+    # For each setting, the only values that the search may try, in rising order. If empty, the policy decides.
+    candidates: Mapping[str, Sequence[float]] = field(default_factory=dict)
+    # Earlier changes of the settings with their measured effects, the newest first.
+    changes: Sequence[MeasuredChange] = ()
+    # The last change of the settings, if it did harm.
     harmful: HarmfulChange | None = None
+    # How well the objective was met on each of the last days.
     days: tuple[Day, ...] = ()
-    # The values that the last recommendation needed, by whether the operator has them.
+    # The values that the last recommendation needed are divided between the next two fields. The operator has reached
+    # those in `applied`, and has not yet reached those in `unapplied`. `advise` fills in both fields.
     applied: dict[str, float] = field(default_factory=dict)
     unapplied: dict[str, float] = field(default_factory=dict)
-    backlog: Backlog | None = None  # the work that fills the workers now
-    trial: RolloutTrial | None = None  # of the last rollout, if that met a backlog
-    overload: Writes | None = None  # the creations of Pods in the last minute, if some timed out and others did not
-    backlog_capacity: Capacity | None = None  # what `trial.py` has learnt from these three, now or earlier
-    is_quick: bool = False  # simulate and search nothing, so that nothing slow holds up the report of an incident
+    # The work that fills the reconcile workers now; None if they have room.
+    backlog: Backlog | None = None
+    # The creations of Pods before and after the last rollout; None unless that rollout happened during a backlog.
+    trial: RolloutTrial | None = None
+    # The creations of Pods in the last minute; None unless some of them timed out while others succeeded.
+    overload: Writes | None = None
+    # The API server's capacity that `trial.py` has learnt from `backlog`, `trial` and `overload`, now or earlier.
+    backlog_capacity: Capacity | None = None
+    # Whether to skip all simulations and searches. They take seconds, which would hold up the report of an incident.
+    is_quick: bool = False
 
     @classmethod
     def for_planned_load(
@@ -55,19 +73,27 @@ class AdviceInputs:
         objective: Objective,
         policy: Policy,
     ) -> "AdviceInputs":
-        """Return the inputs for a load of KubeRay that was not observed, so that no finding forbids anything."""
+        """Return the inputs for a load that exists only as a model, as in a what-if run.
+
+        The operator is taken to be KubeRay with the ``current`` settings. Nothing was observed, so there are no
+        findings that could forbid any of the ``candidates``.
+        """
         unknown = Setting(None, SettingSource.UNKNOWN)
-        values = (current.get(name) for name in SETTINGS)
-        workers, qps, cores = (
-            Setting(value, SettingSource.STATED) if value < math.inf else unknown for value in values
-        )
+
+        def make_setting(value: float) -> Setting:
+            return Setting(value, SettingSource.STATED) if value < math.inf else unknown
+
         settings = Settings(
-            version=None, concurrency=workers, qps=qps, burst=unknown, cpu_limit_cores=cores, memory_limit_bytes=unknown
+            version=None,
+            concurrency=make_setting(current.get("concurrency")),
+            qps=make_setting(current.get("qps")),
+            burst=unknown,
+            cpu_limit_cores=make_setting(current.get("cpu_cores")),
+            memory_limit_bytes=unknown,
         )
-        findings = Findings.for_planned_load(settings)
         return cls(
             target=Target(settings, KUBERAY),
-            findings=findings,
+            findings=Findings.for_planned_load(settings),
             objective=objective,
             policy=policy,
             planned=load,
@@ -76,32 +102,48 @@ class AdviceInputs:
 
     @property
     def present(self) -> dict[str, float]:
-        """The known settings that run now."""
+        """The settings that the operator runs with now, by name. A setting whose value is unknown is left out."""
         return get_known_values(self.target.settings)
 
     @property
     def current(self) -> Sizing:
-        """Those of them that limit throughput."""
+        """The concurrency, QPS and CPU limit that the operator runs with now. An unknown value is infinite."""
         return Sizing.from_settings(self.target.settings)
 
     @property
     def capacity(self) -> Capacity | None:
-        """The latest capacity of the API server that a backlog or a burst has met."""
-        return find_latest((self.backlog_capacity, *(known.load.capacity for known in self.loads)))
+        """The most recent limit of the API server that a backlog or a burst has run into; None if none has."""
+        load_capacities = [kept.load.capacity for kept in self.loads]
+        return find_latest([self.backlog_capacity, *load_capacities])
 
     @property
     def is_in_time(self) -> bool:
-        """Whether the present settings serve all loads. A doubtful trial mends no load, and withdraws no value."""
-        loads, present = [known.load for known in self.loads], self.present
-        is_open = any(is_doubtful_with(load, present) for load in loads if load.worst.is_late or self.unapplied)
-        return self.backlog is None and not is_open and all(is_served_with(load, present) for load in loads)
+        """Whether there is no backlog now, and measurements show that the present settings serve every kept load.
+
+        Sometimes the last run of a load with these settings is doubtful: its data leaves open whether it was in time.
+        Such a run must not count as the fix of a late load, nor withdraw a recommendation. So it makes the result false
+        if that load was ever late, or if a recommended value is not applied yet.
+        """
+        if self.backlog is not None:
+            return False
+        present = self.present
+        for kept in self.loads:
+            needs_proof = kept.load.worst.is_late or bool(self.unapplied)
+            if needs_proof and is_doubtful_with(kept.load, present):
+                return False
+        return all(is_served_with(kept.load, present) for kept in self.loads)
 
     @property
     def valid_changes(self) -> list[MeasuredChange]:
-        """The changes that bound the advice if they did worse.
+        """The earlier changes of settings whose values are not recommended again if they made things worse.
 
-        What did worse before the API server's capacity last rose may do better now. A change that was judged by its
-        trial leaves a capacity instead, which is more exact.
+        Two kinds of change are left out:
+
+        - A change from before the API server's capacity last rose. 32 workers that overloaded a webhook may do well
+          once that webhook has more replicas.
+        - A change that was rolled out during a backlog, and judged by the rate of Pods before and after the rollout.
+          That measurement gives the API server's capacity, which is a more exact bound.
         """
-        since = max((known.load.capacity_rose_at or 0.0 for known in self.loads), default=0.0)
-        return [change for change in self.changes if change.time >= since and change.comparison.trial is None]
+        capacity_rose_at = max((kept.load.capacity_rose_at or 0.0 for kept in self.loads), default=0.0)
+        recent_changes = [change for change in self.changes if change.time >= capacity_rose_at]
+        return [change for change in recent_changes if change.comparison.trial is None]

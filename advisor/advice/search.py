@@ -1,8 +1,17 @@
-"""The search for settings, which `analyze`, the service, `whatif` and `size` share.
+"""Searches for the cheapest settings that serve some loads well. `analyze`, the service, `whatif` and `size` share it.
 
-The costs decide its order. QPS takes protection from the API server, so it is the first to come down from the highest
-settings. CPU costs money, so it is next. Idle workers cost almost nothing: they make up for the other two as far as
-they can, and come down last.
+The search starts with the highest allowed value of every setting. It then lowers one setting after the other, as far as
+no load gets noticeably slower. The costliest setting comes down first, while the others can still make up for it:
+
+1. QPS, because a higher QPS takes protection away from the API server.
+2. The CPU limit, because CPU costs money.
+3. The concurrency, because idle workers cost almost nothing.
+
+Suppose that the requests of a burst wait 4 s with the highest values: 10 workers, QPS 300 and 2 cores. A lower QPS may
+add 1.5 s. With QPS 100 the requests wait 5 s, so QPS comes down to 100. Less CPU may add another 0.5 s. They wait 5.2 s
+with 1 core and 7 s with half a core, so the limit becomes 1 core. Fewer workers may add a tenth of the delay. They wait
+5.5 s with 8 workers and 9 s with 4, so the result is 8 workers, QPS 100 and 1 core. A lower value is never taken if it
+makes a load miss the objective.
 """
 
 import math
@@ -16,7 +25,7 @@ from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Settings
 
 SETTINGS: Final = ("concurrency", "qps", "cpu_cores")
-"""The settings that limit throughput; burst and memory follow from them."""
+"""The settings that limit the operator's throughput. The burst and the memory limit are derived after the search."""
 _SEARCH_ORDER: Final = ("qps", "cpu_cores", "concurrency")
 _POWERS_OF_TWO: Final = tuple(2.0**power for power in range(-1, 21))
 _COARSE_VALUES: Final = {
@@ -24,17 +33,24 @@ _COARSE_VALUES: Final = {
     "qps": tuple(digit * 10.0**power for power in range(1, 7) for digit in (1, 2, 3, 5)),
     "cpu_cores": _POWERS_OF_TWO,
 }
-"""The values to advise. They are far apart, so that runs which differ by chance get the same advice."""
+"""The round values that the search prefers: 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; 0.5, 1, 2, ... cores.
+They are far apart, so that two measurements which differ only by chance lead to the same recommendation."""
+_ROUNDING_ERROR: Final = 1e-9
+"""A calculated value that exceeds a round value by less than this fraction, such as 8.000000001, is not rounded up."""
 _QPS_RATIO_FACTOR: Final = 2.0
+"""A lower QPS may lengthen the delay by twice the fraction that a lower CPU limit may: by default 20% instead of 10%.
+The search accepts more here, because a higher QPS takes protection away from the API server."""
 _QPS_SECONDS_FACTOR: Final = 3.0
-"""QPS rises only for this many times the gain that more CPU has to bring."""
-_AMPLE_STRAIN: Final = 0.5
-"""Beyond a first step, workers suffice once a load twice as large would meet the objective."""
+"""However short the delay is, a lower QPS may add three times the seconds that a lower CPU limit may: by default 1.5 s
+instead of 0.5 s."""
+_MAX_AMPLE_STRAIN: Final = 0.5
+"""A load whose slow requests use at most half of their allowed time would still be in time at twice its size. Once a
+load is served this well by more workers than a first step has (10 by default), it asks for no further workers."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sizing:
-    """Values of the settings that limit throughput; infinite where there is no limit, or none is known."""
+    """One value for each setting that limits throughput. A value is infinite if there is no limit, or none is known."""
 
     concurrency: float
     qps: float
@@ -42,38 +58,52 @@ class Sizing:
 
     @classmethod
     def from_values(cls, *values: float | None) -> "Sizing":
-        """Return the sizing of values as users state them: no value, zero and less are no limit."""
-        return cls(*(value if value is not None and value > 0 else math.inf for value in values))
+        """Return the sizing for a concurrency, a QPS and a CPU limit, given in this order.
+
+        None, zero and negative values mean no limit, and become infinity.
+        """
+        return cls(*map(_get_limit, values))
 
     @classmethod
     def from_settings(cls, settings: Settings) -> "Sizing":
-        """Return the values of an operator's settings."""
+        """Return the sizing that an operator runs with. A setting that is unknown or turned off becomes infinity."""
         return cls.from_values(settings.concurrency.value, settings.qps.value, settings.cpu_limit_cores.value)
 
     @classmethod
     def after(cls, advice: Advice) -> "Sizing":
-        """Return the values once an advice is applied."""
-        knobs = (getattr(advice, name) for name in SETTINGS)
-        return cls.from_values(*(knob.value if knob.moves else knob.current for knob in knobs))
+        """Return the sizing once the advice is applied. A setting that gets no new value keeps its present value."""
+        knobs = [getattr(advice, name) for name in SETTINGS]
+        values = [knob.value if knob.moves else knob.current for knob in knobs]
+        return cls.from_values(*values)
 
     def get(self, name: str) -> float:
-        """Return a value by the name of its setting."""
+        """Return the value of the setting "concurrency", "qps" or "cpu_cores"."""
         return float(getattr(self, name))
 
     def is_at_least(self, other: "Sizing") -> bool:
-        """Whether none of its values is lower than the other's."""
+        """Whether each of the three values is at least as high as the same setting in ``other``."""
         return all(self.get(name) >= other.get(name) for name in SETTINGS)
 
     def with_value(self, name: str, value: float) -> "Sizing":
-        """Return the sizing with another value of one setting."""
+        """Return a copy in which the named setting has this value."""
         return replace(self, **{name: value})
 
 
-class Outcome(NamedTuple):
-    """How a load goes with some settings.
+def _get_limit(value: float | None) -> float:
+    """Return the value of a setting, or infinity for the values that mean no limit: None, zero and less."""
+    if value is not None and value > 0:
+        return value
+    return math.inf
 
-    ``seconds`` is the mean operator delay of its requests, plus the queue wait of a poll. ``strain`` is how much of the
-    objective's time its slow requests use, so that up to 1 it meets the objective.
+
+class Outcome(NamedTuple):
+    """How a load goes with certain settings. For both figures, lower is better.
+
+    ``seconds`` is the mean operator delay of the load's requests. If the operator also polls running RayJobs or
+    RayServices, the queue wait of one poll is added.
+
+    ``strain`` is the delay of the load's slow requests, divided by the delay that the objective allows. Requests that
+    wait 15 s and may wait 10 s have a strain of 1.5. A load meets the objective if its strain is at most 1.
     """
 
     seconds: float
@@ -81,43 +111,76 @@ class Outcome(NamedTuple):
 
 
 Model: TypeAlias = Callable[[Sizing], Outcome]
-"""A load in the simulator or in formulas. The search asks for the same settings several times."""
+"""Predicts how one load goes with any settings, by the simulator or by formulas. The search asks for the same settings
+several times, so a slow model should remember its results."""
+
+
+class _Tolerance(NamedTuple):
+    """How much longer a load's delay may get when a setting is lowered. The larger of the two allowances counts."""
+
+    ratio: float  # a fraction of the delay, such as 0.1
+    seconds: float
 
 
 def round_up(name: str, value: float) -> float:
-    """Return the smallest coarse value of a setting that is at least this value."""
-    return next((coarse for coarse in _COARSE_VALUES[name] if coarse >= value * (1.0 - 1e-9)), value)
+    """Return the smallest round value of a setting that is at least ``value``, such as 16 for 9 workers.
+
+    The round values are 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; and 0.5, 1, 2, ... cores. A value above
+    all of them, such as infinity, is returned unchanged.
+    """
+    min_value = value * (1.0 - _ROUNDING_ERROR)
+    return next((coarse for coarse in _COARSE_VALUES[name] if coarse >= min_value), value)
 
 
 def round_down(name: str, value: float) -> float:
-    """Return the largest coarse value of a setting that is at most this value; below all of them, a whole number."""
+    """Return the largest round value of a setting that is at most ``value``, such as 8 for 15 workers.
+
+    The round values are 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; and 0.5, 1, 2, ... cores. A value below
+    all of them is rounded down to a whole number, so 3.7 workers become 3.
+    """
     return max((coarse for coarse in _COARSE_VALUES[name] if coarse <= value), default=value // 1.0)
 
 
 def get_highest(name: str, current: float, policy: Policy, *, is_late: bool, needed: float = 0.0) -> float:
-    """Return the highest value to advise for a setting.
+    """Return the highest value that may be recommended for a setting. The result is never below ``current``.
 
-    That is the policy's limit. It gives way to what a steady load has ``needed``, and to a load that ``is_late``
-    although the setting is close to the limit already.
+    Usually this is the policy's limit: by default 32 workers, QPS 300 or 2 cores. There are two exceptions:
+
+    - The load ``is_late`` although the setting is already above half of the limit. Then the limit rises to the largest
+      round value within one step, which is four times the present value. So 20 workers may become 64.
+    - A steady load has ``needed`` more than the limit. Then that value is allowed, rounded up: 64 for 40 workers.
+
+    A cautious policy ignores all of this, and allows exactly one step from the present value.
     """
-    step = policy.largest_step * current
+    value_after_step = policy.largest_step * current
     if policy.cautious:
-        return max(current, float(math.floor(step)) if name == "concurrency" and step < math.inf else step)
-    limit = {"concurrency": policy.max_workers, "qps": policy.max_qps, "cpu_cores": policy.max_cpu_cores}[name]
-    if is_late and 2.0 * current > limit:
-        limit = max((limit, *(value for value in _COARSE_VALUES[name] if value <= step)))
-    return max(current, limit, round_up(name, needed) if needed > limit else 0.0)
+        if name == "concurrency" and value_after_step < math.inf:
+            value_after_step = float(math.floor(value_after_step))
+        return max(current, value_after_step)
+
+    limits = {"concurrency": policy.max_workers, "qps": policy.max_qps, "cpu_cores": policy.max_cpu_cores}
+    limit = limits[name]
+    is_near_limit = 2.0 * current > limit
+    if is_late and is_near_limit:
+        values_within_step = [value for value in _COARSE_VALUES[name] if value <= value_after_step]
+        limit = max([limit, *values_within_step])
+    steady_value = round_up(name, needed) if needed > limit else 0.0
+    return max(current, limit, steady_value)
 
 
 def list_values(name: str, lowest: float, highest: float) -> tuple[float, ...]:
-    """Return the values to try for a setting in rising order: two bounds, and the coarse values between them."""
+    """Return the values to try for a setting, in rising order: both bounds, and the round values between them.
+
+    From 1 to 10 workers, these are 1, 4, 8 and 10. If ``highest`` is not above ``lowest``, only ``lowest`` is returned.
+    """
     if highest <= lowest:
         return (lowest,)
-    return (lowest, *(value for value in _COARSE_VALUES[name] if lowest < value < highest), highest)
+    values_between = [value for value in _COARSE_VALUES[name] if lowest < value < highest]
+    return (lowest, *values_between, highest)
 
 
 def choose_at_least(values: Sequence[float], least: float) -> float:
-    """Return the lowest of some rising values that is enough; the highest if none is."""
+    """Return the first of the rising ``values`` that is at least ``least``, or the last value if all are too low."""
     return next((value for value in values if value >= least), values[-1])
 
 
@@ -127,66 +190,112 @@ def search_settings(
     policy: Policy,
     kept: Sequence[Sizing] = (),
 ) -> Sizing:
-    """Return the cheapest settings with which all loads go about as well as with the highest.
+    """Return the cheapest settings with which every load goes about as well as with the highest allowed settings.
 
     Args:
-        models: the loads.
+        models: for each load, a function that predicts how the load goes with any settings.
         values: the values that each setting may have, in rising order.
-        policy: says which loss is small.
-        kept: settings that are returned instead unless a load would gain noticeably, the preferred first.
+        policy: says how much longer a delay may get for a cheaper value, and which gain is worth a restart.
+        kept: settings that should stay if possible, such as the present ones, in order of preference. The first of
+            them over which no load would gain noticeably is returned instead of the result of the search.
     """
-    chosen = Sizing(*(values[name][-1] for name in SETTINGS))
+    highest_values = [values[name][-1] for name in SETTINGS]
+    chosen = Sizing(*highest_values)
     for name in _SEARCH_ORDER:
-        chosen = _lower(models, chosen, name, values[name], policy)
-    for sizing in kept:
-        if sizing == chosen or not any(is_noticed_gain(model(sizing), model(chosen), policy) for model in models):
-            return sizing
+        chosen = _lower_setting(models, chosen, name, values[name], policy)
+
+    for kept_sizing in kept:
+        if kept_sizing == chosen:
+            return kept_sizing
+        is_worth_change = any(is_noticed_gain(model(kept_sizing), model(chosen), policy) for model in models)
+        if not is_worth_change:
+            return kept_sizing
     return chosen
 
 
 def is_noticed_gain(before: Outcome, after: Outcome, policy: Policy) -> bool:
-    """Whether a better outcome is worth a restart of the operator."""
-    if before.strain > 1.0 and after.strain <= max(1.0, (1.0 - policy.noticed_gain_ratio) * before.strain):
+    """Whether a load gains enough from new settings to be worth a restart of the operator.
+
+    With the default policy, each of these is enough:
+
+    - The load missed the objective before. Now it meets the objective, or its slow requests wait a fifth less.
+    - The mean delay falls by a fifth and by at least 1 s, such as from 10 s to 8 s.
+    - The mean delay falls by 5 s, however long it was.
+    """
+    was_late = before.strain > 1.0
+    clearly_lower_strain = (1.0 - policy.noticed_gain_ratio) * before.strain
+    if was_late and after.strain <= max(1.0, clearly_lower_strain):
         return True
+
+    saved_seconds = before.seconds - after.seconds
     noticed_seconds = min(policy.noticed_gain_ratio * before.seconds, policy.wait_target_seconds)
-    return before.seconds - after.seconds >= max(policy.noticed_gain_seconds, noticed_seconds)
+    return saved_seconds >= max(policy.noticed_gain_seconds, noticed_seconds)
 
 
-def _lower(models: Sequence[Model], start: Sizing, name: str, values: Sequence[float], policy: Policy) -> Sizing:
-    """Lower one setting as far as all loads stay close to how they go at the start."""
+def _lower_setting(
+    models: Sequence[Model], start: Sizing, name: str, values: Sequence[float], policy: Policy
+) -> Sizing:
+    """Return ``start`` with the lowest of the ``values`` of one setting at which no load gets noticeably slower.
 
-    def is_close(value: float) -> bool:
+    ``values`` are in rising order, and ``start`` has the last of them. If every lower value is too slow, that stays.
+    """
+    tolerance = _get_tolerance(name, policy)
+
+    def is_enough(value: float) -> bool:
         sizing = start.with_value(name, value)
-        is_far = name == "concurrency" and value > policy.first_step_workers
-        short = [model for model in models if not (is_far and model(sizing).strain <= _AMPLE_STRAIN)]
-        return _is_close(short, sizing, start, _get_tolerance(name, policy))
+        demanding_models = models
+        if name == "concurrency" and value > policy.first_step_workers:
+            demanding_models = [model for model in models if not _is_amply_served(model(sizing))]
+        return all(_is_close(model(sizing), model(start), tolerance) for model in demanding_models)
 
-    # Most loads need neither more QPS nor more CPU, which a single run shows.
-    if len(values) == 1 or (name != "concurrency" and is_close(values[0])):
+    if len(values) == 1:
         return start.with_value(name, values[0])
-    return start.with_value(name, values[bisect_left(values, True, hi=len(values) - 1, key=is_close)])
+    # Each try may cost a simulation. Most loads need neither more QPS nor more CPU, so for these two settings the
+    # lowest value is tried first, which usually saves the binary search.
+    if name != "concurrency" and is_enough(values[0]):
+        return start.with_value(name, values[0])
+    lowest_index = bisect_left(values, True, hi=len(values) - 1, key=is_enough)
+    return start.with_value(name, values[lowest_index])
 
 
-def _get_tolerance(name: str, policy: Policy) -> tuple[float, float]:
-    """Return the loss that a lower value of a setting may cause: a ratio, and seconds that are allowed in any case."""
+def _is_amply_served(outcome: Outcome) -> bool:
+    """Whether a load would still meet the objective if it were twice as large."""
+    return outcome.strain <= _MAX_AMPLE_STRAIN
+
+
+def _get_tolerance(name: str, policy: Policy) -> _Tolerance:
+    """Return how much delay a lower value of a setting may add.
+
+    By default that is 10% or 0.25 s for fewer workers, 20% or 1.5 s for a lower QPS, and 10% or 0.5 s for less CPU.
+    """
     if name == "concurrency":
-        return policy.close_ratio, policy.smallest_gain_ratio * policy.wait_target_seconds
+        return _Tolerance(policy.close_ratio, policy.smallest_gain_ratio * policy.wait_target_seconds)
     if name == "qps":
-        return _QPS_RATIO_FACTOR * policy.close_ratio, _QPS_SECONDS_FACTOR * policy.close_seconds
-    return policy.close_ratio, policy.close_seconds
+        return _Tolerance(_QPS_RATIO_FACTOR * policy.close_ratio, _QPS_SECONDS_FACTOR * policy.close_seconds)
+    return _Tolerance(policy.close_ratio, policy.close_seconds)
 
 
-def _is_close(models: Sequence[Model], sizing: Sizing, reference: Sizing, tolerance: tuple[float, float]) -> bool:
-    """Whether each load is little slower than with the reference, and meets the objective or comes about as near."""
-    ratio, seconds = tolerance
-    for model in models:
-        outcome, best = model(sizing), model(reference)
-        allowed_strain = 1.0 if best.strain <= 1.0 else (1.0 + ratio) * best.strain
-        if outcome.strain > allowed_strain or outcome.seconds - best.seconds > max(seconds, ratio * best.seconds):
-            return False
-    return True
+def _is_close(outcome: Outcome, best: Outcome, tolerance: _Tolerance) -> bool:
+    """Whether a load's ``outcome`` with a lower setting is about as good as its ``best`` outcome with the higher one.
+
+    The mean delay may grow only within the tolerance. If the best outcome meets the objective, ``outcome`` has to meet
+    it too. Otherwise the slow requests may miss the objective by a little more, within the tolerance's ratio.
+    """
+    max_strain = 1.0 if best.strain <= 1.0 else (1.0 + tolerance.ratio) * best.strain
+    if outcome.strain > max_strain:
+        return False
+    max_added_seconds = max(tolerance.seconds, tolerance.ratio * best.seconds)
+    is_too_slow = outcome.seconds - best.seconds > max_added_seconds
+    return not is_too_slow
 
 
 def size_burst(qps: float, fanout_pods: float, policy: Policy) -> int:
-    """Return the burst for a QPS: a multiple of it, or the Pods of the largest reconcile if they are more."""
-    return math.ceil(min(max(policy.burst_of_qps * qps, fanout_pods), policy.largest_burst_of_qps * qps))
+    """Return the value of `--burst` that goes with a QPS.
+
+    By default that is twice the QPS. If a single RayCluster gets more Pods than that (``fanout_pods``), the burst
+    holds all of them, up to ten times the QPS. So QPS 100 gets 200, or 500 for a RayCluster of 500 Pods, but never more
+    than 1,000.
+    """
+    wanted_burst = max(policy.burst_of_qps * qps, fanout_pods)
+    max_burst = policy.largest_burst_of_qps * qps
+    return math.ceil(min(wanted_burst, max_burst))

@@ -1,4 +1,12 @@
-"""Values of settings by the names that advice has for them."""
+"""Compares and converts the values of the operator's settings.
+
+*Values* are a dictionary by the name of the setting, such as `{"concurrency": 10.0, "qps": 100.0}`. A setting whose
+value is unknown is missing from the dictionary. *Moves* are a dictionary of the settings that should change, each with
+a `Knob` that has the direction, the present value and the new value.
+
+Suppose that the recommendation raises the concurrency from 1 to 10 and QPS from 100 to 200. `list_moves` returns these
+two moves. If the user then sets only the concurrency, `select_open` returns `{"qps": 200.0}`.
+"""
 
 import math
 from collections.abc import Iterable, Iterator, Mapping
@@ -7,89 +15,116 @@ from typing import Final
 from advisor.model.advice import Advice, Direction, Knob, Recommendation, keep_setting
 from advisor.model.inputs.change import ChangedSetting
 
-SIZED: Final = ("concurrency", "qps", "burst", "cpu_cores")
-"""The settings that loads decide. Memory follows from the number of objects, which each analysis sees anew."""
+_SIZED_SETTINGS: Final = ("concurrency", "qps", "burst", "cpu_cores")
+"""The settings whose values are chosen for the loads. The memory limit is not among them: it follows from the number of
+objects in the cluster, which each analysis sees anew."""
 
 
 def rank_value(value: float) -> float:
-    """Return a setting's value for comparing: a negative QPS turns the limiter off, and counts as infinite."""
+    """Return a number by which two values of a setting can be compared.
+
+    A negative QPS turns the client limiter off, which allows more than any positive QPS. So a negative value is
+    returned as infinity, and any other value is returned unchanged.
+    """
     return value if value >= 0 else math.inf
 
 
 def list_numbers(settings: Iterable[ChangedSetting]) -> Iterator[tuple[str, float, float]]:
-    """Yield name, old and new value of each changed setting, without the release."""
+    """Yield the name, the old value and the new value of each changed setting, such as `("qps", 100, 200)`.
+
+    A change of the operator's release has strings as its values, and is left out.
+    """
     for changed in settings:
         if not isinstance(changed.before, str) and not isinstance(changed.after, str):
             yield changed.setting, changed.before, changed.after
 
 
 def is_at_least(values: Mapping[str, float], others: Mapping[str, float]) -> bool:
-    """Whether no setting that both have is lower than the other's."""
-    return all(
-        rank_value(values[name]) >= rank_value(others[name]) for name in SIZED if name in values and name in others
-    )
+    """Whether concurrency, QPS, burst and CPU limit are each at least as high in ``values`` as in ``others``.
+
+    A setting that is missing on either side is not compared, so the result is true if the two have no setting in
+    common. A negative QPS means no limit, and counts as the highest value.
+    """
+    shared_names = [name for name in _SIZED_SETTINGS if name in values and name in others]
+    return all(rank_value(values[name]) >= rank_value(others[name]) for name in shared_names)
 
 
 def is_same(values: Mapping[str, float], others: Mapping[str, float]) -> bool:
-    """Whether the settings that both have are equal."""
+    """Whether concurrency, QPS, burst and CPU limit are equal. A setting that is missing on either side is ignored."""
     return is_at_least(values, others) and is_at_least(others, values)
 
 
 def list_moves(advice: Advice) -> dict[str, Knob]:
-    """Return the sized settings that get another value, also those that need an upgrade first."""
+    """Return the settings that the advice gives a new value, by name; empty if it changes none of them.
+
+    The result includes values that can be set only after an upgrade of KubeRay. It never includes the memory limit.
+    """
     return {
         name: Knob(direction=knob.direction, current=knob.current, value=knob.value)
         for name, knob in advice.after_upgrade().knobs()
-        if name in SIZED and knob.moves
+        if name in _SIZED_SETTINGS and knob.moves
     }
 
 
 def list_needed(recommendation: Recommendation) -> dict[str, Knob]:
-    """Return the needed values. Each is a minimum, unless the advice is to come down to it."""
+    """Return the values that the loads were found to need, each with the direction in which it has to be reached.
+
+    A needed value is usually a minimum, and has the direction `RAISE`: 16 workers satisfy a need for 10. But if the
+    recommendation is to come down from 32 to 10 workers, the direction is `LOWER`, and 16 workers are still too many.
+    """
     needed = recommendation.needed
     minimums = {name: Knob(direction=Direction.RAISE, current=None, value=value) for name, value in needed.items()}
-    return minimums | {name: knob for name, knob in list_moves(recommendation.advice).items() if name in needed}
+    needed_moves = {name: knob for name, knob in list_moves(recommendation.advice).items() if name in needed}
+    return minimums | needed_moves
 
 
 def lowers_workers(advice: Advice) -> bool:
-    """Whether an advice is for fewer reconcile workers."""
+    """Whether the advice is to run fewer reconcile workers."""
     return advice.concurrency.direction is Direction.LOWER
 
 
 def leaves_setting_open(advice: Advice) -> bool:
-    """Whether the data allows no advice on a setting, which may thus be too low."""
+    """Whether there is a setting for which the data allows no advice at all. That setting may still be too low."""
     return any(knob.direction is Direction.NO_NUMBER for _, knob in advice.knobs())
 
 
 def get_values(moves: Mapping[str, Knob]) -> dict[str, float]:
-    """Return the values to set."""
+    """Return the new value of each setting by name. A move that has only a direction and no value is left out."""
     return {name: knob.value for name, knob in moves.items() if knob.value is not None}
 
 
 def select_open(moves: Mapping[str, Knob], values: Mapping[str, float]) -> dict[str, float]:
-    """Return the values to set that ``values`` have not reached.
+    """Return the new values of the ``moves`` that an operator with the present ``values`` has not reached yet.
 
-    A setting that nothing shows, such as the CPU limit, is taken to be applied together with the others.
+    A value is also reached if the user went further in the same direction, such as to 16 workers instead of 10.
+
+    The present value of a setting may be unknown, as the CPU limit often is. Such a setting is assumed to be applied
+    together with the others. So it stays open until all moves of known settings are reached, and then the result is
+    empty. If none of the moved settings is known, all of them stay open.
     """
-    wanted = get_values(moves)
+    new_values = get_values(moves)
 
     def is_reached(name: str) -> bool:
-        needed, present = rank_value(wanted[name]), rank_value(values[name])
-        return present <= needed if moves[name].direction is Direction.LOWER else present >= needed
+        new_value = rank_value(new_values[name])
+        present_value = rank_value(values[name])
+        if moves[name].direction is Direction.LOWER:
+            return present_value <= new_value
+        return present_value >= new_value
 
-    reached = {name: is_reached(name) for name in wanted if name in values}
-    if reached and all(reached.values()):
+    known_names = {name for name in new_values if name in values}
+    reached_names = {name for name in known_names if is_reached(name)}
+    if known_names and reached_names == known_names:
         return {}
-    return {name: value for name, value in wanted.items() if not reached.get(name)}
+    return {name: value for name, value in new_values.items() if name not in reached_names}
 
 
 def get_present_values(advice: Advice) -> dict[str, float]:
-    """Return the known values that an advice starts from."""
+    """Return the values that the operator had when the advice was made. Unknown settings are left out."""
     return {name: knob.current for name, knob in advice.knobs() if knob.current is not None}
 
 
 def keep_settings(values: Mapping[str, float], reason: str) -> Advice:
-    """Return the advice to leave all settings at these values."""
+    """Return the advice to leave every setting at its present value, with the same reason for each setting."""
     return Advice(
         concurrency=keep_setting(values.get("concurrency"), reason),
         qps=keep_setting(values.get("qps"), reason),
