@@ -1,4 +1,12 @@
-"""The present backlog, as the advice needs it. `advisor.analysis.backlog_finding` measures it."""
+"""The work that fills the operator's reconcile workers right now, and the number of workers that this work needs.
+
+`advisor.analysis.backlog_finding` measures a `Backlog`, and `advisor.advice.backlog` chooses settings for it.
+
+The workers have to serve what keeps arriving with some room to spare, and to clear what waits within two minutes.
+Suppose that work for 3.5 workers arrives, and 840 worker-seconds wait. At a target utilisation of 0.7, that takes
+3.5 / 0.7 + 840 / 120 = 12 workers. If the workers now spend half of their time waiting for the client limiter, each
+piece of work takes half as long once QPS is raised. Then 6 workers are enough.
+"""
 
 from typing import Final, NamedTuple
 
@@ -10,61 +18,89 @@ from advisor.model.advice import Writes
 from advisor.model.inputs.policy import Policy
 
 _CLEARING_SECONDS: Final = 120.0
-"""The time within which new settings should serve what waits. Objects wait longer than that for the rollout itself, so
-further workers would hardly shorten their waits."""
+"""New settings should serve all waiting objects within two minutes. The objects wait longer than that until the new
+settings are rolled out, so even more workers would hardly shorten their total wait."""
 _SOON_SECONDS: Final = ACTING_SECONDS + _CLEARING_SECONDS
+"""People need three minutes to act on a recommendation, and the new settings need two more to clear the backlog. So a
+backlog that will be gone within five minutes anyway gains nothing from another rollout."""
 
 
 class Demand(NamedTuple):
-    """The work of one controller whose workers are full."""
+    """The work of one controller whose reconcile workers are all busy, or nearly so."""
 
     work: Work
-    busy_workers: float
-    working_share: float  # of their busy time, the part in which they wait for neither the limiter nor the CPU quota
-    cpu_share: float  # of the operator's CPU time, the part that grows with this work
+    busy_workers: float  # the mean number of its workers that were inside a reconcile
+    # The share of the workers' busy time in which they wait for neither the client limiter nor the CPU quota.
+    working_share: float
+    # The share of the operator's CPU time that is spent on this work, and so grows if more of the work gets done.
+    cpu_share: float
 
     @property
     def working_workers(self) -> float:
-        """The workers that would get as much done without those waits."""
+        """The number of workers that would get as much done if neither the client limiter nor the CPU quota held them.
+
+        If 8 workers are busy, and wait for these limits for three quarters of their time, the result is 2.
+        """
         return self.busy_workers * self.working_share
 
     def count_needed_workers(self, policy: Policy) -> float:
-        """Return the workers that this work needs, if the client limiter and the CPU limit do not hold them up."""
+        """Return the workers that this work needs, provided that QPS and the CPU limit are high enough for them.
+
+        That is the workers for the work that keeps arriving, at the policy's target utilisation, plus the workers that
+        clear the waiting work within two minutes. The result is not rounded.
+        """
         work = self.work
         lasting_workers = max(work.arriving_workers, work.polling_workers) / policy.target_utilisation
-        # The queue of polled objects is no extra work: it is gone as soon as there are enough workers for the polls.
+        # The operator checks each running RayJob every few seconds, which is called a poll. If polls alone fill the
+        # workers, the waiting objects are no extra work: their queue is gone once there are enough workers for polls.
         clearing_workers = 0.0 if work.is_filled_by_polls else work.count_clearing_workers(_CLEARING_SECONDS)
         return (lasting_workers + clearing_workers) * self.working_share
 
 
 class Backlog(msgspec.Struct, frozen=True, kw_only=True):
-    """Work that fills the workers now, with the figures of its last two minutes.
+    """Work that fills the reconcile workers now, with the figures of the last two minutes.
 
-    Usually requests are late behind it. It also exists before that, when lasting work has nearly filled the workers.
+    Usually requests are late because of this work. But there is also a backlog before anything is late, if lasting work
+    keeps the workers nearly full. ``is_late`` is then false.
     """
 
     since: float  # Unix time
-    load: Load  # has the findings of those minutes, which say which settings can help
-    demands: tuple[Demand, ...]  # at least one
-    writes: Writes | None = None  # its creations of Pods; None if it had too few
-    used_qps: float  # API requests a second to the busiest bucket of the client limiter, usually that of Pods
+    load: Load  # the last two minutes as a load; its rulings say which settings can help
+    demands: tuple[Demand, ...]  # the work of each controller whose workers are full; never empty
+    writes: Writes | None = None  # the creations of Pods; None if there were too few to measure
+    # API requests a second for the kind of object that gets most, usually Pods. QPS limits each kind separately.
+    used_qps: float
     used_cores: float
     is_late: bool = True
-    is_rising: bool = False  # whether the work has grown during the last minutes; only while nothing is late
-    is_inherited: bool = False  # whether it began before the present settings had settled, or in an outage
-    is_measured: bool = True  # whether the present process has worked on it for two minutes
-    clearing_seconds: float | None = None  # as in the incident's outlook; None if the backlog does not drain
-    has_priorities: bool = False  # whether a restart puts all waiting objects behind the new ones
+    # Whether the work has grown during the last six minutes. This is measured only while no request is late.
+    is_rising: bool = False
+    # Whether the present settings may not be the cause: the backlog began before the operator's last restart, or in an
+    # outage, or the last rollout is less than two minutes old.
+    is_inherited: bool = False
+    # Whether the operator's present process has worked on the backlog for two minutes, so that the rates are reliable.
+    is_measured: bool = True
+    # The time until the backlog will be gone, as in the incident's outlook; None if the backlog is not shrinking.
+    clearing_seconds: float | None = None
+    # Whether the operator has a priority queue, in which a restart puts all waiting objects behind the new ones.
+    has_priorities: bool = False
 
     @property
     def awaits_effect(self) -> bool:
-        """Whether the present settings get time to show what they do with a backlog that they have inherited.
+        """Whether to recommend nothing new yet, because the present settings have only taken over this backlog.
 
-        They get two minutes in any case. Then they stay if the backlog will be gone before another rollout could help.
+        That applies to a backlog from before the last rollout or outage. The present settings always get two minutes to
+        show their effect. After that the result stays true only if the backlog will be gone within five minutes, since
+        another rollout would not be quicker. For a backlog that arose under the present settings it is false.
         """
-        clears_soon = self.clearing_seconds is not None and self.clearing_seconds <= _SOON_SECONDS
-        return self.is_inherited and (clears_soon or not self.is_measured)
+        if not self.is_inherited:
+            return False
+        if not self.is_measured:
+            return True
+        return self.clearing_seconds is not None and self.clearing_seconds <= _SOON_SECONDS
 
     def find_largest_demand(self, policy: Policy) -> Demand:
-        """Return the work of the controller that needs most workers: one flag serves all controllers."""
+        """Return the work of the controller that needs the most workers.
+
+        A single flag sets the concurrency of all controllers, so that controller decides its value.
+        """
         return max(self.demands, key=lambda demand: demand.count_needed_workers(policy))

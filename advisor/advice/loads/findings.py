@@ -1,4 +1,14 @@
-"""What the findings of an observation forbid and call for, apart from its loads."""
+"""Reduces the findings of a whole observation to what the choice of settings has to respect.
+
+An observation is divided into *episodes*: periods with one kind of work, such as the operator's start, a burst or a
+quiet hour. Each episode has its own diagnosis. `find_decisive` chooses the episode whose findings apply to the
+settings, and `read_findings` turns these findings into `Findings`.
+
+Suppose that a report leads with a single object that was reconciled in a loop at 09:00, which no setting fixes. At
+09:30, a burst lost 600 s because all workers were busy. The burst is then the decisive episode, and its findings call
+for more workers. But if the operator keeps crashing at the end of the observation, that failure *overrules* the
+episodes: the findings then say that a higher concurrency, QPS or CPU limit would be useless.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -12,9 +22,9 @@ from advisor.advice.loads.rulings import (
     Ruling,
     Rulings,
     has_queued,
-    has_queued_calmly,
+    has_queued_without_warning,
     is_calm,
-    is_short_of_something,
+    is_short_of_any_setting,
     keep_everything,
     lacks_capacity,
 )
@@ -22,9 +32,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
 from advisor.diagnosis.rating import Grounds, rate
-from advisor.model.advice import (
-    Advice,
-)
+from advisor.model.advice import Advice
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Settings
@@ -35,93 +43,150 @@ from advisor.model.signals import EpisodeKind
 if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
-_MAX_ACTIONS: Final = 6
+_MAX_INSTRUCTIONS: Final = 6
+"""The advice repeats at most this many of the findings' instructions, starting with those of the first finding."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Findings:
-    """The findings of an observation, as the advice needs them.
+    """What the findings of one observation mean for the choice of settings."""
 
-    ``episode`` is the one that they are about. No settings are sized for it, but its rulings bound them and say why
-    they stay. It also shows the use of memory.
-    """
-
-    window: Window
+    window: Window  # the whole observation
+    # The period that the findings are about. Settings are sized for the kept loads, not for this period. But its
+    # rulings can forbid higher values, and give the reason why a setting stays. It also shows the use of memory.
     episode: Load
+    # The findings' instructions to the user (their `next_steps`), without duplicates.
     actions: tuple[str, ...] = ()
+    # Whether the operator's present failure is that it was killed for exceeding its memory limit.
     is_killed_for_memory: bool = False
-    allows_offer: bool = True  # as the function of that name says
-    is_behind: bool = False  # whether late requests are waiting now
+    # Whether faster settings may be offered although no load is late. The function `allows_offer` has the rule.
+    allows_offer: bool = True
+    # Whether an incident is going on, so that late requests are waiting now.
+    is_behind: bool = False
 
     @classmethod
     def for_planned_load(cls, settings: Settings) -> "Findings":
-        """Return those of an operator that was not observed, which forbid nothing."""
-        window, ruling = Window(0.0, 0.0), Ruling(Effect.POSSIBLE, "a higher value would gain little")
+        """Return the findings for an operator that was not observed. They neither forbid nor call for any setting."""
+        window = Window(0.0, 0.0)
+        ruling = Ruling(Effect.POSSIBLE, "a higher value would gain little")
         rulings = Rulings(concurrency=ruling, qps=ruling, cpu_cores=ruling)
-        return cls(
-            window=window, episode=Load(window=window, cause=FindingCode.HEALTHY, settings=settings, rulings=rulings)
-        )
+        episode = Load(window=window, cause=FindingCode.HEALTHY, settings=settings, rulings=rulings)
+        return cls(window=window, episode=episode)
 
 
 def read_findings(
     decisive: Diagnosis, present: Present, policy: Policy, points: Iterable["OperatingPoint"] = ()
 ) -> Findings:
-    """Return the findings of an observation, whose episode is the result of `find_decisive`."""
-    episode, findings = make_load(decisive, policy, points=points), present.findings
+    """Return what the findings of an observation mean for the choice of settings.
+
+    Args:
+        decisive: the diagnosis of the period that `find_decisive` has chosen.
+        present: what holds at the end of the observation. If that is a failure which overrules the period's figures,
+            such as a crashing operator, then a higher concurrency, QPS or CPU limit is ruled useless. The instructions
+            of findings that are over are then left out.
+        policy: the bounds of the advice.
+        points: the period in the simulator's terms. Nothing is simulated here: the first point only shows whether
+            writes queued at the API server.
+    """
+    episode = make_load(decisive, policy, points=points)
+    findings = present.findings
     if present.overrules:
-        episode = replace(
-            episode, rulings=keep_everything("a change would not fix this failure"), is_at_server_capacity=False
-        )
+        rulings = keep_everything("a change would not fix this failure")
+        episode = replace(episode, rulings=rulings, is_at_server_capacity=False)
         findings = tuple(finding for finding in findings if finding.until is None)
-    is_killed = present.reason is not None and present.reason.kind is ReasonKind.OPERATOR_OOM_KILLED
+
+    instructions = [instruction for finding in findings for instruction in finding.next_steps]
+    unique_instructions = tuple(dict.fromkeys(instructions))
+    is_oom_killed = present.reason is not None and present.reason.kind is ReasonKind.OPERATOR_OOM_KILLED
     return Findings(
         window=decisive.case.whole.window,
         episode=episode,
-        actions=tuple(dict.fromkeys(text for finding in findings for text in finding.next_steps))[:_MAX_ACTIONS],
-        is_killed_for_memory=present.overrules and is_killed,
+        actions=unique_instructions[:_MAX_INSTRUCTIONS],
+        is_killed_for_memory=present.overrules and is_oom_killed,
         allows_offer=allows_offer(decisive, present),
     )
 
 
 def allows_offer(decisive: Diagnosis, present: Present) -> bool:
-    """Whether to offer a gain that no late load calls for. Beside a problem of another sort it would only distract."""
-    is_no_obstacle = not decisive.refuses and rule_for(decisive.primary.code).yields_to_bottleneck
-    is_failing = present.overrules or causes.writes_mostly_fail(decisive.case)
-    return not is_failing and (has_queued(decisive) or is_calm(decisive) or is_no_obstacle)
+    """Whether settings that would only save time may be offered, although no load is late.
+
+    Such an offer would distract from a more important problem. So the result is false during a failure that no setting
+    fixes, and while most writes fail. Otherwise it is true if objects queued, if there is no problem at all, or if the
+    first finding is of a kind that does not stand in the way of tuning, such as one object that is reconciled too
+    often.
+    """
+    if present.overrules or causes.writes_mostly_fail(decisive.case):
+        return False
+    return has_queued(decisive) or is_calm(decisive) or _yields_to_bottleneck(decisive)
+
+
+def _yields_to_bottleneck(diagnosis: Diagnosis) -> bool:
+    """Whether a period's first finding lets a bottleneck in another period decide the settings.
+
+    "Healthy" and a hot object do so, for example. Failing reconciles do not, and neither does a diagnosis that refuses
+    to give any advice.
+    """
+    return not diagnosis.refuses and rule_for(diagnosis.primary.code).yields_to_bottleneck
 
 
 def find_decisive(diagnoses: Sequence[Diagnosis], leading: Diagnosis, present: Present) -> Diagnosis:
-    """Return the leading diagnosis, unless it needs no change of settings and that of another episode does."""
+    """Return the diagnosis of the period whose findings apply to the settings.
+
+    Usually that is ``leading``, the period that the report is about. It always is if a present failure overrules all
+    tuning. Otherwise another of the ``diagnoses`` can take its place:
+
+    1. If a setting can fix the finding that comes first now, that finding's period leads instead. A problem that users
+       have now matters more than a worse load that is over.
+    2. If the leading period has a finding that does not stand in the way of tuning, such as "healthy" or a hot object,
+       the load that lost most time to a bottleneck is returned.
+    3. If there is no such load, and the leading period has no warning and reached no limit, the period that lost most
+       time in brief queue waits is returned, if there is one.
+    """
     if present.overrules:
         return leading
-    # What a setting can fix now comes before a worse load that is over.
-    if rule_for(present.findings[0].code).fixed_by is not None:
+    can_setting_fix_present = rule_for(present.findings[0].code).fixed_by is not None
+    if can_setting_fix_present:
         leading = present.basis
-    if leading.refuses or not rule_for(leading.primary.code).yields_to_bottleneck:
+    if not _yields_to_bottleneck(leading):
         return leading
-    asking = [
-        diagnosis
-        for diagnosis in diagnoses
-        if lacks_capacity(diagnosis) and diagnosis.case.episode.kind is EpisodeKind.LOAD
-    ]
-    if not asking and leading.primary.severity is Severity.INFO and not is_short_of_something(leading):
-        asking = list(filter(has_queued_calmly, diagnoses))
-    return max(asking, key=lambda diagnosis: diagnosis.case.lost_seconds, default=leading)
+
+    candidates = [diagnosis for diagnosis in diagnoses if _is_load_with_bottleneck(diagnosis)]
+    if not candidates and _has_nothing_to_fix(leading):
+        candidates = [diagnosis for diagnosis in diagnoses if has_queued_without_warning(diagnosis)]
+    return max(candidates, key=lambda diagnosis: diagnosis.case.lost_seconds, default=leading)
+
+
+def _is_load_with_bottleneck(diagnosis: Diagnosis) -> bool:
+    """Whether higher settings would fix a period's problem. The operator's start and quiet periods never count."""
+    return lacks_capacity(diagnosis) and diagnosis.case.episode.kind is EpisodeKind.LOAD
+
+
+def _has_nothing_to_fix(diagnosis: Diagnosis) -> bool:
+    """Whether a period's first finding is only information, and the operator reached none of its limits."""
+    return diagnosis.primary.severity is Severity.INFO and not is_short_of_any_setting(diagnosis)
 
 
 def settle_findings(findings: Sequence[Finding], advice: Advice) -> tuple[Finding, ...]:
-    """Lower capacity warnings to information if no setting would help much.
+    """Return the findings, with warnings about capacity lowered to information if no setting would help much.
 
-    Nothing changes if there is any other warning, or a critical finding.
+    Suppose that a finding warns that all workers are busy, but the advice is that other settings would gain little
+    (``advice.is_settled``). Nobody could act on that warning. So it becomes information and loses its instructions, and
+    the first finding gets the title "Other settings would gain little".
+
+    The findings are returned unchanged if any of them is critical, or is a warning about something else.
     """
     problems = [finding for finding in findings if finding.severity is not Severity.INFO]
-    is_left = all(
-        finding.severity is Severity.WARNING and rule_for(finding.code).is_about_capacity for finding in problems
-    )
-    if not (advice.is_settled and problems and is_left):
+    has_only_capacity_warnings = bool(problems) and all(_is_capacity_warning(finding) for finding in problems)
+    if not advice.is_settled or not has_only_capacity_warnings:
         return tuple(findings)
-    first, *others = (
-        replace(rate(finding, Grounds(is_harmless=True)), next_steps=()) if finding in problems else finding
-        for finding in findings
-    )
+    first, *others = [_lower_to_information(finding) if finding in problems else finding for finding in findings]
     return (replace(first, title="Other settings would gain little"), *others)
+
+
+def _is_capacity_warning(finding: Finding) -> bool:
+    return finding.severity is Severity.WARNING and rule_for(finding.code).is_about_capacity
+
+
+def _lower_to_information(finding: Finding) -> Finding:
+    harmless_finding = rate(finding, Grounds(is_harmless=True))
+    return replace(harmless_finding, next_steps=())

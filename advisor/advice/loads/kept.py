@@ -1,94 +1,131 @@
-"""A load that is kept, and what its trials say about some settings.
+"""A load that the advisor remembers, and what its past runs prove about certain settings.
 
-A nightly sweep is gone from the samples long before it comes again. So one occurrence of it is kept as a model, and the
-others with their settings and results. Each that nothing disturbed is a *trial*. The trials decide whether settings
-suffice; the model is asked about settings that the load has never met.
+The samples of a nightly burst of RayJobs are gone long before the burst comes again. So the advisor keeps the figures
+of one *occurrence* of the load, from which a model can predict any settings. Of the other occurrences it keeps the
+settings and the result. An occurrence that no outage or slow API server disturbed is a *trial* of its settings. Trials
+decide whether settings are sufficient. The model is needed only for settings about which the trials say nothing.
+
+Suppose that a burst was late with 2 workers on Monday, and in time with 8 workers on Tuesday. Then it is late with 2
+workers, and served with 8 or 16. For 4 workers it is neither, and the model has to answer.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
 
 import msgspec
 
 from advisor.advice.loads.load import Load
 from advisor.advice.search import SETTINGS
-from advisor.advice.values import (
-    is_at_least,
-    is_same,
-    rank_value,
-)
-from advisor.model.advice import (
-    HardLoad,
-    LoadKind,
-    Occurrence,
-)
+from advisor.advice.values import is_at_least, is_same, rank_value
+from advisor.model.advice import HardLoad, LoadKind, Occurrence
 from advisor.signals.settings import get_known_values
+
+_MINOR_FACTOR: Final = 2.0
+"""A load is minor if another load with the same settings lost more than this many times as much time."""
 
 
 class KeptLoad(msgspec.Struct, frozen=True, kw_only=True):
-    """A load with the occurrence that stands for it, and the model of that."""
+    """A load that is remembered between analyses: the times at which it came, and the figures of one of these times."""
 
-    load: HardLoad
-    modelled: Occurrence
-    model: Load
+    load: HardLoad  # the kind and size of the load, and its occurrences with their settings and results
+    modelled: Occurrence  # the occurrence from which `model` was measured
+    model: Load  # the figures from which the load is predicted with other settings
 
     @property
     def name(self) -> str:
-        """What identifies it among the loads of an operator."""
+        """A key that is unique among an operator's kept loads: the kind, and the start of the modelled occurrence."""
         return f"{self.load.kind} {self.modelled.since}"
 
 
 def get_last_with(load: HardLoad, values: Mapping[str, float]) -> Occurrence | None:
-    """Return the last trial of a load with these settings."""
-    return next((seen for seen in reversed(load.trials) if is_same(seen.settings, values)), None)
+    """Return the last time that a load ran undisturbed with exactly these settings; None if it never did."""
+    return _find_last(load.trials, values)
 
 
 def is_doubtful_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether the last occurrence of a load with these settings leaves open that they suffice."""
-    last = next((seen for seen in reversed(load.occurrences) if is_same(seen.settings, values)), None)
-    return last is not None and last.is_doubtful
+    """Whether the last run of a load with exactly these settings leaves open that they are sufficient.
+
+    For example, metrics may be too coarse to prove that the run was late. Runs that a slow API server disturbed count
+    here too. The result is false if the load never ran with these settings.
+    """
+    last_occurrence = _find_last(load.occurrences, values)
+    return last_occurrence is not None and last_occurrence.is_doubtful
+
+
+def _find_last(occurrences: Sequence[Occurrence], values: Mapping[str, float]) -> Occurrence | None:
+    """Return the last of the occurrences that ran with these settings; None if none did."""
+    for occurrence in reversed(occurrences):
+        if is_same(occurrence.settings, values):
+            return occurrence
+    return None
 
 
 def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether a load has missed the objective with these settings."""
-    return any(seen.is_late and is_same(seen.settings, values) for seen in load.trials)
+    """Whether any undisturbed run of a load missed the objective with exactly these settings.
+
+    One late run is enough, even if a later run with the same settings was in time.
+    """
+    return any(trial.is_late and is_same(trial.settings, values) for trial in load.trials)
 
 
 def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether a load has met the objective with these settings or lower ones, and never missed it with these.
+    """Whether the undisturbed runs of a load prove that it meets the objective with these settings.
 
-    Meeting it with lower settings was luck, and says nothing, if the load has also missed it with those or higher ones.
+    The load must never have been late with these settings. And it must have been in time with these settings or with
+    lower ones: a run that was in time with 4 workers is also proof for 8.
+
+    A run with lower settings is no proof if the load has also been late with at least those settings. If the load was
+    in time with 4 workers but late with 6, the run with 4 was luck, and the result for 8 workers is false.
     """
-    late = [seen.settings for seen in load.trials if seen.is_late]
+    if is_late_with(load, values):
+        return False
+    late_trials = [trial for trial in load.trials if trial.is_late]
+    timely_trials = [trial for trial in load.trials if not trial.is_late]
 
-    def vouches(settings: Mapping[str, float]) -> bool:
-        was_luck = any(is_at_least(missed, settings) for missed in late)
-        return is_same(values, settings) or (is_at_least(values, settings) and not was_luck)
+    def is_proof(timely_trial: Occurrence) -> bool:
+        if is_same(values, timely_trial.settings):
+            return True
+        was_luck = any(is_at_least(late_trial.settings, timely_trial.settings) for late_trial in late_trials)
+        return is_at_least(values, timely_trial.settings) and not was_luck
 
-    has_met = any(vouches(seen.settings) for seen in load.trials if not seen.is_late)
-    return has_met and not is_late_with(load, values)
+    return any(is_proof(trial) for trial in timely_trials)
 
 
 def list_serving(loads: Sequence[HardLoad]) -> list[dict[str, float]]:
-    """Return the settings of the trials that show all these loads to be in time, the lowest first."""
-    tried = (seen.settings for load in loads for seen in load.trials)
-    serving = (
-        values
-        for values in tried
-        if all(is_served_with(load, values) and not is_doubtful_with(load, values) for load in loads)
-    )
-    return sorted(serving, key=lambda values: [rank_value(values.get(name, 0.0)) for name in SETTINGS])
+    """Return the settings that any of the loads has run with, and that are proven to serve all of the loads in time.
+
+    The lowest settings come first: sorted by concurrency, then by QPS, then by CPU limit. The same settings may appear
+    more than once. The list is empty if there are no such settings, or no loads.
+    """
+
+    def can_serve_all(values: Mapping[str, float]) -> bool:
+        return all(is_served_with(load, values) and not is_doubtful_with(load, values) for load in loads)
+
+    def rank_settings(values: Mapping[str, float]) -> list[float]:
+        return [rank_value(values.get(name, 0.0)) for name in SETTINGS]
+
+    tried_settings = [trial.settings for load in loads for trial in load.trials]
+    serving_settings = [values for values in tried_settings if can_serve_all(values)]
+    return sorted(serving_settings, key=rank_settings)
 
 
 def keep_episode(load: Load) -> tuple[KeptLoad, ...]:
-    """Return an episode of which no operator delay is known as a load; none if no higher setting can help it."""
-    if not (load.queued_seconds and any(load.rulings.get(name).may_help for name in SETTINGS)):
+    """Turn figures that show no operator delay, such as those of a facts file, into a kept load.
+
+    Returns a tuple with one steady load. It counts as in time, because nothing shows that a request was late. The tuple
+    is empty if no object lost time in a queue, or if the findings say that no higher setting can help.
+    """
+    may_setting_help = any(load.rulings.get(name).may_help for name in SETTINGS)
+    if not load.queued_seconds or not may_setting_help:
         return ()
-    seen = Occurrence(
+    occurrence = Occurrence(
         since=load.window.start, until=load.window.end, settings=get_known_values(load.settings), is_late=False
     )
-    return (KeptLoad(load=HardLoad(kind=LoadKind.STEADY, size=0.0, occurrences=(seen,)), modelled=seen, model=load),)
+    steady_load = HardLoad(kind=LoadKind.STEADY, size=0.0, occurrences=(occurrence,))
+    return (KeptLoad(load=steady_load, modelled=occurrence, model=load),)
 
 
 def is_minor(load: Load, others: Iterable[Load]) -> bool:
-    """Whether another load with the same settings lost more than twice as much time."""
-    return any(other.settings == load.settings and other.queued_seconds > 2.0 * load.queued_seconds for other in others)
+    """Whether one of the other loads ran with the same settings, and lost more than twice as much time as this load."""
+    comparable_loads = (other for other in others if other.settings == load.settings)
+    return any(other.queued_seconds > _MINOR_FACTOR * load.queued_seconds for other in comparable_loads)

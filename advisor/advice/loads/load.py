@@ -1,9 +1,23 @@
-"""A load: all that the choice of settings needs to know of one episode, without its samples."""
+"""Reduces one episode to a `Load`: all that the choice of settings needs to know of it, without its samples.
 
-from collections.abc import Iterable, Sequence
-from itertools import islice, tee
+An *episode* is a period with one kind of work, such as a burst. Its samples are large and soon gone, but its load is
+small enough to be stored for weeks. A load has three parts:
+
+- The *rulings* say whether a higher value of each setting is needed, useless or harmful (`rulings.py`).
+- The *queues* and *rates* are the means from which formulas predict other settings (`capacity.py`).
+- The *reproduction* is a calibrated simulation, if the simulator matched what was measured
+  (`simulated_predictions.py`).
+
+Suppose that 60 RayJobs arrive while the operator has one worker, and wait 45 s on average. Their load has the cause
+"workers saturated", `delay_seconds` 45 and `request_count` 60. Its rulings say that more workers are needed, and that
+more QPS may help. If the data ends 90 s after the burst began, while RayClusters still wait, the load also
+`has_just_begun`, because nobody knows yet how large the burst will get.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import tee
 from statistics import fmean, median_low
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
@@ -34,49 +48,77 @@ if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
 _MAX_BURST_SECONDS: Final = 300.0
-"""A backlog that has lasted longer is a load of its own, whatever follows. It is the usual time between analyses."""
+"""A backlog that is shorter than five minutes and touches an end of the data may be only a part of a burst. A longer
+backlog counts as a whole load, whatever came before or follows. Five minutes is the usual time between analyses."""
 
 
 class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """One episode as a load to choose settings for. It can be stored as JSON; new fields need a default."""
+    """The figures of one period of work, such as a burst, from which settings are chosen.
+
+    Loads are stored as JSON. So a new field needs a default, or the loads that are already stored cannot be read.
+    """
 
     window: Window
-    cause: FindingCode
-    subject: str = ""  # the controller that the cause is about; "" if it is about no single one
-    settings: Settings  # those under which it was measured
+    cause: FindingCode  # the first finding of the period
+    subject: str = ""  # the controller that the cause is about; "" if it is about no single controller
+    settings: Settings  # the settings with which the load was measured
     rulings: Rulings
-    delay_seconds: float | None = None  # mean operator delay of its requests; None where only metrics were seen
-    request_count: int | None = None
-    has_just_begun: bool = False  # whether its backlog was still there when the data ended, and may grow
-    lacks_beginning: bool = False  # whether it is a burst that was under way when the data began
+    # The mean operator delay of the load's requests; None if only metrics were seen, which show no single requests.
+    delay_seconds: float | None = None
+    request_count: int | None = None  # None if no single requests were seen
+    # Whether the load is a young backlog that was still there when the data ended, and so may get larger.
+    has_just_begun: bool = False
+    # Whether the load is a short burst that was already under way when the data began.
+    lacks_beginning: bool = False
     queues: tuple[Queue, ...] = ()
     rates: Rates = Rates()
-    # The calibrated run that reproduces it, as JSON: the simulator's types change more often than loads are forgotten.
+    # The calibrated simulation that reproduces the load, or "" if there is none. It is JSON inside a string, because
+    # the simulator's types change often. A load whose simulation can no longer be read is thus still usable.
     reproduction: str = ""
-    hides_request_time: bool = False  # whether the client limiter hides what a forecast needs
-    largest_fanout_pods: float = 0.0
-    memory_bytes: float | None = None  # memory in use, over the whole observation
-    oom_kills: float = 0.0
-    queued_seconds: float = 0.0  # the time that its keys lost, if other settings may have saved some of it
-    pod_count: int = 0  # of its median request
-    is_cleanup: bool = False  # whether only clean-ups waited, which the objective allows more time
-    is_at_server_capacity: bool = False  # whether a healthy API server was slow because the operator fully loaded it
+    # Whether the simulator can predict no other settings, because API requests waited in the client limiter, and no
+    # figure shows how long they take without that wait.
+    hides_request_time: bool = False
+    largest_fanout_pods: float = 0.0  # the most Pods that were created for one RayCluster; 0 if unknown
+    memory_bytes: float | None = None  # the operator's use of memory, over the whole observation
+    oom_kills: float = 0.0  # how often the operator was killed for its use of memory, over the whole observation
+    # The total time that objects lost, and at least 1 s, if higher settings may have saved some of it; otherwise 0.
+    queued_seconds: float = 0.0
+    pod_count: int = 0  # the median number of Pods of the load's requests
+    is_cleanup: bool = False  # whether only clean-ups were held up, for which the objective allows more time
+    # Whether a healthy API server was slow only because the operator sent it as many writes as it can handle.
+    is_at_server_capacity: bool = False
 
     @property
     def is_cut(self) -> bool:
-        """Whether the data has only a part of it."""
+        """Whether the data shows only a part of the load, because its beginning or its end is missing."""
         return self.has_just_begun or self.lacks_beginning
 
     @property
     def can_size(self) -> bool:
-        """Whether its findings call for a higher setting."""
-        has_shortage = self.rulings.concurrency.may_help and any(queue.is_short for queue in self.queues)
-        return has_shortage or any(self.rulings.get(name).effect is Effect.NEEDED for name in SETTINGS)
+        """Whether the load shows that some setting is too low, so that there is a higher value to look for.
+
+        Either a finding says that the concurrency, QPS or CPU limit is too low. Or objects waited noticeably for a
+        worker, and no finding says that more workers would be useless or harmful.
+        """
+        has_short_queue = any(queue.is_short for queue in self.queues)
+        if has_short_queue and self.rulings.concurrency.may_help:
+            return True
+        return any(self.rulings.get(name).effect is Effect.NEEDED for name in SETTINGS)
 
     @property
     def is_calculable(self) -> bool:
-        """Whether the laws can size settings for it. They would take a burst's first backlog for a lasting load."""
+        """Whether formulas can choose settings for the load: a setting is too low, and the load has not just begun.
+
+        Formulas would mistake the arrivals in the first seconds of a burst for a rate that lasts.
+        """
         return self.can_size and not self.has_just_begun
+
+
+class _Simulation(NamedTuple):
+    """The result of trying to simulate an episode. Both fields have the same meaning as in `Load`."""
+
+    reproduction: str = ""
+    hides_request_time: bool = False
 
 
 def make_load(
@@ -89,98 +131,174 @@ def make_load(
     has_new_objects: bool = False,
     random: "RandomSource | None" = None,
 ) -> Load:
-    """Return the load of an episode.
+    """Return the load of one episode, which is a period with one kind of work.
 
     Args:
-        diagnosis: of the episode.
+        diagnosis: the figures and findings of the episode.
         policy: the bounds of the advice.
-        points: the episode in forms that can be simulated, the most precise first; read only as far as needed.
-        requests: those of the episode, if object changes show them.
-        is_late: whether it missed the objective, however short its single waits were.
-        has_new_objects: whether it created far more than usual, which neither a resync nor a hot key does.
-        random: the source of the simulator's random numbers; without it nothing is simulated.
+        points: descriptions of the episode that the simulator can run, the most precise first. They are read only until
+            the simulator can forecast from one of them.
+        requests: the users' requests during the episode; empty if only metrics were seen.
+        is_late: whether the episode missed the objective. That can happen even if each single queue wait was short.
+        has_new_objects: whether the operator created far more objects than usual. That proves real work for users:
+            neither a resync of all objects nor one object in a loop creates so many.
+        random: the source of the simulator's random numbers. If it is None, nothing is simulated.
     """
-    if is_late and (requests or has_new_objects):
+    has_users_work = bool(requests) or has_new_objects
+    if is_late and has_users_work:
         diagnosis = set_resync_aside(diagnosis)
-    case, window = diagnosis.case, diagnosis.case.episode.window
-    # No user waits for a clean-up, and the simulator does not time them.
-    own = [request for request in requests if request.category is not Category.CLEANUP] or requests
-    delays = [request.get_delay_seconds(case.whole.window.end) for request in own]
-    points, again = tee(points)
-    queueing = (point.measured.queueing_seconds for point in islice(again, 1))
-    reproduction, hides_request_time = _reproduce(case, points, delays, policy, random)
-    rulings = read_rulings(diagnosis, policy, is_simulated=bool(reproduction))
+    case = diagnosis.case
+
+    counted_requests = _select_counted_requests(requests)
+    delays = [request.get_delay_seconds(case.whole.window.end) for request in counted_requests]
+    pod_counts = [request.pod_count for request in counted_requests]
+    # The points may come from a generator, and are needed twice.
+    points_to_simulate, points_to_inspect = tee(points)
+    simulation = _try_simulation(case, points_to_simulate, delays, policy, random)
+    is_simulated = bool(simulation.reproduction)
+
+    rulings = read_rulings(diagnosis, policy, is_simulated=is_simulated)
+    # A late load is blamed on the workers if no finding explains it, or if more workers are still to be tried.
     may_lack_workers = is_late and (is_calm(diagnosis) or rulings.concurrency.is_untried)
     queues = measure_queues(case, policy, lacks_capacity=lacks_capacity(diagnosis), is_late=may_lack_workers)
-    is_burst = case.scrapes is not None and case.backlogged and window.seconds < _MAX_BURST_SECONDS
-    is_first, is_last = window.start <= case.whole.window.start, window.end >= case.whole.window.end
-    if is_late and has_new_objects and reproduction:
+    if is_late and has_new_objects and is_simulated:
         rulings = allow_workers_beside_hot_key(rulings, diagnosis)
+
+    subject = diagnosis.primary.subject
+    is_about_controller = case.signals.controller(subject) is not None
     return Load(
-        window=window,
+        window=case.episode.window,
         cause=diagnosis.primary.code,
-        subject=diagnosis.primary.subject if case.signals.controller(diagnosis.primary.subject) else "",
+        subject=subject if is_about_controller else "",
         settings=_get_settings(case, queues),
         rulings=rulings,
         delay_seconds=fmean(delays) if delays else None,
-        request_count=len(delays) or None,
-        has_just_begun=is_burst and is_last and not is_first and _ends_with_backlog(case, queues),
-        lacks_beginning=is_burst and is_first and not is_last,
+        request_count=len(delays) if delays else None,
+        has_just_begun=_has_just_begun(case, queues),
+        lacks_beginning=_is_beginning_missing(case),
         queues=queues,
         rates=measure_rates(case),
-        reproduction=reproduction,
-        hides_request_time=hides_request_time,
+        reproduction=simulation.reproduction,
+        hides_request_time=simulation.hides_request_time,
         largest_fanout_pods=case.signals.demand.largest_fanout_pods.or_else(0.0),
         memory_bytes=case.whole.process.memory_bytes.value,
         oom_kills=case.whole.process.oom_kills.or_else(0.0),
         queued_seconds=max(1.0, case.lost_seconds) if has_queued(diagnosis) else 0.0,
-        is_at_server_capacity=may_fill_server(diagnosis, policy) and (causes.is_congested(case) or any(queueing)),
-        pod_count=median_low([request.pod_count for request in own] or [0]),
+        is_at_server_capacity=may_fill_server(diagnosis, policy) and _has_queue_at_server(case, points_to_inspect),
+        pod_count=median_low(pod_counts) if pod_counts else 0,
     )
 
 
-def _reproduce(
+def _select_counted_requests(requests: Sequence[Request]) -> Sequence[Request]:
+    """Return the requests without the clean-ups, or all requests if there are only clean-ups.
+
+    No user waits for a clean-up, and the simulator does not measure how long clean-ups take.
+    """
+    awaited_requests = [request for request in requests if request.category is not Category.CLEANUP]
+    return awaited_requests or requests
+
+
+def _try_simulation(
     case: Case,
     points: Iterable["OperatingPoint"],
     delays: Sequence[float],
     policy: Policy,
     random: "RandomSource | None",
-) -> tuple[str, bool]:
-    """Return the encoded reproduction, or ""; and whether it is missing only for lack of the API request time."""
-    if random is None or case.scrapes is None or not policy.most_simulated_pods:
-        return "", False
-    # Imported here: most reports simulate nothing, and are faster without.
+) -> _Simulation:
+    """Try to reproduce an episode in the simulator.
+
+    The result has no reproduction if simulations are turned off, if the figures come from a facts file, or if the
+    simulator does not match the measurement. It also has none if the simulator matches, but cannot predict other
+    settings because the time of an API request is unknown. Only in that last case is ``hides_request_time`` true.
+    """
+    is_turned_off = not policy.most_simulated_pods
+    is_from_facts_file = case.scrapes is None
+    if random is None or is_turned_off or is_from_facts_file:
+        return _Simulation()
+    # Imported here, because most reports simulate nothing and should not wait for the import of the simulator.
     from advisor.advice.loads.simulated_predictions import reproduce_load
 
-    if (found := reproduce_load(points, delays, policy, random)) is None:
-        return "", False
-    return (found.encode(), False) if found.can_forecast else ("", True)
+    reproduction = reproduce_load(points, delays, policy, random)
+    if reproduction is None:
+        return _Simulation()
+    if not reproduction.can_forecast:
+        return _Simulation(hides_request_time=True)
+    return _Simulation(reproduction=reproduction.encode())
+
+
+def _has_queue_at_server(case: Case, points: Iterator["OperatingPoint"]) -> bool:
+    """Whether writes queued at the API server, according to the episode's metrics or to the first of the points."""
+    if causes.is_congested(case):
+        return True
+    most_precise_point = next(points, None)
+    return most_precise_point is not None and bool(most_precise_point.measured.queueing_seconds)
+
+
+def _is_short_backlog(case: Case) -> bool:
+    """Whether samples show that objects waited for a worker, in an episode of less than five minutes."""
+    has_samples = case.scrapes is not None
+    return has_samples and case.backlogged and case.episode.window.seconds < _MAX_BURST_SECONDS
+
+
+def _is_first_episode(case: Case) -> bool:
+    return case.episode.window.start <= case.whole.window.start
+
+
+def _is_last_episode(case: Case) -> bool:
+    return case.episode.window.end >= case.whole.window.end
+
+
+def _is_beginning_missing(case: Case) -> bool:
+    """Whether an episode is a short backlog that was already there when the data began, and was over before its end."""
+    return _is_short_backlog(case) and _is_first_episode(case) and not _is_last_episode(case)
+
+
+def _has_just_begun(case: Case, queues: Sequence[Queue]) -> bool:
+    """Whether an episode is a short backlog that began within the data, and is still there when the data ends."""
+    is_cut_at_end = _is_last_episode(case) and not _is_first_episode(case)
+    return _is_short_backlog(case) and is_cut_at_end and _ends_with_backlog(case, queues)
 
 
 def _ends_with_backlog(case: Case, queues: Sequence[Queue]) -> bool:
-    """Whether more keys wait at the end than the workers can be working on.
+    """Whether, at the end of the episode, some controller's queue holds more objects than the controller has workers.
 
-    Objects that wait for their polls do not count: they come back after each, so their backlog is a lasting load.
+    A controller that spends its time on slow calls to other services is ignored. It polls running objects, and each
+    object returns to the queue after its poll. Such a queue is a lasting load, not the beginning of a burst.
     """
-    polling = {queue.controller for queue in queues if queue.waits_for_calls}
-    return any(
-        controller.depth_end.at_least(controller.max_concurrent_reconciles.or_else(0.0) + 1.0)
-        for controller in case.served
-        if controller.controller not in polling
-    )
+    polling_controllers = {queue.controller for queue in queues if queue.waits_for_calls}
+    for controller in case.served:
+        if controller.controller in polling_controllers:
+            continue
+        workers = controller.max_concurrent_reconciles.or_else(0.0)
+        if controller.depth_end.at_least(workers + 1.0):
+            return True
+    return False
 
 
 def _get_settings(case: Case, queues: Sequence[Queue]) -> Settings:
-    """Return the episode's settings with the limits of its process, and the workers of the controller that is short."""
+    """Return the settings with which an episode really ran.
+
+    Where metrics show a value, it replaces the configured value. That applies to the CPU limit and the memory limit.
+    It also applies to the concurrency, which is taken from the first controller that was short of workers and that the
+    concurrency flag controls in this release.
+    """
+    measured_workers = None
+    for queue in queues:
+        if queue.is_short and causes.flag_reaches(case.signals, queue.controller):
+            measured_workers = queue.workers
+            break
+
     settings = case.signals.settings
-
-    def update(setting: Setting, value: float | None) -> Setting:
-        return setting if value in (None, setting.value) else Setting(value, SettingSource.METRIC)
-
-    short = (queue for queue in queues if queue.is_short and causes.flag_reaches(case.signals, queue.controller))
     return msgspec.structs.replace(
         settings,
-        concurrency=update(settings.concurrency, next((queue.workers for queue in short), None)),
-        cpu_limit_cores=update(settings.cpu_limit_cores, case.signals.process.cpu_limit_cores.value),
-        memory_limit_bytes=update(settings.memory_limit_bytes, case.whole.process.memory_limit_bytes.value),
+        concurrency=_prefer_measured(settings.concurrency, measured_workers),
+        cpu_limit_cores=_prefer_measured(settings.cpu_limit_cores, case.signals.process.cpu_limit_cores.value),
+        memory_limit_bytes=_prefer_measured(settings.memory_limit_bytes, case.whole.process.memory_limit_bytes.value),
     )
+
+
+def _prefer_measured(setting: Setting, measured_value: float | None) -> Setting:
+    """Return the measured value as a setting. If it is None or the same value, return ``setting`` with its source."""
+    if measured_value is None or measured_value == setting.value:
+        return setting
+    return Setting(measured_value, SettingSource.METRIC)

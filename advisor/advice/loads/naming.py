@@ -1,25 +1,25 @@
-"""Loads in words, the same for reasons, reports, pages and notices."""
+"""Puts loads into words, so that reasons, reports, pages and notices all call a load by the same name.
+
+For example, `describe_occurrence` returns "a burst of 60 RayJobs at 2026-01-31 02:00 UTC, when requests waited 45 s
+(concurrency 1, QPS 100)".
+"""
 
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Final
 
-from advisor.model.advice import (
-    HardLoad,
-    LoadKind,
-    Occurrence,
-)
+from advisor.model.advice import HardLoad, LoadKind, Occurrence
 from advisor.model.formatting import format_setting, format_value, get_setting_name
 from advisor.model.incident import Category
 from advisor.model.signal import Unit
 
-_BURSTS: Final = {
+_BURST_OBJECTS: Final = {
     LoadKind.RAYJOBS: "RayJobs",
     LoadKind.RAYSERVICES: "RayServices",
     LoadKind.RAYCLUSTERS: "RayClusters",
     LoadKind.PODS: "Pods",
 }
-_OTHERS: Final = {
+_OTHER_LOAD_NAMES: Final = {
     LoadKind.HELD_WORKERS: "a few objects that occupy the workers",
     LoadKind.SLOW_API_SERVER: "the usual work with a slow API server",
     LoadKind.STEADY: "the usual work",
@@ -28,32 +28,40 @@ _SHOWN_SETTINGS: Final = ("concurrency", "qps", "cpu_cores")
 
 
 def name_load(load: HardLoad) -> str:
-    """Name a load, as in "a burst of 60 RayJobs"."""
+    """Return a name for a load that fits into a sentence, such as "a burst of 60 RayJobs" or "the usual work"."""
     if load.category is Category.REPAIR:
         return f"the replacement of {load.object_count or load.size:,.0f} lost Pods"
     if load.category is Category.CLEANUP:
         return f"a clean-up of {load.size:,.0f} Pods and other objects"
-    if load.kind not in _BURSTS:
-        return _OTHERS[load.kind]
+    if load.kind not in _BURST_OBJECTS:
+        return _OTHER_LOAD_NAMES[load.kind]
     if load.object_count is None:
         return f"a burst of {load.size:,.0f} new Pods and other objects"
-    return f"a burst of {load.object_count:,} {_BURSTS[load.kind]}"
+    return f"a burst of {load.object_count:,} {_BURST_OBJECTS[load.kind]}"
 
 
 def format_time(time: float) -> str:
-    """Format a Unix time to the minute."""
+    """Format a Unix time to the minute, such as "2026-01-31 02:00 UTC"."""
     return f"{datetime.fromtimestamp(time, tz=UTC):%Y-%m-%d %H:%M} UTC"
 
 
 def format_values(values: Mapping[str, float]) -> str:
-    """List the settings that matter most, as in "concurrency 1, QPS 100, CPU limit 0.1 cores"."""
-    shown = (name for name in _SHOWN_SETTINGS if name in values)
-    return ", ".join(f"{get_setting_name(name)} {format_setting(name, values[name])}" for name in shown)
+    """List concurrency, QPS and CPU limit, such as "concurrency 1, QPS 100, CPU limit 0.1 cores".
+
+    Other settings are not shown, and neither is a setting that ``values`` lack.
+    """
+    shown_names = [name for name in _SHOWN_SETTINGS if name in values]
+    return ", ".join(f"{get_setting_name(name)} {format_setting(name, values[name])}" for name in shown_names)
 
 
-def describe_occurrence(load: HardLoad, seen: Occurrence) -> str:
-    """Say which load came when, and how long its requests waited under which settings."""
-    text = f"{name_load(load)} at {format_time(seen.since)}"
-    if seen.delay_seconds is not None:
-        text += f", when requests waited {format_value(seen.delay_seconds, Unit.SECONDS)}"
-    return f"{text} ({format_values(seen.settings)})" if seen.settings else text
+def describe_occurrence(load: HardLoad, occurrence: Occurrence) -> str:
+    """Say which load came at what time, how long its requests waited, and which settings the operator had.
+
+    The wait and the settings are left out if they are unknown.
+    """
+    text = f"{name_load(load)} at {format_time(occurrence.since)}"
+    if occurrence.delay_seconds is not None:
+        text += f", when requests waited {format_value(occurrence.delay_seconds, Unit.SECONDS)}"
+    if occurrence.settings:
+        text += f" ({format_values(occurrence.settings)})"
+    return text

@@ -1,10 +1,18 @@
-"""What the findings of an episode say about a higher value of each setting.
+"""Translates the findings of an episode into a *ruling* on each setting: what would a higher value do?
 
-This is the only place where findings call for a setting or forbid it. The search then chooses within these rulings.
+An *episode* is a period with one kind of work, such as a burst, and its diagnosis has its findings in order of
+importance. This module is the only place where findings call for a setting or forbid it. The search then chooses values
+within these rulings.
+
+Suppose that the first finding of a burst is that API requests wait in the client limiter. The operator uses 0.2 cores
+of a limit of 1 core. More QPS is then `NEEDED`. More workers and more CPU are `POSSIBLE`: they gain nothing by
+themselves, but may become the limit once QPS is higher. If the API server also answers 5% of the API requests with 429,
+more QPS is `HARMFUL` instead, because the server would refuse the further API requests too.
 """
 
 import dataclasses
 import enum
+from typing import Final
 
 import msgspec
 
@@ -18,262 +26,406 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import MIN_FULL_WRITES_PER_SECOND, Policy
 from advisor.model.signals import EpisodeKind
 
-_MIN_QUEUED_SECONDS = 30.0
-"""Total queue wait of RayClusters below which no burst can have lost seconds: that of ten requests of 3 s."""
-_QUEUED_MEAN_SECONDS, _QUEUED_PEAK_SECONDS = 0.1, 1.0
-"""Waits of a burst that meets the objective: a tenth of those that are worth a warning, and a fifth."""
+_MIN_TOTAL_WAIT_SECONDS: Final = 30.0
+"""A period without a warning is worth a simulation only if its RayClusters waited at least this long in total. That is
+ten requests which each lose 3 s. With less, no burst can have lost whole seconds."""
+_MIN_MEAN_WAIT_SECONDS: Final = 0.1
+"""A mean queue wait from which a burst counts as having queued, even though it met the objective. It is a tenth of the
+mean wait that gets a warning."""
+_MIN_PEAK_WAIT_SECONDS: Final = 1.0
+"""If the longest queue wait of a period reaches this time, a burst counts as having queued, however short the mean wait
+is. It is a fifth of the longest wait that gets a warning."""
 
 
 class Effect(enum.StrEnum):
     """What a higher value of a setting would do for a load."""
 
-    NEEDED = "needed"  # a finding shows that the setting is short
-    POSSIBLE = "possible"  # it may be short once others are higher
-    USELESS = "useless"  # this load gains nothing, but it may rise for another
-    HARMFUL = "harmful"  # it must not rise, for any load
-    UNKNOWN = "unknown"  # the data allows no advice
+    NEEDED = "needed"  # a finding shows that the setting is too low
+    POSSIBLE = "possible"  # nothing shows that the setting is too low, but it may be once other settings are higher
+    USELESS = "useless"  # this load would gain nothing, but the setting may still be raised for another load
+    HARMFUL = "harmful"  # the setting must not be raised, not even for another load
+    UNKNOWN = "unknown"  # the data allows no advice on the setting
 
 
 class Ruling(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The effect of more of one setting, and why it is needed or else why it stays."""
+    """What a higher value of one setting would do for a load, with the reason that is shown to the user."""
 
     effect: Effect
-    reason: str
-    lower_value: float | None = None  # where the findings call for less
-    is_for_memory: bool = False  # whether the harm ends with a higher memory limit
-    is_untried: bool = False  # whether busy workers wait for slow writes, and only a step can show what more would do
+    reason: str  # why a higher value is needed, or else why the setting stays
+    lower_value: float | None = None  # the value to come down to, if a finding calls for fewer workers
+    is_for_memory: bool = False  # whether more workers are harmful only until the memory limit is raised
+    # Whether busy workers wait for slow writes, so that only trying more workers can show whether these would help.
+    is_untried: bool = False
 
     @property
     def may_help(self) -> bool:
-        """Whether the load may gain from a higher value."""
+        """Whether a higher value is needed or possibly useful. False if it is useless, harmful or unknown."""
         return self.effect in (Effect.NEEDED, Effect.POSSIBLE)
 
 
 class Rulings(msgspec.Struct, frozen=True, kw_only=True):
-    """A ruling for each setting; burst follows QPS."""
+    """What a higher value of each setting would do for a load. The burst has no ruling, because it follows QPS."""
 
     concurrency: Ruling
     qps: Ruling
     cpu_cores: Ruling
-    memory_bytes: Ruling = Ruling(Effect.POSSIBLE, "")  # its use decides
+    # By default the findings say nothing about the memory limit, and the measured use of memory decides.
+    memory_bytes: Ruling = Ruling(Effect.POSSIBLE, "")
 
     def get(self, name: str) -> Ruling:
-        """Return a ruling by the name of its setting."""
+        """Return the ruling on the setting "concurrency", "qps", "cpu_cores" or "memory_bytes"."""
         ruling: Ruling = getattr(self, name)
         return ruling
 
 
 def read_rulings(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool) -> Rulings:
-    """Return the rulings of an episode.
+    """Return what a higher value of each setting would do, according to the findings of one period.
 
-    A simulation has the API server's queue and the resyncs. So if the episode ``is_simulated``, the search finds out
-    by itself what these leave room for.
+    If the diagnosis names no cause, the rulings are `UNKNOWN` or `USELESS`, unless samples show a backlog that higher
+    settings would fix under each of the possible causes.
+
+    Two kinds of period never need a higher setting, even if they reach a limit: a resync, in which the operator
+    reconciles all objects again, and a period in which nothing waits for long and nothing is created. For these,
+    `NEEDED` becomes `USELESS`. Likewise, more workers are ruled out while API requests queue at the API server, even
+    if no finding warns of that. The rules of this paragraph do not apply if the period ``is_simulated``, because the
+    simulation then shows what higher settings would gain.
     """
-    case = diagnosis.case
     if _has_no_cause(diagnosis) and not lacks_capacity(diagnosis):
         return Rulings(
-            concurrency=_refuse(diagnosis, "concurrency"),
-            qps=_refuse(diagnosis, "limiter"),
-            cpu_cores=_refuse(diagnosis, "cpu"),
-            memory_bytes=_refuse(diagnosis, "memory"),
+            concurrency=_rule_without_cause(diagnosis, "concurrency"),
+            qps=_rule_without_cause(diagnosis, "limiter"),
+            cpu_cores=_rule_without_cause(diagnosis, "cpu"),
+            memory_bytes=_rule_without_cause(diagnosis, "memory"),
         )
     rulings = Rulings(
         concurrency=_rule_on_workers(diagnosis, policy, is_simulated=is_simulated),
         qps=_rule_on_qps(diagnosis, policy),
         cpu_cores=_rule_on_cpu(diagnosis),
     )
-    if is_simulated or not (is_resync(diagnosis) or _is_harmless(case)):
+    if is_simulated:
         return rulings
-    reason = rule_for(FindingCode.RESYNC_LOAD).keep_workers if is_resync(diagnosis) else "nothing waits for long"
-    needless = {
+    if is_resync(diagnosis):
+        return _replace_needed(rulings, rule_for(FindingCode.RESYNC_LOAD).keep_workers)
+    if _delays_nobody(diagnosis.case):
+        return _replace_needed(rulings, "nothing waits for long")
+    return rulings
+
+
+def _replace_needed(rulings: Rulings, reason: str) -> Rulings:
+    """Return the rulings with every `NEEDED` replaced by `USELESS` with this reason. Other rulings stay as they are."""
+    useless_rulings = {
         name: Ruling(Effect.USELESS, reason)
         for name in ("concurrency", "qps", "cpu_cores")
         if rulings.get(name).effect is Effect.NEEDED
     }
-    return msgspec.structs.replace(rulings, **needless)
+    return msgspec.structs.replace(rulings, **useless_rulings)
 
 
 def keep_everything(reason: str) -> Rulings:
-    """Return the rulings for a time in which no setting would help."""
+    """Return rulings which say that a higher concurrency, QPS or CPU limit would be useless, all for this reason."""
     ruling = Ruling(Effect.USELESS, reason)
     return Rulings(concurrency=ruling, qps=ruling, cpu_cores=ruling)
 
 
 def lacks_capacity(diagnosis: Diagnosis) -> bool:
-    """Whether higher settings fix the first finding, or each of the causes that the data leaves open."""
+    """Whether a period has a problem that higher settings would fix.
+
+    That is so if the first finding is at least a warning, and names a bottleneck of the operator: its workers, the
+    client limiter or its CPU limit. It is also so for slow answers that more workers could wait for side by side.
+
+    If the data fits several causes, samples must show that objects waited long for a worker, and higher settings must
+    help under every one of these causes.
+    """
     case = diagnosis.case
     if diagnosis.is_undecided:
-        # Stated figures may be from different times, so they have to prove a cause. Samples show the backlog itself.
-        waits = case.scrapes is not None and case.backlogged and case.harm is not Severity.INFO
-        return waits and all(_can_be_overcome(rule_for(cause.code), case) for cause in diagnosis.open_causes)
+        # Figures that a user states in a facts file may come from different times, so they have to prove one cause.
+        # Samples show the backlog itself.
+        has_samples = case.scrapes is not None
+        shows_harmful_backlog = has_samples and case.backlogged and case.harm is not Severity.INFO
+        if not shows_harmful_backlog:
+            return False
+        return all(_can_be_overcome(rule_for(cause.code), case) for cause in diagnosis.open_causes)
+    if diagnosis.primary.severity is Severity.INFO or diagnosis.refuses:
+        return False
     rule = rule_for(diagnosis.primary.code)
-    is_problem = diagnosis.primary.severity is not Severity.INFO and not diagnosis.refuses
-    return is_problem and (rule.is_bottleneck or rule.is_latency(case))
+    return rule.is_bottleneck or rule.is_latency(case)
 
 
-def has_queued_calmly(diagnosis: Diagnosis) -> bool:
-    """Whether requests queued in an episode without any warning.
+def has_queued_without_warning(diagnosis: Diagnosis) -> bool:
+    """Whether RayClusters queued noticeably in a period that has no warning.
 
-    A request passes the queues several times, so waits that are too short for a finding can add up to seconds. Only a
-    simulation shows whether other settings would save these.
+    A request passes the queues several times, so waits that are too short for a warning can add up to seconds. Only a
+    simulation can show whether other settings would save that time.
+
+    The RayClusters must have waited 30 s in total, and either 0.1 s on average or 1 s at the longest. The result is
+    false for the operator's start, for a resync, and for figures from a facts file.
     """
     clusters = diagnosis.case.signals.controller("raycluster")
-    is_calm_load = is_calm(diagnosis) and not is_resync(diagnosis)
-    if clusters is None or not is_calm_load or diagnosis.case.scrapes is None:
+    if clusters is None or diagnosis.case.scrapes is None:
         return False
-    is_long = clusters.queue_wait_seconds_mean.at_least(_QUEUED_MEAN_SECONDS)
-    is_long |= clusters.oldest_wait_seconds_peak.at_least(_QUEUED_PEAK_SECONDS)
-    return is_long and clusters.waiting_key_seconds.at_least(_MIN_QUEUED_SECONDS)
+    if not is_calm(diagnosis) or is_resync(diagnosis):
+        return False
+    has_long_mean_wait = clusters.queue_wait_seconds_mean.at_least(_MIN_MEAN_WAIT_SECONDS)
+    has_long_peak_wait = clusters.oldest_wait_seconds_peak.at_least(_MIN_PEAK_WAIT_SECONDS)
+    has_long_total_wait = clusters.waiting_key_seconds.at_least(_MIN_TOTAL_WAIT_SECONDS)
+    return has_long_total_wait and (has_long_mean_wait or has_long_peak_wait)
 
 
-def is_short_of_something(diagnosis: Diagnosis) -> bool:
-    """Whether any finding calls for a higher setting."""
+def is_short_of_any_setting(diagnosis: Diagnosis) -> bool:
+    """Whether a period shows that the concurrency, QPS or CPU limit is too low.
+
+    Besides the first finding, any warning about the client limiter counts, and so does a CPU limit that was reached.
+    These two do not count if the diagnosis names no cause.
+    """
+    if lacks_capacity(diagnosis):
+        return True
     if _has_no_cause(diagnosis):
-        return lacks_capacity(diagnosis)
-    return lacks_capacity(diagnosis) or _limiter_binds(diagnosis) or bool(causes.cpu_bound(diagnosis.case))
+        return False
+    return _has_limiter_warning(diagnosis) or bool(causes.cpu_bound(diagnosis.case))
 
 
 def has_queued(diagnosis: Diagnosis) -> bool:
-    """Whether higher settings may have saved time in an episode."""
-    return is_short_of_something(diagnosis) or has_queued_calmly(diagnosis)
+    """Whether higher settings might have saved time in a period.
+
+    Either a finding shows that a setting was too low, or RayClusters queued noticeably although there is no warning.
+    """
+    return is_short_of_any_setting(diagnosis) or has_queued_without_warning(diagnosis)
 
 
 def is_resync(diagnosis: Diagnosis) -> bool:
-    """Whether an episode is a start or a resync, which settings are not sized for."""
-    is_named = any(finding.code is FindingCode.RESYNC_LOAD for finding in diagnosis.findings)
-    return diagnosis.case.scrapes is not None and (is_named or diagnosis.case.episode.kind is EpisodeKind.STARTUP)
+    """Whether the operator was reconciling all of its objects in this period, after its start or in a resync.
+
+    Settings are not sized for such a period. The result is always false for figures from a facts file.
+    """
+    if diagnosis.case.scrapes is None:
+        return False
+    has_resync_finding = any(finding.code is FindingCode.RESYNC_LOAD for finding in diagnosis.findings)
+    return has_resync_finding or diagnosis.case.episode.kind is EpisodeKind.STARTUP
 
 
 def set_resync_aside(diagnosis: Diagnosis) -> Diagnosis:
-    """Return a diagnosis by its other findings, for a resync behind which requests were late."""
-    of_resync = (FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
-    others = tuple(finding for finding in diagnosis.findings if finding.code not in of_resync)
-    return dataclasses.replace(diagnosis, findings=others or diagnosis.findings)
+    """Return the diagnosis without its findings about a resync, so that its other findings decide the rulings.
+
+    A resync, in which the operator reconciles all objects again, usually calls for no higher setting. This function is
+    for a resync during which users' requests were late. It removes the findings "resync load" and "priority
+    starvation". If there is no other finding, all findings stay.
+    """
+    resync_codes = (FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
+    other_findings = tuple(finding for finding in diagnosis.findings if finding.code not in resync_codes)
+    return dataclasses.replace(diagnosis, findings=other_findings or diagnosis.findings)
 
 
 def allow_workers_beside_hot_key(rulings: Rulings, diagnosis: Diagnosis) -> Rulings:
-    """Leave the workers to a simulation if other objects queued while one large object took the time."""
-    is_beside = diagnosis.primary.code is FindingCode.HOT_KEY and diagnosis.case.backlogged
-    if not is_beside or rulings.concurrency.effect is not Effect.USELESS:
+    """Change the ruling on more workers from `USELESS` to `POSSIBLE`, if other objects queued behind a hot object.
+
+    A hot object is one that takes much of the workers' time. More workers do not speed it up, since an object is never
+    reconciled twice at the same time. But they may let the other objects pass. If the first finding is not about a hot
+    object, if nothing queued, or if the ruling is not `USELESS`, the rulings are returned unchanged.
+    """
+    has_queue_behind_hot_key = diagnosis.primary.code is FindingCode.HOT_KEY and diagnosis.case.backlogged
+    if not has_queue_behind_hot_key or rulings.concurrency.effect is not Effect.USELESS:
         return rulings
     return msgspec.structs.replace(rulings, concurrency=Ruling(Effect.POSSIBLE, rulings.concurrency.reason))
 
 
 def allow_workers_for_backlog(rulings: Rulings, diagnosis: Diagnosis) -> Rulings:
-    """Allow more workers for full ones if the first finding only says what they are busy with.
+    """Return the rulings for workers that are full right now, which allow more workers in two further cases.
 
-    An object that loops holds one worker, and further workers let the others pass. Slow writes are worth a step even
-    before any key queues behind them, unless the API server is proven to be full.
+    In both cases, the first finding says only what the workers are busy with, not that more workers would be in vain:
+
+    - The workers wait for slow writes, and the API server is not proven to be full. The ruling on workers keeps its
+      effect, but is marked as untried, so that a step tries more workers. This applies even before any object queues.
+    - One hot object holds a worker while other objects queue. More workers become `POSSIBLE` instead of `USELESS`.
     """
-    if _deserves_step(diagnosis) and not rulings.concurrency.may_help:
-        workers = msgspec.structs.replace(rulings.concurrency, is_untried=True)
-        return msgspec.structs.replace(rulings, concurrency=workers)
+    if _is_worth_trying_workers(diagnosis) and not rulings.concurrency.may_help:
+        untried_ruling = msgspec.structs.replace(rulings.concurrency, is_untried=True)
+        return msgspec.structs.replace(rulings, concurrency=untried_ruling)
     return allow_workers_beside_hot_key(rulings, diagnosis)
 
 
 def is_users_work(diagnosis: Diagnosis) -> bool:
-    """Whether an episode is neither quiet, nor a start or a resync."""
+    """Whether a period is a load that users caused. False for a quiet period, the operator's start and a resync."""
     return diagnosis.case.episode.kind is EpisodeKind.LOAD and not is_resync(diagnosis)
 
 
-def loads_server_fully(case: Case) -> bool:
-    """Whether the operator writes enough to fill an API server."""
+def is_calm(diagnosis: Diagnosis) -> bool:
+    """Whether a period's first finding is only information, and either says that all is well or names a bottleneck.
+
+    "Healthy" is calm, and so is a note that all workers were briefly busy. A warning is not calm, and neither is a note
+    on anything else, such as a hot object.
+    """
+    if diagnosis.primary.severity is not Severity.INFO:
+        return False
+    rule = rule_for(diagnosis.primary.code)
+    return rule.role is Role.ALL_CLEAR or rule.is_bottleneck
+
+
+def may_fill_server(diagnosis: Diagnosis, policy: Policy) -> bool:
+    """Whether the operator's own writes may be what makes an otherwise healthy API server slow.
+
+    The first finding must be a problem of capacity, such as busy workers or slow writes, and the operator must send at
+    least 20 writes a second. The result is false if the server refuses API requests with 429, if calls to other
+    services time out, or if the client limiter holds the writes back.
+    """
+    case = diagnosis.case
+    primary = diagnosis.primary
+    has_capacity_problem = primary.severity is not Severity.INFO and rule_for(primary.code).is_about_capacity
+    if not has_capacity_problem:
+        return False
+    if causes.requests_refused(case, policy.refused_ratio) or causes.calls_never_end(case):
+        return False
+    return _writes_enough_to_fill_server(case) and not causes.limiter_bound(case)
+
+
+def _writes_enough_to_fill_server(case: Case) -> bool:
+    """Whether the operator sends at least 20 writes a second. A server that fewer slow down has its own problem."""
     return case.signals.client.write_requests_per_second.at_least(MIN_FULL_WRITES_PER_SECOND)
 
 
 def _has_no_cause(diagnosis: Diagnosis) -> bool:
+    """Whether a diagnosis refuses to give advice, or says that the data is not sufficient to name a cause."""
     return diagnosis.refuses or diagnosis.primary.code is FindingCode.INSUFFICIENT_DATA
 
 
-def is_calm(diagnosis: Diagnosis) -> bool:
-    """Whether the first finding is neither a problem, nor about anything but the operator's capacity."""
-    rule = rule_for(diagnosis.primary.code)
-    return diagnosis.primary.severity is Severity.INFO and (rule.role is Role.ALL_CLEAR or rule.is_bottleneck)
-
-
 def _can_be_overcome(rule: Rule, case: Case) -> bool:
-    """Whether more workers help under a possible cause; behind a limiter only if QPS can rise with them."""
+    """Whether higher settings would help if the finding of this rule turned out to be the cause.
+
+    If the cause is the client limiter, more workers help only together with more QPS. That can be recommended only if
+    the present QPS is known.
+    """
     if rule.fixed_by == "limiter":
         return case.signals.settings.qps.known
     return rule.is_bottleneck or rule.is_latency(case)
 
 
-def _refuse(diagnosis: Diagnosis, resource: Resource) -> Ruling:
-    """Rule without a cause: a setting can stay if none of the possible causes depends on it."""
-    if diagnosis.is_undecided and all(rule_for(cause.code).fixed_by != resource for cause in diagnosis.open_causes):
-        return Ruling(Effect.USELESS, "another value would fix none of the possible causes")
+def _rule_without_cause(diagnosis: Diagnosis, resource: Resource) -> Ruling:
+    """Return the ruling on one setting for a diagnosis that names no cause.
+
+    If the data fits several causes and this setting fixes none of them, a higher value is `USELESS`. In every other
+    case the effect is `UNKNOWN`.
+    """
+    if diagnosis.is_undecided:
+        may_fix_cause = any(rule_for(cause.code).fixed_by == resource for cause in diagnosis.open_causes)
+        if not may_fix_cause:
+            return Ruling(Effect.USELESS, "another value would fix none of the possible causes")
     return Ruling(Effect.UNKNOWN, diagnosis.primary.summary)
 
 
-def _is_harmless(case: Case) -> bool:
-    """Whether a reached limit delays nobody: waits are short, and nothing is created."""
-    is_passive = case.signals.client.post_requests_per_second.value == 0.0
-    return case.scrapes is not None and case.waiting_is_short and is_passive
+def _delays_nobody(case: Case) -> bool:
+    """Whether samples show that queue waits are short and that nothing is created, so that no user is held up."""
+    creates_nothing = case.signals.client.post_requests_per_second.value == 0.0
+    return case.scrapes is not None and case.waiting_is_short and creates_nothing
 
 
 def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool) -> Ruling:
-    case, primary = diagnosis.case, diagnosis.primary
-    rule, harm = rule_for(primary.code), _find_harm(diagnosis)
+    """Return what more reconcile workers would do in a period.
+
+    They are `NEEDED` only if higher settings would fix the first finding, nothing makes more workers futile or harmful,
+    and the bottleneck is neither the client limiter nor the CPU limit. Behind these two, they are only `POSSIBLE`.
+    """
+    case = diagnosis.case
+    rule = rule_for(diagnosis.primary.code)
     if rule.lower_workers is not None:
+        # The first finding may call for fewer workers, as when memory runs out. Its rule has value and reason.
         advice = rule.lower_workers(case, case.signals.settings.concurrency.value, policy)
-        ruling = harm or Ruling(Effect.POSSIBLE if is_calm(diagnosis) else Effect.USELESS, "")
         lower_value = advice.value if advice.direction is Direction.LOWER else None
-        return msgspec.structs.replace(ruling, reason=advice.reason, lower_value=lower_value)
+        ruling = _rule_on_sufficient_workers(diagnosis, advice.reason)
+        return msgspec.structs.replace(ruling, lower_value=lower_value)
     if not lacks_capacity(diagnosis):
-        reason = rule.keep_workers or primary.summary
-        ruling = harm or Ruling(Effect.POSSIBLE if is_calm(diagnosis) else Effect.USELESS, "")
-        return msgspec.structs.replace(ruling, reason=reason)
-    if (futility := _find_futility(diagnosis)) is not None:
+        return _rule_on_sufficient_workers(diagnosis, rule.keep_workers or diagnosis.primary.summary)
+
+    futility = _explain_futility(diagnosis)
+    if futility is not None:
         return Ruling(Effect.USELESS, futility)
-    if harm is not None:
-        return harm
+    objection = _find_objection(diagnosis)
+    if objection is not None:
+        return objection
     if causes.is_congested(case) and not is_simulated:
+        effect = Effect.HARMFUL if _writes_enough_to_fill_server(case) else Effect.USELESS
         reason = "API requests already queue at the API server; more reconcile workers would queue there as well"
-        return Ruling(Effect.HARMFUL if loads_server_fully(case) else Effect.USELESS, reason)
+        return Ruling(effect, reason)
     if rule.fixed_by in ("limiter", "cpu"):
         return Ruling(Effect.POSSIBLE, rule.keep_workers)
     return Ruling(Effect.NEEDED, "all reconcile workers are busy")
 
 
-def _find_harm(diagnosis: Diagnosis) -> Ruling | None:
-    """Return the ruling of the first finding that forbids more workers; None if none does."""
+def _rule_on_sufficient_workers(diagnosis: Diagnosis, reason: str) -> Ruling:
+    """Return the ruling on more workers, with this reason, for a period whose first finding does not call for them.
+
+    If any finding objects to more workers, that objection decides the effect. Otherwise more workers are `POSSIBLE` in
+    a period without a problem, where they may still save a little time, and `USELESS` beside any other finding.
+    """
+    objection = _find_objection(diagnosis)
+    if objection is not None:
+        return msgspec.structs.replace(objection, reason=reason)
+    effect = Effect.POSSIBLE if is_calm(diagnosis) else Effect.USELESS
+    return Ruling(effect, reason)
+
+
+def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
+    """Return the ruling of the first finding that forbids more workers; None if no finding does.
+
+    Such findings are warnings about memory, contention or a slow API server. Their ruling is `HARMFUL`, which keeps the
+    workers down for every load. The exception is a slow API server that nothing shows to be full. That server is slow
+    for a reason of its own, which says nothing about the loads of other days, so the ruling is only `USELESS`.
+    """
     case = diagnosis.case
     for finding in diagnosis.findings:
         rule = rule_for(finding.code)
-        if finding.severity is Severity.INFO or not rule.forbids_more_workers or rule.is_latency(case):
+        if finding.severity is Severity.INFO or not rule.forbids_more_workers:
             continue
-        # A server that is slow for a reason of its own says nothing about the loads of other days.
-        is_full = causes.server_sheds_load(case) or (causes.is_congested(case) and loads_server_fully(case))
-        effect = Effect.USELESS if rule.is_about_capacity and not is_full else Effect.HARMFUL
+        if rule.is_latency(case):
+            continue  # more workers would not make these answers slower, and would wait for them side by side
+        is_only_slow = rule.is_about_capacity and not _is_server_full(case)
+        is_first_finding = finding is diagnosis.primary
         return Ruling(
-            effect,
+            Effect.USELESS if is_only_slow else Effect.HARMFUL,
             rule.keep_workers or finding.summary,
             is_for_memory=rule.fixed_by == "memory",
-            is_untried=finding is diagnosis.primary and case.backlogged and _deserves_step(diagnosis),
+            is_untried=is_first_finding and case.backlogged and _is_worth_trying_workers(diagnosis),
         )
     return None
 
 
-def _deserves_step(diagnosis: Diagnosis) -> bool:
-    """Whether the workers wait for slow writes, and only a step can show whether more of them would overlap."""
+def _is_server_full(case: Case) -> bool:
+    """Whether the API server refuses API requests with 429, or queues them while it gets 20 writes a second or more."""
+    if causes.server_sheds_load(case):
+        return True
+    return bool(causes.is_congested(case)) and _writes_enough_to_fill_server(case)
+
+
+def _is_worth_trying_workers(diagnosis: Diagnosis) -> bool:
+    """Whether the first finding is a slow API server, and only a try can show whether more workers would help.
+
+    A webhook that takes 1 s may serve many Pods at the same time, or only one. No try is needed if the server is proven
+    to be full, by 429 responses or by a queue in API Priority and Fairness. A try is also pointless if more workers
+    would be futile for another reason, such as reconciles that never end.
+    """
     case = diagnosis.case
+    if diagnosis.primary.code is not FindingCode.API_SERVER_SLOW:
+        return False
     is_proven_full = causes.server_sheds_load(case) or case.has_fairness_queue
-    is_slow = diagnosis.primary.code is FindingCode.API_SERVER_SLOW
-    return is_slow and not is_proven_full and _find_futility(diagnosis) is None
+    return not is_proven_full and _explain_futility(diagnosis) is None
 
 
-def _find_futility(diagnosis: Diagnosis) -> str | None:
-    """Return why more workers would not help even with more QPS and CPU; None if they would."""
+def _explain_futility(diagnosis: Diagnosis) -> str | None:
+    """Return the reason why more workers would not help, even with more QPS and CPU; None if there is no such reason.
+
+    For example, reconciles that never end would block the further workers too.
+    """
     case = diagnosis.case
-    stuck = max((causes.count_stuck_workers(case, controller) for controller in case.served), default=0.0)
-    if stuck >= 1.0:
-        return f"reconciles that never end block {stuck:.0f} of the reconcile workers; more would be blocked as well"
+    stuck_count = max((causes.count_stuck_workers(case, controller) for controller in case.served), default=0.0)
+    if stuck_count >= 1.0:
+        return (
+            f"reconciles that never end block {stuck_count:.0f} of the reconcile workers; more would be blocked as well"
+        )
     if causes.calls_never_end(case):
         return "calls to others time out; more reconcile workers would wait for them as well"
     for controller in case.signals.controllers:
         if causes.levelled_off(controller, case.thresholds):
             return f"by the measured points {controller.controller} gets no more done with more reconcile workers"
-    # Workers are reported as short only without these two, but QPS and CPU also with them.
+    # The finding that workers are saturated is never made while retries or a single object cause the work. But the
+    # findings about the client limiter and the CPU limit are, so for these two it has to be checked here.
     if rule_for(diagnosis.primary.code).fixed_by in ("limiter", "cpu"):
         if causes.retries_dominate(case):
             return "much of the work is retries; more reconcile workers would only fail faster"
@@ -283,8 +435,15 @@ def _find_futility(diagnosis: Diagnosis) -> str | None:
 
 
 def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
+    """Return what a higher QPS would do in a period.
+
+    The first case that applies decides. It is `USELESS` if the client limiter is off, `HARMFUL` if the API server
+    already refuses API requests with 429, `USELESS` if most writes fail, and `NEEDED` if a finding warns about the
+    client limiter. Otherwise it is `POSSIBLE`.
+    """
     case = diagnosis.case
-    settings, client = case.signals.settings, case.signals.client
+    settings = case.signals.settings
+    client = case.signals.client
     if settings.limiter_off:
         return Ruling(
             Effect.USELESS, "the client limiter is off; the API server's own priority and fairness is the limit"
@@ -294,44 +453,44 @@ def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
         return Ruling(Effect.HARMFUL, f"{refused} already, so the server would refuse further ones too")
     if causes.writes_mostly_fail(case):
         return Ruling(Effect.USELESS, "the API requests are retries of failing writes, which would only fail faster")
-    if _limiter_binds(diagnosis):
+    if _has_limiter_warning(diagnosis):
         return Ruling(Effect.NEEDED, "the client limiter takes the time")
     if client.limiter_wait_seconds_mean.known:
         return Ruling(Effect.POSSIBLE, "API requests do not wait in the client limiter")
     version = lookup(settings.version)
-    lacks_series = version is not None and not version.has_client_histograms
-    unknown = "this release does not expose its wait" if lacks_series else "the data lacks its wait"
+    is_hidden_by_release = version is not None and not version.has_client_histograms
+    why_unknown = "this release does not expose its wait" if is_hidden_by_release else "the data lacks its wait"
     return Ruling(
-        Effect.POSSIBLE, f"nothing shows that the client limiter is the limit; {unknown}, so this is inferred"
+        Effect.POSSIBLE, f"nothing shows that the client limiter is the limit; {why_unknown}, so this is inferred"
     )
 
 
-def _limiter_binds(diagnosis: Diagnosis) -> bool:
-    return any(
-        rule_for(finding.code).fixed_by == "limiter" and finding.severity is not Severity.INFO
-        for finding in diagnosis.findings
-    )
+def _has_limiter_warning(diagnosis: Diagnosis) -> bool:
+    """Whether any finding, not only the first, is a warning or worse that a higher QPS would fix."""
+    problems = (finding for finding in diagnosis.findings if finding.severity is not Severity.INFO)
+    return any(rule_for(finding.code).fixed_by == "limiter" for finding in problems)
 
 
 def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
+    """Return what a higher CPU limit would do in a period.
+
+    It is `NEEDED` if a known limit holds the operator up. It is `USELESS` if the use of CPU is unknown, or if the
+    operator is shown to have no limit. Otherwise it is `POSSIBLE`, also if the data does not say whether there is a
+    limit.
+    """
     process = diagnosis.case.signals.process
-    limit, used, throttled = process.cpu_limit_cores.value, process.cpu_cores.value, process.cpu_throttled_ratio.value
-    if used is None:
-        return Ruling(Effect.USELESS, "CPU use is not known" if limit else "no CPU limit is known")
-    if not limit:
-        # A container without a limit is never throttled.
-        has_none = limit is not None or throttled == 0.0
-        return Ruling(Effect.USELESS if has_none else Effect.POSSIBLE, "no CPU limit is known")
+    limit_cores = process.cpu_limit_cores.value
+    used_cores = process.cpu_cores.value
+    throttled_ratio = process.cpu_throttled_ratio.value
+    if used_cores is None:
+        return Ruling(Effect.USELESS, "CPU use is not known" if limit_cores else "no CPU limit is known")
+    if not limit_cores:
+        # A limit of 0 means that there is none, and None that it is unknown. A container without a limit is never
+        # throttled, so an unknown limit that never throttled is taken to be absent.
+        has_no_limit = limit_cores is not None or throttled_ratio == 0.0
+        return Ruling(Effect.USELESS if has_no_limit else Effect.POSSIBLE, "no CPU limit is known")
     if not causes.cpu_bound(diagnosis.case):
         return Ruling(Effect.POSSIBLE, "CPU is not the limit")
-    if throttled is None:
-        return Ruling(Effect.NEEDED, f"{used / limit:.0%} of the limit is in use")
-    return Ruling(Effect.NEEDED, f"{throttled:.0%} of the CPU periods are throttled")
-
-
-def may_fill_server(diagnosis: Diagnosis, policy: Policy) -> bool:
-    """Whether the operator lacks capacity while it writes enough to fill a healthy API server."""
-    case, primary = diagnosis.case, diagnosis.primary
-    is_limit = primary.severity is not Severity.INFO and rule_for(primary.code).is_about_capacity
-    is_healthy = not causes.requests_refused(case, policy.refused_ratio) and not causes.calls_never_end(case)
-    return is_limit and is_healthy and loads_server_fully(case) and not causes.limiter_bound(case)
+    if throttled_ratio is None:
+        return Ruling(Effect.NEEDED, f"{used_cores / limit_cores:.0%} of the limit is in use")
+    return Ruling(Effect.NEEDED, f"{throttled_ratio:.0%} of the CPU periods are throttled")

@@ -1,13 +1,21 @@
-"""Learns the capacity of the API server and its webhooks from the result of a step.
+"""Learns the capacity of the API server and its webhooks, by comparing bursts that ran with different settings.
 
-Below the capacity a write takes the same time however many are under way. Above it, further writes only queue, so that
-time grows with their number. If 32 parallel writes take eight times as long as a single one did, then 32 / 8 = 4 get as
-much through. TCP's BBR and Netflix's concurrency-limits find their limits in the same way.
+A *write* here is the creation of a Pod or of another object. Below the server's capacity, a write takes the same time
+however many writes are under way. Above the capacity, further writes only queue, so the time of a write grows with
+their number. TCP's BBR and Netflix's concurrency-limits find their limits in the same way.
+
+Suppose that a write took 25 ms when a burst ran with one worker. The next burst runs with 32 workers, and a write takes
+200 ms. That is eight times as long, so 32 / 8 = 4 writes are served at a time, and the other 28 only queue. A real
+server fills gradually, and is fully used only with about twice the writes that it serves. So the capacity is 8 workers.
+
+A slow burst is not always the result of its settings. `mark_disturbed` recognises a burst during which the server had a
+problem of its own, and `has_risen` recognises that a capacity is out of date. `advisor.advice.trial` learns the same
+capacity from a rollout in the middle of a backlog.
 """
 
 import math
 from collections.abc import Iterable, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -18,91 +26,180 @@ from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
 
 CLEAR_FACTOR: Final = 1.5
-"""Equal runs differ by less than this (docs/validation/fidelity.md#noise-of-equal-runs)."""
+"""Two times or rates that differ by this factor or more are clearly different. Two runs with the same load and settings
+differ by less (docs/validation/fidelity.md#noise-of-equal-runs)."""
 FULL_SLOWDOWN: Final = 2.0
-"""From this slowdown on, a write spends more time in a queue than being served. Real servers fill gradually, so it also
-takes this slowdown to use all of one."""
+"""A server counts as full once a write takes twice as long as without a queue, because the write then spends as much
+time waiting as being served. Real servers fill gradually, so it also takes this slowdown to use a server fully."""
 SAME_FACTOR: Final = 1.25
-"""Times and rates within this factor count as unchanged; most equal runs differ by a fifth of it."""
+"""Two times or rates that differ by less than this factor count as unchanged. Most runs with the same load and settings
+differ by only about 5%."""
 MIN_SERVED_WRITES: Final = 2.0
-"""A single worker never queues behind itself, and hardly any server or webhook serves only one write at a time."""
-_MAX_SLOWDOWN_OF_STEP: Final = 2.0
-"""A queue grows no faster than the parallel writes. Beyond this factor, the server had a problem of its own."""
+"""Where the data cannot show it, a server is assumed to serve at least two writes at a time. A single worker never
+queues behind itself and so shows no limit, and hardly any server or webhook serves only one write at a time."""
+_MAX_EXCESS_SLOWDOWN: Final = 2.0
+"""A queue explains that four times the parallel writes take up to four times as long. If they take more than twice that
+long, here eight times, the server had a problem of its own, and the burst shows no capacity."""
 _PROMISED_SECONDS: Final = 1.0
 """Kubernetes promises writes within this time (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
 _MIN_POD_SHARE: Final = 1.0 / 3.0
-"""Of a small cluster's creations, those that are Pods."""
+"""At least a third of the creations are taken to be Pods, as in the start of a small cluster. This also applies where
+only metrics were seen, which do not show the kind of a created object."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
-"""A server that is as slow again after this time is taken to stay so."""
+"""Bursts that meet a slow API server within an hour of each other are excused as one slow spell. If the server is just
+as slow after a longer time, it is taken to stay slow, and the burst counts as evidence on its settings."""
 _FAILURES_FACTOR: Final = 3.0
+"""Failed writes count as a new problem once their share is more than three times what it was before."""
 _MIX_FACTOR: Final = 4.0
-"""The usual work has fewer Pods among its creations than a burst, which can make it this much quicker."""
+"""A burst has a larger share of Pods among its creations than the usual work has, and Pods are slow to create. That
+alone can make the mean write of a burst up to four times as slow, without any queue."""
 
 
-def measure_capacity(seen: Occurrence, earlier: Iterable[Occurrence], around: Sequence[Writes]) -> Capacity | None:
-    """Return the capacity that a burst met; None if its writes stayed quick, or nothing can be compared with them.
+class _Comparison(NamedTuple):
+    """The writes of a burst (``after``), beside writes of which fewer were under way at the same time (``before``)."""
+
+    before: Writes
+    after: Writes
+
+    @property
+    def slowdown(self) -> float:
+        """The factor by which a write takes longer than before."""
+        return self.after.seconds / self.before.seconds
+
+    @property
+    def has_gained(self) -> bool:
+        """Whether at least a quarter more writes succeed each second than before."""
+        return self.after.per_second / self.before.per_second >= SAME_FACTOR
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether a clearly larger share of the writes fails than before."""
+        return has_new_failures(self.before, self.after)
+
+    @property
+    def served_writes(self) -> float:
+        """How many writes the server works on at the same time: the rate now, times the time of a write before."""
+        return self.after.per_second * self.before.seconds
+
+
+def measure_capacity(burst: Occurrence, earlier: Iterable[Occurrence], around: Sequence[Writes]) -> Capacity | None:
+    """Return the limit of the API server that a burst ran into.
+
+    If several comparisons show a limit, the limit with the fewest workers is returned. The result is None if the
+    burst's writes stayed quick, if there are no writes to compare them with, or if there was an outage.
 
     Args:
-        seen: the burst.
-        earlier: bursts of its kind. Those that ran with lower settings show the time of a write without a queue.
-        around: the writes before and after it. If these were slow or failed too, the burst was not the cause.
+        burst: the burst, with its settings and its writes.
+        earlier: earlier bursts of the same kind. A burst that ran with lower settings shows how long a write takes
+            without a queue.
+        around: the writes just before and just after the burst. If these were as slow, or mostly failed, then the burst
+            was not the cause.
     """
-    after, workers = seen.writes, seen.settings.get("concurrency")
-    if after is None or workers is None or after.has_outage:
+    writes = burst.writes
+    workers = burst.settings.get("concurrency")
+    if writes is None or workers is None or writes.has_outage:
         return None
-    if after.is_blurred:
-        # The true number lies between the measured one and that of the workers. Take their geometric mean.
-        after = replace(after, parallel=round(math.sqrt(after.parallel * workers), 1))
-    quiet = [writes for writes in around if CLEAR_FACTOR * writes.parallel <= after.parallel]
-    quiet_seconds = min((writes.seconds for writes in quiet), default=0.0)
-    trials = (other for other in earlier if not other.is_disturbed)
-    found_before = filter(None, (_find_reference(other, seen, after) for other in trials))
-    references = [replace(writes, seconds=max(writes.seconds, quiet_seconds)) for writes in found_before]
-    if not references and after.seconds >= _MIX_FACTOR * quiet_seconds:
-        references = [writes for writes in quiet if has_new_failures(writes, after)]
-    if any(map(is_outage, quiet)):
+    if writes.is_blurred:
+        # The scrapes were too far apart for this burst, so the measured number of parallel writes may be too low. The
+        # true number lies between that number and the number of workers. Take the geometric mean of the two.
+        writes = replace(writes, parallel=round(math.sqrt(writes.parallel * workers), 1))
+
+    quiet_writes = [other for other in around if CLEAR_FACTOR * other.parallel <= writes.parallel]
+    if any(is_outage(other) for other in quiet_writes):
         return None
-    found = filter(None, (_compare(before, after, workers, seen.since) for before in references))
-    return min(found, key=lambda capacity: capacity.workers, default=None)
+    capacities = []
+    for reference in _list_references(burst, writes, earlier, quiet_writes):
+        comparison = _Comparison(before=reference, after=writes)
+        if _has_met_limit(comparison):
+            capacities.append(_make_capacity(comparison, workers, burst.since))
+    return min(capacities, key=lambda capacity: capacity.workers, default=None)
 
 
-def _find_reference(earlier: Occurrence, seen: Occurrence, after: Writes) -> Writes | None:
-    """Return the writes of an earlier trial, if they show the time of a write without a queue.
+def _list_references(
+    burst: Occurrence, writes: Writes, earlier: Iterable[Occurrence], quiet_writes: Sequence[Writes]
+) -> list[Writes]:
+    """Return other writes that show how long the ``writes`` of a burst would take without a queue; empty if none do.
 
-    They do under lower settings. Under the same ones they do if writes have since begun to fail: the capacity has
-    fallen, and that time now takes fewer in parallel.
+    Earlier bursts are the best reference. But the server may have become slower since then. So their time is raised to
+    the quickest time of the ``quiet_writes``, which are those just before and after this burst.
+
+    Without a suitable earlier burst, the quiet writes themselves are the reference. They contain fewer Pods, and are
+    quicker for that reason alone. So they count only if the burst's writes took at least four times as long, and also
+    began to fail.
     """
-    if (before := earlier.writes) is None or not is_at_least(earlier.settings, seen.settings):
-        return before
-    has_fallen = is_same(earlier.settings, seen.settings) and has_new_failures(before, after)
-    return replace(before, parallel=1.0) if has_fallen else None
+    quiet_seconds = min((other.seconds for other in quiet_writes), default=0.0)
+    references = []
+    for earlier_burst in earlier:
+        if earlier_burst.is_disturbed:
+            continue
+        reference = _find_reference(earlier_burst, burst, writes)
+        if reference is not None:
+            references.append(replace(reference, seconds=max(reference.seconds, quiet_seconds)))
+    if references:
+        return references
+
+    is_slower_than_pods_explain = writes.seconds >= _MIX_FACTOR * quiet_seconds
+    if not is_slower_than_pods_explain:
+        return []
+    return [other for other in quiet_writes if has_new_failures(other, writes)]
 
 
-def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -> Capacity | None:
-    slowdown, gain = after.seconds / before.seconds, after.per_second / before.per_second
-    step = after.parallel / before.parallel
-    if not SAME_FACTOR <= slowdown <= _MAX_SLOWDOWN_OF_STEP * step or step < SAME_FACTOR:
+def _find_reference(earlier_burst: Occurrence, burst: Occurrence, writes: Writes) -> Writes | None:
+    """Return the writes of an earlier burst, if they show how long the ``writes`` of ``burst`` take without a queue.
+
+    They do if any setting of the earlier burst was lower.
+
+    With the same settings, they do only if writes have begun to fail since. The server's capacity has then fallen, and
+    a write is as quick as before only with fewer in parallel. So the earlier writes are returned as if they had been
+    sent one at a time.
+
+    In all other cases, and if the earlier burst had too few writes to measure, the result is None.
+    """
+    earlier_writes = earlier_burst.writes
+    if earlier_writes is None:
         return None
-    has_failed, has_gained = has_new_failures(before, after), gain >= SAME_FACTOR
-    if after.is_distorted and not has_failed:  # the operator's own limits make writes slow, but never make them fail
-        return None
-    served = after.per_second * before.seconds
-    if is_outage(after) and not _is_overloaded(after, served):
-        return None
-    noticed_seconds = _get_noticed_seconds(after)
-    # The mean time of all creations also rises with the share of Pods among them, so a small rise proves nothing.
-    if has_gained and slowdown < FULL_SLOWDOWN and not has_failed:
-        return None
-    is_harmful = has_failed or after.seconds >= noticed_seconds
-    if not has_gained:
-        # Rounding up leaves a short queue, whose end will show that the capacity has risen.
-        may_queue = not has_failed and math.ceil(served) / after.per_second < noticed_seconds
-        workers = max(before.parallel, served) if may_queue else before.parallel
-    elif has_failed:
-        workers = max(before.parallel, min(served, after.parallel / 2.0))
-    else:
-        unnoticed = after.per_second * noticed_seconds / CLEAR_FACTOR
-        workers = max(served, min(FULL_SLOWDOWN * served, unnoticed))
+    had_lower_setting = not is_at_least(earlier_burst.settings, burst.settings)
+    if had_lower_setting:
+        return earlier_writes
+    has_capacity_fallen = is_same(earlier_burst.settings, burst.settings) and has_new_failures(earlier_writes, writes)
+    if has_capacity_fallen:
+        return replace(earlier_writes, parallel=1.0)
+    return None
+
+
+def _has_met_limit(comparison: _Comparison) -> bool:
+    """Whether more parallel writes ran into the server's limit, and no other cause explains why they were slower.
+
+    Both the number of parallel writes and the time of a write must have risen by at least a quarter. In addition,
+    writes must have begun to fail, or their rate must not have risen, or they must take twice as long as before.
+    """
+    before, after = comparison
+    parallel_factor = after.parallel / before.parallel
+    if parallel_factor < SAME_FACTOR or comparison.slowdown < SAME_FACTOR:
+        return False
+    is_slower_than_queue_explains = comparison.slowdown > _MAX_EXCESS_SLOWDOWN * parallel_factor
+    if is_slower_than_queue_explains:
+        return False
+    if is_outage(after) and not _is_overloaded(after, comparison.served_writes):
+        return False
+    if comparison.has_failed:
+        return True
+    # The measured time may include waits for the operator's own CPU quota or client limiter. These waits make writes
+    # look slow, but never make them fail. So without failures, such a time says nothing about the server.
+    if after.is_distorted:
+        return False
+    # The mean time of a creation also rises with the share of Pods among the creations. So a small slowdown proves
+    # nothing while the rate still rises.
+    return not comparison.has_gained or comparison.slowdown >= FULL_SLOWDOWN
+
+
+def _make_capacity(comparison: _Comparison, tried_workers: float, time: float) -> Capacity:
+    """Return the capacity that a burst with ``tried_workers`` has shown. It never has more workers than were tried.
+
+    The tried workers count as harmful if writes began to fail, or got so slow that other clients would notice.
+    """
+    before, after = comparison
+    workers = _count_useful_workers(comparison)
     if after.is_blurred:
         workers = max(workers, MIN_SERVED_WRITES)
     return Capacity(
@@ -111,91 +208,185 @@ def _compare(before: Writes, after: Writes, tried_workers: float, time: float) -
         before=before,
         after=after,
         workers=min(tried_workers, float(math.ceil(workers))),
-        is_harmful=is_harmful,
+        is_harmful=comparison.has_failed or after.seconds >= _get_noticed_seconds(after),
     )
 
 
-def _get_noticed_seconds(writes: Writes) -> float:
-    """Return the mean time of a creation from which a full webhook may hold up everybody's Pods for too long.
+def _count_useful_workers(comparison: _Comparison) -> float:
+    """Return the number of workers that uses a full server without doing harm. The caller rounds it up.
 
-    At worst, Pods take all of the time. The slowest of them take somewhat longer than their mean.
+    - If more parallel writes got no more done, go back to about the earlier number of parallel writes.
+    - If they got more done but some failed, take the number that the server works on at a time. But take at most half
+      of the parallel writes that were tried, and no fewer than there were before.
+    - If they got more done without failures, take twice the number that the server works on at a time. If other clients
+      would notice such a queue, take fewer, down to that number itself.
+    """
+    before, after = comparison
+    served_writes = comparison.served_writes
+    noticed_seconds = _get_noticed_seconds(after)
+    if not comparison.has_gained:
+        if comparison.has_failed:
+            return before.parallel
+        # The advisor can notice that the server has gained capacity only while writes queue there. Rounding the served
+        # writes up leaves a short queue. That is done only if other clients would not notice the queue.
+        seconds_with_short_queue = math.ceil(served_writes) / after.per_second
+        if seconds_with_short_queue < noticed_seconds:
+            return max(before.parallel, served_writes)
+        return before.parallel
+    if comparison.has_failed:
+        return max(before.parallel, min(served_writes, after.parallel / 2.0))
+    max_unnoticed_writes = after.per_second * noticed_seconds / CLEAR_FACTOR
+    return max(served_writes, min(FULL_SLOWDOWN * served_writes, max_unnoticed_writes))
+
+
+def _get_noticed_seconds(writes: Writes) -> float:
+    """Return the mean time of a creation from which the Pods of other clients may take longer than Kubernetes' 1 s.
+
+    The mean is over all kinds of object, but a full webhook may hold up only Pods. Suppose that half of the creations
+    are Pods, and that they take all of the time. A mean of 0.4 s then means 0.8 s for the average Pod, and about 1 s
+    for the slowest Pods. So the result is 0.4 s. It is never below a third of a second.
     """
     return _PROMISED_SECONDS * max(_MIN_POD_SHARE, writes.pod_share / SAME_FACTOR)
 
 
 def is_outage(writes: Writes) -> bool:
-    """Whether so many writes failed that no Pod may have got through."""
+    """Whether so many creations failed that possibly no Pod was created at all.
+
+    That is the case from one failure for every two successes, because Services and Events still succeed while all Pods
+    fail. It is also the case if most failures were server errors that came too quickly for a timeout (`has_outage`).
+    """
     return writes.has_outage or writes.failed_count >= OUTAGE_RATIO * writes.count
 
 
-def _is_overloaded(writes: Writes, served: float) -> bool:
-    """Whether many failures are timeouts at a webhook that still serves.
+def _is_overloaded(writes: Writes, served_writes: float) -> bool:
+    """Whether a large number of failures comes from a webhook that is overloaded but still works, not from an outage.
 
-    One that is down refuses at once, and one that hangs lets little through but the Event of each failure.
+    A webhook that is down refuses immediately. So the writes must have taken enough time in total for each failure to
+    be a timeout of at least 1 s. A webhook that hangs also causes timeouts, but then little succeeds apart from the
+    Event about each failure. So successes must outnumber failures, and at least one write must be served at a time.
     """
-    spent_seconds = writes.seconds * (writes.count + writes.failed_count)
-    have_timed_out = spent_seconds >= MIN_WEBHOOK_TIMEOUT_SECONDS * writes.failed_count
-    return have_timed_out and served >= 1.0 and writes.count > writes.failed_count
+    total_seconds = writes.seconds * (writes.count + writes.failed_count)
+    may_be_timeouts = total_seconds >= MIN_WEBHOOK_TIMEOUT_SECONDS * writes.failed_count
+    is_still_serving = served_writes >= 1.0 and writes.count > writes.failed_count
+    return may_be_timeouts and is_still_serving
 
 
 def has_new_failures(before: Writes, after: Writes) -> bool:
-    """Whether clearly more writes failed than the earlier share of failures explains."""
-    # Half a failure stands for none, so that a few earlier writes prove nothing against many later ones.
-    possible_share = (0.5 + _FAILURES_FACTOR * before.failed_count) / before.count
-    return after.failed_count > possible_share * after.count
+    """Whether clearly more writes failed ``after`` than the failures ``before`` would lead one to expect.
 
-
-def has_risen(capacity: Capacity, seen: Occurrence, earlier: Iterable[Occurrence]) -> bool:
-    """Whether a burst shows more capacity, as after a webhook was given more replicas.
-
-    Its writes are quicker than in an ``earlier`` trial with its settings, or else more of them get through.
+    Up to three times the earlier rate of failures is expected, plus half a failure among the earlier writes. Without
+    that half, a few earlier writes that all succeeded would make a single failure among thousands look new. So after
+    100 writes without a failure, 4 failures beside 800 successes are not new, but 5 are.
     """
-    if (writes := seen.writes) is None:
+    max_failures_per_success = (0.5 + _FAILURES_FACTOR * before.failed_count) / before.count
+    return after.failed_count > max_failures_per_success * after.count
+
+
+def has_risen(capacity: Capacity, burst: Occurrence, earlier: Iterable[Occurrence]) -> bool:
+    """Whether a burst shows that the API server can now do more than ``capacity``, as after a webhook was scaled up.
+
+    If ``earlier`` bursts had the same settings and about as many parallel writes, then each of them must have taken at
+    least a quarter longer for a write. Without such bursts, a quarter more writes must succeed each second than when
+    the capacity was measured, or half as many again if writes timed out then. The result is false if the burst had too
+    few writes to measure.
+    """
+    writes = burst.writes
+    if writes is None:
         return False
-    if same := _select_same(seen, earlier):
-        return SAME_FACTOR * writes.seconds <= min(other.seconds for other in same)
-    # A webhook that times out wastes work, so a step back alone lets somewhat more through than was measured exactly.
-    has_waste = has_new_failures(capacity.before, capacity.after) and not capacity.after.is_blurred
-    factor = CLEAR_FACTOR if has_waste else SAME_FACTOR
-    return writes.per_second >= factor * capacity.after.per_second
+    comparable_writes = _select_comparable_writes(burst, earlier)
+    if comparable_writes:
+        return SAME_FACTOR * writes.seconds <= min(other.seconds for other in comparable_writes)
+
+    # A webhook wastes its work on writes that time out. So fewer workers alone get somewhat more through, and only a
+    # larger gain proves more capacity. That margin is not added to a rate which was estimated from sparse scrapes.
+    had_timeouts = has_new_failures(capacity.before, capacity.after)
+    needs_larger_gain = had_timeouts and not capacity.after.is_blurred
+    min_gain_factor = CLEAR_FACTOR if needs_larger_gain else SAME_FACTOR
+    return writes.per_second >= min_gain_factor * capacity.after.per_second
 
 
-def mark_disturbed(seen: Occurrence, earlier: Sequence[Occurrence], around: Sequence[Writes]) -> Occurrence:
-    """Mark a late burst whose writes were slower than the ``earlier`` occurrences of its load explain.
+def mark_disturbed(burst: Occurrence, earlier: Sequence[Occurrence], around: Sequence[Writes]) -> Occurrence:
+    """Return a late burst marked as disturbed if a slow API server, rather than its settings, may have made it late.
 
-    If the writes ``around`` it were that slow too, the server had a problem of its own. If only a trial with the same
-    settings disagrees, it is open which of the two is right. The next such burst shows that the platform has changed,
-    and so do timeouts and 429s, which must not come twice.
+    A disturbed burst is no evidence against its settings. There are two cases:
+
+    - The burst's writes took twice as long as those of ``earlier`` bursts, and so did the writes ``around`` it. The
+      server then had a problem of its own, and the burst is marked as disturbed.
+    - Only the burst's own writes were slow: half as long again as in earlier bursts with the same settings. It is open
+      which measurement is the usual one, so the burst is marked as disturbed and as doubtful. This does not apply if
+      writes began to fail, because timeouts and 429 responses must not be risked a second time.
+
+    Only the first slow burst with these settings is excused. A second one shows that the platform has changed, and is
+    returned unchanged. In the first case, the excuse lasts for an hour. A burst is also returned unchanged if it was in
+    time, or if its writes were not measured apart from the operator's own limits.
     """
-    writes, trials = seen.writes, [other for other in earlier if not other.is_disturbed]
-    if writes is None or writes.is_distorted or not seen.is_late:
-        return seen
-    known = _select_same(seen, trials)
-    usual_seconds = max((other.writes.seconds for other in trials if other.writes), default=math.inf)
-    usual_seconds = max((other.seconds for other in known), default=usual_seconds)
-    outside = [other.seconds for other in around if other.parallel <= writes.parallel]
-    is_slow_outside = min(writes.seconds, *(outside or (0.0,))) >= FULL_SLOWDOWN * usual_seconds
-    disagrees = bool(known) and writes.seconds >= CLEAR_FACTOR * usual_seconds
-    disagrees &= not any(has_new_failures(other, writes) for other in known)
-    pause_seconds = _SLOW_SPELL_SECONDS if is_slow_outside else 0.0
-    marked = (other for other in earlier if other.is_disturbed and is_same(other.settings, seen.settings))
-    if not (is_slow_outside or disagrees) or any(other.until + pause_seconds <= seen.since for other in marked):
-        return seen
-    return replace(seen, is_disturbed=True, is_doubtful=not is_slow_outside)
+    writes = burst.writes
+    if writes is None or writes.is_distorted or not burst.is_late:
+        return burst
+    trials = [other for other in earlier if not other.is_disturbed]
+    comparable_writes = _select_comparable_writes(burst, trials)
+    usual_seconds = _get_usual_seconds(comparable_writes, trials)
+
+    # Writes around the burst say nothing about the server if even more of them were under way than in the burst.
+    around_seconds = min((other.seconds for other in around if other.parallel <= writes.parallel), default=0.0)
+    is_server_slow = min(writes.seconds, around_seconds) >= FULL_SLOWDOWN * usual_seconds
+    is_slower_than_trials = bool(comparable_writes) and writes.seconds >= CLEAR_FACTOR * usual_seconds
+    has_begun_to_fail = any(has_new_failures(other, writes) for other in comparable_writes)
+    may_be_chance = is_slower_than_trials and not has_begun_to_fail
+    if not is_server_slow and not may_be_chance:
+        return burst
+
+    min_gap_seconds = _SLOW_SPELL_SECONDS if is_server_slow else 0.0
+    if _was_disturbed_before(burst, earlier, min_gap_seconds):
+        return burst
+    return replace(burst, is_disturbed=True, is_doubtful=not is_server_slow)
 
 
-def _select_same(seen: Occurrence, others: Iterable[Occurrence]) -> list[Writes]:
-    """Return the writes of other occurrences with the same settings, of which about as many were under way."""
-    parallel = 0.0 if seen.writes is None else seen.writes.parallel
-    same = filter(None, (other.writes for other in others if is_same(other.settings, seen.settings)))
-    return [writes for writes in same if max(parallel, writes.parallel) < SAME_FACTOR * min(parallel, writes.parallel)]
+def _get_usual_seconds(comparable_writes: Sequence[Writes], trials: Iterable[Occurrence]) -> float:
+    """Return the longest time of a write that is known to be normal for a load.
+
+    That is the slowest of the ``comparable_writes``, which had the same settings. If there are none, it is the slowest
+    of all ``trials``. Without any measured writes the result is infinite, so that no burst counts as slow.
+    """
+    if comparable_writes:
+        return max(writes.seconds for writes in comparable_writes)
+    return max((trial.writes.seconds for trial in trials if trial.writes is not None), default=math.inf)
+
+
+def _was_disturbed_before(burst: Occurrence, earlier: Iterable[Occurrence], min_gap_seconds: float) -> bool:
+    """Whether a disturbed burst with the same settings ended at least ``min_gap_seconds`` before this burst began."""
+    excused_bursts = (other for other in earlier if other.is_disturbed and is_same(other.settings, burst.settings))
+    return any(other.until + min_gap_seconds <= burst.since for other in excused_bursts)
+
+
+def _select_comparable_writes(burst: Occurrence, others: Iterable[Occurrence]) -> list[Writes]:
+    """Return the writes of the other bursts that had the same settings, and about as many writes in parallel.
+
+    "About as many" means that the larger number is less than a quarter above the smaller one.
+    """
+    if burst.writes is None:
+        return []
+    comparable_writes = []
+    for other in others:
+        if other.writes is None or not is_same(other.settings, burst.settings):
+            continue
+        fewer, more = sorted((burst.writes.parallel, other.writes.parallel))
+        if more < SAME_FACTOR * fewer:
+            comparable_writes.append(other.writes)
+    return comparable_writes
 
 
 def describe_capacity(capacity: Capacity) -> str:
-    """Say what the higher settings did to the writes, as part of a sentence."""
-    before, after = capacity.before, capacity.after
-    old, new = (format_value(writes.seconds, Unit.SECONDS) for writes in (before, after))
-    text = f"with {capacity.tried_workers:g} reconcile workers a write took {new}"
+    """Say what the tried number of workers did to the writes, as part of a sentence.
+
+    An example is "with 32 reconcile workers a write took 200 ms instead of 25 ms". The earlier time is left out if none
+    was measured. If writes began to fail, the text ends like ", and 37 timed out or were refused".
+    """
+    before = capacity.before
+    after = capacity.after
+    text = f"with {capacity.tried_workers:g} reconcile workers a write took {format_value(after.seconds, Unit.SECONDS)}"
     if capacity.is_compared:
-        text += f" instead of {old}"
-    return f"{text}, and {after.failed_count:,} timed out or were refused" if has_new_failures(before, after) else text
+        text += f" instead of {format_value(before.seconds, Unit.SECONDS)}"
+    if has_new_failures(before, after):
+        text += f", and {after.failed_count:,} timed out or were refused"
+    return text
