@@ -1,1 +1,21 @@
-"""Loads: what the advice keeps of each, and how it goes with other settings."""
+"""Loads: periods of hard work for the operator, such as a nightly burst of 60 RayJobs.
+
+What is measured and stored:
+
+- `load.py` reduces one period to the figures that are needed to choose settings.
+- `kept.py` joins these figures with the times at which the load came, and says which settings have served it.
+- `backlog.py` holds the same for the work that waits right now.
+
+What limits the settings:
+
+- `rulings.py` says for one period whether a higher value of each setting is needed, useless or harmful.
+- `findings.py` chooses the period whose findings apply to the whole observation.
+- `server_capacity.py` learns how many writes the API server can serve at the same time.
+
+How a load would go with other settings:
+
+- `simulated_predictions.py` runs the load in the simulator, if `simulator_check.py` finds the simulator accurate.
+- `capacity.py` calculates the same with formulas, from the use of each limit that `usage.py` measures.
+
+`naming.py` puts loads into words.
+"""

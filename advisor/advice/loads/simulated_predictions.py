@@ -1,7 +1,16 @@
-"""Runs an observed load in the simulator with other settings, and predicts their effect.
+"""Runs a measured load in the simulator with other settings, and predicts their effect.
 
-The simulator is used only if it reproduces the measured delay, waits and work. The search needs several runs, so it
-uses a *reduced* load: fewer objects with the same behaviour (`ReducedLoad`). Only the final forecast runs the whole.
+1. `reproduce_load` fits the simulator to an *operating point*: the settings, arrivals and measured figures of one
+   period. It then runs the load with its own settings. Only if that run matches the measurement (`simulator_check.py`)
+   is the fit kept, as a `Reproduction`.
+2. The search asks `SimulatedLoad.get_outcome` about many settings. To be quick, these runs use a *reduced* load, which
+   has fewer objects but behaves alike (`ReducedLoad`).
+3. `SimulatedLoad.forecast` runs the whole load for the settings that were chosen.
+
+Suppose that a burst creates 450 RayClusters of four Pods each. The reduced load has every fourth cluster, and they
+arrive in a quarter of the time. All rates stay the same, so every backlog lasts a quarter as long. If a request of the
+reduced run queues for 3 s with 8 workers, the search counts 12 s. The final forecast takes its values from a run of all
+450 clusters, and the width of its intervals from further runs of the reduced load.
 """
 
 import math
@@ -9,250 +18,364 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from statistics import fmean
+from typing import Final
 
 import msgspec
 
+from advisor.advice.loads.simulator_check import get_leading_polls, get_ready_seconds, reproduces_delay, reproduces_work
 from advisor.advice.search import Outcome, Sizing
 from advisor.model.advice import Prediction
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.fitting.calibration import RandomSource
 from advisor.simulator.fitting.calibration_result import Calibration
-from advisor.simulator.fitting.operating_point import OperatingPoint, PollingFigures
+from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
 from advisor.simulator.fitting.reduced_load import ReducedLoad, drop_stragglers, list_sizes
-from advisor.simulator.forecast import OFF, Estimate, Forecast, forecast, make_forecast_task
+from advisor.simulator.forecast import OFF, Estimate, Forecast, ForecastTask, forecast, make_forecast_task
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
 
-_DRAWS = 12
-_MIN_DRAWS = 4
-_INTERVAL_EVENTS = 120_000
-"""Simulated events for the intervals: half a second without the compiled simulator."""
-_CLOSE_RATIO = 0.25
-"""Largest relative difference between the simulated and the measured present."""
-_ROUGH_RATIO = 0.7
-_NOISE_SECONDS = 0.2
-_MIN_DELAY_SHARE = 0.5
-"""Least share of the measured delay that a run must have. With less, it lacks what held the requests up."""
-_HELD_UP_SHARE = 0.5
-"""A request was held up if it had this share of the mean delay. The ordinary requests around a burst have less."""
-_POLLED_SHARE = 0.25
-"""The queue wait of polled objects is predicted if it is at least this share of a cluster's: they wait at each poll."""
-_FULL_SERVER_RATIO = 0.7
-_MIN_SECONDS = 0.001
-"""A time is not reported if it is shorter than this both before and after the change."""
-_POLLING = ("rayjob", "rayservice")
-_METHOD = "runs of a simulated operator calibrated on what was measured; low and high are an 80 % interval"
+_MAX_DRAWS: Final = 12
+"""The interval of a forecast comes from at most this many further runs, each with randomly drawn parameters."""
+_MIN_DRAWS: Final = 4
+"""The interval of a forecast comes from at least this many runs with drawn parameters, however long a run takes."""
+_MAX_INTERVAL_EVENTS: Final = 120_000
+"""The runs for the interval of one forecast should simulate at most this many events in total, which takes half a
+second without the compiled simulator. So a load with 20,000 events in a run gets six runs."""
+_MIN_HELD_UP_SHARE: Final = 0.5
+"""A request counts as held up by a load if its delay is at least half of the mean delay. The ordinary requests before
+and after a burst have less."""
+_MIN_FULL_SERVER_RATIO: Final = 0.7
+"""The simulated API server counts as fully used if it is busy for at least 70% of the time that the load takes."""
+_MIN_PREDICTED_SECONDS: Final = 0.001
+"""A time is left out of the predictions if it is below a millisecond both before and after the change."""
+_POLLING_CONTROLLERS: Final = ("rayjob", "rayservice")
+_METHOD: Final = "runs of a simulated operator calibrated on what was measured; low and high are an 80 % interval"
 
 
 @dataclass(frozen=True, slots=True)
 class Reproduction:
-    """An operating point with its calibration, and the figures of a run with its own settings."""
+    """A measured load with the simulator's parameters that reproduce it.
+
+    The figures are those of a simulated run with the settings that the load was measured with.
+    """
 
     point: OperatingPoint
     calibration: Calibration
-    delay_seconds: float | None
-    requests_per_second: float
+    delay_seconds: float | None  # the mean operator delay; None if the load has no requests
+    requests_per_second: float  # API requests
     cpu_cores: float
     run_seconds: float
-    held_up_ratio: float = 1.0  # the share of its requests that the load held up
+    held_up_ratio: float = 1.0  # the share of the requests that have at least half of the mean delay
 
     @property
     def can_forecast(self) -> bool:
-        """Whether the data shows enough for runs with other settings."""
+        """Whether other settings can be simulated. False if the client limiter hid how long an API request takes."""
         return self.calibration.only_settings is None
 
     def encode(self) -> str:
-        """Return it as JSON."""
+        """Return the reproduction as JSON, which `decode` reads."""
         return msgspec.json.encode(self).decode()
 
     @classmethod
     def decode(cls, text: str) -> "Reproduction | None":
-        """Read it from JSON; None if another version of the simulator wrote that."""
+        """Read a stored reproduction from JSON. Returns None if the text does not fit the simulator's present types.
+
+        Earlier versions guessed a capacity for an API server whose limit had not been measured. Forecasts must not rest
+        on such a guess, so a reproduction that has one gives None too.
+        """
         try:
             stored = msgspec.json.decode(text, type=cls)
         except msgspec.MsgspecError:
             return None
-        has_guessed_capacity = stored.calibration.is_capacity_assumed and stored.calibration.world.server_work_seconds
+        calibration = stored.calibration
+        has_guessed_capacity = calibration.is_capacity_assumed and bool(calibration.world.server_work_seconds)
         return None if has_guessed_capacity else stored
 
 
 def reproduce_load(
     points: Iterable[OperatingPoint], delays: Sequence[float], policy: Policy, random: RandomSource
 ) -> Reproduction | None:
-    """Return the first operating point that the simulator reproduces and can forecast from.
+    """Fit the simulator to a measured load, and return the first fit that matches it and can forecast other settings.
 
-    Failing that, return one that it only reproduces, so that the report can say why there is no forecast; else None.
-    ``delays`` are the measured operator delays of its requests in seconds, if there are any.
+    If the fits that match cannot forecast, the last of them is returned, so that the report can say why it has no
+    forecast. The result is None if no fit matches.
+
+    Args:
+        points: descriptions of the same load, the most precise first. A point is skipped if it has no work, or more
+            Pods than the policy allows to simulate.
+        delays: the measured operator delays of the load's requests, in seconds; empty if only metrics were seen.
+        policy: limits the size of a simulation.
+        random: the source of the simulator's random numbers.
     """
-    found = None
+    reproduction = None
     for point in points:
-        sizes, standing = list_sizes(point.workload), (cluster.workers + 1 for cluster in point.workload.existing)
-        if (
-            not (sizes or point.measured.polling)
-            or sum(sizes) + len(sizes) + sum(standing) > policy.most_simulated_pods
-        ):
+        if not _can_simulate(point, policy):
             continue
         calibration = ReducedLoad(point, random).calibration
         workload = make_forecast_task(point, calibration, 0).workload
-        now = simulate(workload, point.settings, calibration.world, random(1))
-        if _reproduces_work(now, point) and _reproduces_delay(now, delays):
-            found = _make_reproduction(point, calibration, now)
-            if found.can_forecast:
+        run = simulate(workload, point.settings, calibration.world, random(1))
+        if reproduces_work(run, point) and reproduces_delay(run, delays):
+            reproduction = _make_reproduction(point, calibration, run)
+            if reproduction.can_forecast:
                 break
-    return found
+    return reproduction
 
 
-def _make_reproduction(point: OperatingPoint, calibration: Calibration, now: RunResult) -> Reproduction:
-    least_seconds = _HELD_UP_SHARE * (now.delay_seconds_mean or 0.0)
+def _can_simulate(point: OperatingPoint, policy: Policy) -> bool:
+    """Whether a load has requests or polls, and its new and existing Pods together stay within the policy's limit."""
+    request_sizes = list_sizes(point.workload)
+    if not request_sizes and point.measured.polling is None:
+        return False
+    # The sizes count only worker Pods, so a head Pod is added for each request and each existing cluster.
+    requested_pods = sum(request_sizes) + len(request_sizes)
+    existing_pods = sum(cluster.workers + 1 for cluster in point.workload.existing)
+    return requested_pods + existing_pods <= policy.most_simulated_pods
+
+
+def _make_reproduction(point: OperatingPoint, calibration: Calibration, run: RunResult) -> Reproduction:
     return Reproduction(
         point=point,
         calibration=calibration,
-        delay_seconds=now.delay_seconds_mean,
-        requests_per_second=now.request_count / now.run_seconds,
-        cpu_cores=now.cpu_seconds / now.run_seconds,
-        run_seconds=now.run_seconds,
-        held_up_ratio=fmean([seconds >= least_seconds for seconds in now.delay_seconds] or [1.0]),
+        delay_seconds=run.delay_seconds_mean,
+        requests_per_second=run.request_count / run.run_seconds,
+        cpu_cores=run.cpu_seconds / run.run_seconds,
+        run_seconds=run.run_seconds,
+        held_up_ratio=_measure_held_up_ratio(run),
     )
 
 
+def _measure_held_up_ratio(run: RunResult) -> float:
+    """Return the share of a run's requests that have at least half of the mean delay; 1 if the run has no requests."""
+    delays = run.delay_seconds
+    if not delays:
+        return 1.0
+    min_seconds = _MIN_HELD_UP_SHARE * (run.delay_seconds_mean or 0.0)
+    held_up_delays = [seconds for seconds in delays if seconds >= min_seconds]
+    return len(held_up_delays) / len(delays)
+
+
 def rate_run(result: RunResult, objective: Objective) -> Outcome:
-    """Return the outcome of a run of a whole load."""
+    """Return the mean delay and the strain of a simulated run. The run must be of a whole load, not of a reduced one.
+
+    The strain is above 1 if the run misses the objective.
+    """
     pod_counts = [request.pod_count for request in result.user_requests]
-    return _rate(_get_poll_wait_seconds(result), result.delay_seconds, pod_counts, objective)
+    return _rate_delays(_get_poll_wait_seconds(result), result.delay_seconds, pod_counts, objective)
 
 
 def _get_poll_wait_seconds(result: RunResult) -> float:
-    return max(map(result.get_queue_wait_seconds, _POLLING))
+    """Return the mean queue wait of RayJobs or of RayServices in a run, whichever is longer."""
+    return max(result.get_queue_wait_seconds(controller) for controller in _POLLING_CONTROLLERS)
 
 
-def _rate(
-    poll_seconds: float, delays: Sequence[float], pod_counts: Sequence[int], objective: Objective, ratio: float = 1.0
+def _rate_delays(
+    poll_seconds: float,
+    delays: Sequence[float],
+    pod_counts: Sequence[int],
+    objective: Objective,
+    counted_ratio: float = 1.0,
 ) -> Outcome:
-    """Return the outcome of a run; its mean delay is that of the slowest ``ratio`` of the requests."""
+    """Return the outcome of requests with these ``delays`` and numbers of Pods.
+
+    Its seconds are the mean delay of the slowest ``counted_ratio`` of the requests, plus ``poll_seconds``, the queue
+    wait of a poll. For its strain, each delay is divided by the time that the objective allows that request. If the
+    objective asks for 95% of the requests in time, the strain is the 95th percentile of these ratios.
+
+    Without any requests, the wait of a poll takes the place of the delay in both figures.
+    """
     if not delays:
         return Outcome(poll_seconds, poll_seconds / objective.delay_seconds)
     strains = sorted(
         delay / objective.get_allowed_seconds(pods) for delay, pods in zip(delays, pod_counts, strict=True)
     )
-    slowest = sorted(delays)[-math.ceil(ratio * len(delays)) :]
-    return Outcome(fmean(slowest) + poll_seconds, strains[math.ceil(objective.ratio * len(strains)) - 1])
+    required_count = math.ceil(objective.ratio * len(strains))
+    counted_count = math.ceil(counted_ratio * len(delays))
+    slowest_delays = sorted(delays)[-counted_count:]
+    return Outcome(fmean(slowest_delays) + poll_seconds, strains[required_count - 1])
 
 
 class SimulatedLoad:
-    """An observed load in the calibrated simulator; ``get_burst`` returns the burst that goes with a QPS."""
+    """Predicts in the simulator how a measured load goes with other settings.
+
+    ``get_burst`` returns the value of `--burst` to simulate with a QPS that differs from the measured QPS.
+    """
 
     def __init__(
         self, reproduction: Reproduction, random: RandomSource, objective: Objective, get_burst: Callable[[float], int]
     ) -> None:
-        self.point = point = reproduction.point
+        point = reproduction.point
+        self.point = point
         self.calibration = reproduction.calibration
-        self.present_delay_seconds = reproduction.delay_seconds  # of a run with the settings that were measured
+        # The mean operator delay of a simulated run with the settings that the load was measured with.
+        self.present_delay_seconds = reproduction.delay_seconds
         self._reproduction = reproduction
         self._reduced = ReducedLoad(point, random, self.calibration)
-        self._polling = _get_leading_polls(point)
-        self.controller = "raycluster" if self._polling is None else self._polling.controller
+        self._leading_polls = get_leading_polls(point)
+        # The controller whose queue wait is predicted.
+        self.controller = "raycluster" if self._leading_polls is None else self._leading_polls.controller
         self._random = random
         self._objective = objective
         self._get_burst = get_burst
         self._task = replace(make_forecast_task(point, self.calibration, 0), controller=self.controller)
-        self._burst = drop_stragglers(self._task.workload) if point.measured.polling else self._task.workload
-        kept_share = max(1, len(list_sizes(self._burst))) / max(1, len(list_sizes(point.workload)))
+
+        # A run lasts until its last request is served. If a few ordinary requests come long after a burst, the run
+        # would spend most of its time on the polls in between. So the reduced runs leave these requests out.
+        self._core_workload = self._task.workload
+        if point.measured.polling is not None:
+            self._core_workload = drop_stragglers(self._task.workload)
+        # The requests that were left out were not held up, so the held-up ones are a larger share of the rest.
+        kept_share = max(1, len(list_sizes(self._core_workload))) / max(1, len(list_sizes(point.workload)))
         self._held_up_ratio = min(1.0, reproduction.held_up_ratio / kept_share)
-        self._pod_counts = {f"{item.kind} {item.key}": item.workers + 1 for item in point.workload.arrivals}
+        # A reduced run shrinks large clusters, but the objective allows each request time for its real number of Pods.
+        self._pod_counts = {f"{arrival.kind} {arrival.key}": arrival.workers + 1 for arrival in point.workload.arrivals}
         self._runs: dict[Sizing, RunResult] = {}
 
     def get_outcome(self, sizing: Sizing) -> Outcome:
-        """Return how the whole load goes with other settings; ordinary requests around it do not dilute its delay."""
-        result = self._run(sizing)
+        """Return how the load goes with other settings, from a run of the reduced load that is scaled to the whole.
+
+        The mean delay counts only as many of the slowest requests as the load held up with its measured settings.
+        Otherwise the quick, ordinary requests around a burst would hide how much the burst gains.
+        """
+        result = self._run_reduced(sizing)
         pod_counts = [self._pod_counts.get(request.subject, request.pod_count) for request in result.user_requests]
         delays = self._reduced.list_delay_seconds(result)
         poll_seconds = self._reduced.poll_factor * _get_poll_wait_seconds(result)
-        return _rate(poll_seconds, delays, pod_counts, self._objective, self._held_up_ratio)
+        return _rate_delays(poll_seconds, delays, pod_counts, self._objective, self._held_up_ratio)
 
     def get_delay_seconds(self, sizing: Sizing) -> float:
-        """Return the mean operator delay with other settings; without requests, the queue wait of a poll."""
-        delays = self._reduced.list_delay_seconds(self._run(sizing))
+        """Return the mean operator delay of all requests with other settings.
+
+        If the load has no requests and only polls running objects, the result is the mean queue wait of a poll.
+        """
+        delays = self._reduced.list_delay_seconds(self._run_reduced(sizing))
         return fmean(delays) if delays else self.get_outcome(sizing).seconds
 
     def has_controller(self, name: str) -> bool:
-        """Whether the simulated load includes a controller."""
-        kinds = {item.kind for item in self.point.workload.arrivals} | {
-            item.kind for item in self.point.workload.existing
-        }
-        return name == "raycluster" or name in map(str.lower, kinds)
+        """Whether the simulation covers a controller, such as "rayjob".
+
+        It always covers "raycluster". It covers another controller only if the load has objects of that kind.
+        """
+        workload = self.point.workload
+        arriving_kinds = {arrival.kind.lower() for arrival in workload.arrivals}
+        existing_kinds = {existing.kind.lower() for existing in workload.existing}
+        return name == "raycluster" or name in arriving_kinds or name in existing_kinds
 
     def get_strain(self, made: Forecast) -> float:
-        """Return how much of the objective's time the slow requests of a forecast use."""
+        """Return the delay of a forecast's slow requests, divided by their allowed time. Above 1, the load is late."""
         return rate_run(made.result, self._objective).strain
 
     def estimate_headroom(self, made: Forecast) -> float:
-        """Return the factor by which the load can grow until it misses the objective, at the slow end of a forecast.
+        """Return the factor by which the load can grow, with a forecast's settings, until it misses the objective.
 
-        The delay of a burst grows in proportion to its size. That of a steady load stays short until the busiest of
-        workers, CPU, Pods' bucket and API server is full.
+        The smaller of two estimates counts:
+
+        - The delay of a burst grows in proportion to its size. So slow requests that use a quarter of their allowed
+          time leave a factor of 4. To be safe, this uses the slow end of the forecast's interval.
+        - The delay of steady work stays short until a resource is full. A resource may be busy for the whole run, plus
+          the delay that the objective allows. So 50 busy seconds in a run of 90 s leave a factor of (90 + 10) / 50 = 2.
         """
-        result, delay = made.result, made.estimate("delay_seconds_mean")
-        settings, world = result.settings, self.calibration.world
-        posted = sum(request.attempts for request in result.requests if request.kind == "Pod")
-        busy_seconds = max(
-            *(controller.utilisation * result.run_seconds for controller in result.controllers),
-            result.cpu_seconds / (settings.cpu_limit_cores or math.inf),
-            (posted - settings.burst) / settings.qps if settings.qps > 0 else 0.0,
-            result.server_requests * world.server_work_seconds,
-        )
-        allowed_seconds = result.run_seconds + self._objective.delay_seconds
-        strain = self.get_strain(made) * (delay.high / delay.value if delay is not None and delay.value else 1.0)
-        return 1.0 / max(strain, busy_seconds / allowed_seconds)
+        burst_strain = self.get_strain(made)
+        delay = made.estimate("delay_seconds_mean")
+        if delay is not None and delay.value:
+            burst_strain *= delay.high / delay.value
+        available_seconds = made.result.run_seconds + self._objective.delay_seconds
+        steady_strain = self._measure_busiest_seconds(made.result) / available_seconds
+        return 1.0 / max(burst_strain, steady_strain)
+
+    def _measure_busiest_seconds(self, result: RunResult) -> float:
+        """Return for how long the work of a run would fully use its busiest resource.
+
+        The resources are the workers of each controller, the CPU limit, the client limiter's bucket for Pods, and the
+        API server. For example, 1,200 Pods use a bucket with QPS 100 and a burst of 200 for 10 s.
+        """
+        settings = result.settings
+        worker_seconds = [controller.utilisation * result.run_seconds for controller in result.controllers]
+        cpu_limit_seconds = result.cpu_seconds / (settings.cpu_limit_cores or math.inf)
+        pod_request_count = sum(request.attempts for request in result.requests if request.kind == "Pod")
+        has_limiter = settings.qps > 0
+        limiter_seconds = (pod_request_count - settings.burst) / settings.qps if has_limiter else 0.0
+        server_seconds = result.server_requests * self.calibration.world.server_work_seconds
+        return max(*worker_seconds, cpu_limit_seconds, limiter_seconds, server_seconds)
 
     def get_capacity_if_reached(self, sizing: Sizing) -> float | None:
-        """Return the API server's likely writes per second; None unless these settings saturate it."""
-        result, work_seconds = self._run(sizing), self.calibration.world.server_work_seconds
-        is_full = result.server_requests * work_seconds >= _FULL_SERVER_RATIO * (
-            result.makespan_seconds or result.run_seconds
-        )
-        return (
-            float(f"{1.0 / work_seconds:.2g}")
-            if work_seconds and is_full and self.point.measured.polling is None
-            else None
-        )
+        """Return the writes a second that the simulated API server can handle, if these settings use it fully.
+
+        The number is rounded to two significant digits. The result is None if the server is busy for less than 70% of
+        the load's time, if the simulated server has no limit, or if the load has polls.
+        """
+        result = self._run_reduced(sizing)
+        seconds_per_write = self.calibration.world.server_work_seconds
+        if not seconds_per_write or self.point.measured.polling is not None:
+            return None
+        load_seconds = result.makespan_seconds or result.run_seconds
+        is_server_full = result.server_requests * seconds_per_write >= _MIN_FULL_SERVER_RATIO * load_seconds
+        if not is_server_full:
+            return None
+        return float(f"{1.0 / seconds_per_write:.2g}")
 
     def forecast(self, sizing: Sizing) -> Forecast:
-        """Forecast other settings: values from the whole load, intervals from the reduced one."""
-        task = replace(self._task, settings=self._get_settings(sizing, is_limit_assumed=False))
-        draws = max(_MIN_DRAWS, min(_DRAWS, _INTERVAL_EVENTS // max(1, self._run(sizing).events)))
-        if self._reduced.poll_factor > 1:  # the runs of a sweep are long, and differ little
-            draws = _MIN_DRAWS
-        if self._reduced.factor == 1 and self.point.measured.polling is None:
+        """Return the forecast for other settings, with an 80% interval for each figure.
+
+        The values come from one run of the whole load. The intervals need several more runs with randomly drawn
+        parameters. For a load that is large or has polls, these runs use the reduced load, and their intervals are
+        scaled to the values of the whole load.
+        """
+        task = replace(self._task, settings=self._get_settings(sizing, applies_new_cpu_limit=False))
+        draws = self._count_draws(sizing)
+        is_small_load = self._reduced.factor == 1 and self.point.measured.polling is None
+        if is_small_load:
             return forecast(replace(task, draws=draws), self._random)
-        workload, settings, world = self._reduced.reduce(self._burst, task.settings, self.calibration.world)
-        if self._polling is not None and (seconds := task.workload.duration_seconds) is not None:
-            # The interval is about the same time as the values.
-            workload = replace(workload, limit_seconds=seconds / self._reduced.factor)
+
+        reduced_task = replace(self._reduce_task(task), draws=draws)
+        whole_forecast = forecast(task, self._random)
+        reduced_forecast = forecast(reduced_task, self._random)
+        estimates = []
+        for estimate in whole_forecast.estimates:
+            reduced_estimate = reduced_forecast.estimate(estimate.quantity) or estimate
+            estimates.append(_add_interval(estimate, reduced_estimate, self._reduced.factor))
+        return replace(whole_forecast, estimates=tuple(estimates))
+
+    def _count_draws(self, sizing: Sizing) -> int:
+        """Return the number of runs for the intervals of a forecast: from 4 for a long run to 12 for a short one."""
+        event_count = max(1, self._run_reduced(sizing).events)
+        if self._reduced.poll_factor > 1:
+            return _MIN_DRAWS  # runs with many polled RayJobs are long, and differ little from each other
+        return max(_MIN_DRAWS, min(_MAX_DRAWS, _MAX_INTERVAL_EVENTS // event_count))
+
+    def _reduce_task(self, task: ForecastTask) -> ForecastTask:
+        """Return a task for the same forecast as ``task``, but with the reduced load."""
+        workload, settings, world = self._reduced.reduce(self._core_workload, task.settings, self.calibration.world)
+        whole_seconds = task.workload.duration_seconds
+        if self._leading_polls is not None and whole_seconds is not None:
+            # The mean wait of polls depends on how long a run lasts. The reduced run ends where the whole run does, so
+            # that the interval describes the same time as the value.
+            workload = replace(workload, limit_seconds=whole_seconds / self._reduced.factor)
         calibration = replace(self.calibration, world=world)
-        reduced = replace(task, workload=workload, settings=settings, calibration=calibration, draws=draws)
-        whole, spread = forecast(task, self._random), forecast(reduced, self._random)
-        estimates = tuple(
-            _widen(estimate, spread.estimate(estimate.quantity) or estimate, self._reduced.factor)
-            for estimate in whole.estimates
-        )
-        return replace(whole, estimates=estimates)
+        return replace(task, workload=workload, settings=settings, calibration=calibration)
 
     def list_predictions(self, made: Forecast, delay_seconds: float | None) -> Iterator[Prediction]:
-        """Yield the predictions of a forecast; ``delay_seconds`` is the measured mean operator delay, if known."""
+        """Yield the figures of a forecast, each beside its present value: first the times, then the rates.
+
+        ``delay_seconds`` is the measured mean operator delay. If it is None, the delay of the simulated run with the
+        measured settings takes its place. A time is left out if its present value is unknown, or if it is below a
+        millisecond both now and in the forecast.
+        """
         measured = self.point.measured
-        present = {
+        present_seconds = {
             "delay_seconds_mean": delay_seconds or self.present_delay_seconds,
-            "ready_seconds_mean": _get_ready_seconds(self.point) if self._polling is None else None,
-            "queue_wait_seconds_mean": (self._polling or measured).queue_wait_seconds_mean,
-            "drain_seconds": None if measured.polling else measured.makespan_seconds,
+            "ready_seconds_mean": get_ready_seconds(self.point) if self._leading_polls is None else None,
+            "queue_wait_seconds_mean": (self._leading_polls or measured).queue_wait_seconds_mean,
+            "drain_seconds": measured.makespan_seconds if measured.polling is None else None,
             "limiter_wait_seconds_mean": measured.limiter_wait_seconds_mean,
         }
-        for quantity, now in present.items():
+        for quantity, now in present_seconds.items():
             estimate = made.estimate("makespan_seconds" if quantity == "drain_seconds" else quantity)
-            if estimate is not None and now is not None and max(estimate.value, now) >= _MIN_SECONDS:
+            if estimate is None or now is None:
+                continue
+            if max(estimate.value, now) >= _MIN_PREDICTED_SECONDS:
                 yield Prediction(
                     quantity=quantity,
                     unit="seconds",
@@ -266,106 +389,88 @@ class SimulatedLoad:
                 )
         yield from self._predict_rates(made.result)
 
-    def _predict_rates(self, then: RunResult) -> Iterator[Prediction]:
-        """Yield rates of API requests and CPU, which rise as the same work takes less time."""
-        now, cpu_seconds = self._reproduction, self.point.measured.cpu_seconds
-        requests_per_second = then.request_count / then.run_seconds
-        yield _between("api_requests_per_second", "per_second", now.requests_per_second, requests_per_second)
-        if cpu_seconds is not None and now.cpu_cores > 0.0:
-            cores = cpu_seconds / now.run_seconds
-            yield _between("cpu_cores", "cores", cores, cores * then.cpu_seconds / then.run_seconds / now.cpu_cores)
+    def _predict_rates(self, run: RunResult) -> Iterator[Prediction]:
+        """Yield the rate of API requests and the use of CPU in a run. Both rise when the same work takes less time.
 
-    def _run(self, sizing: Sizing) -> RunResult:
-        """Run the reduced load with other settings."""
-        for other, result in self._runs.items():
-            # A run in which no API request waited for the limiter is the same with a higher QPS.
-            is_unlimited = other.qps < sizing.qps and result.limiter_wait_seconds_mean == 0.0
-            if is_unlimited and other.with_value("qps", sizing.qps) == sizing:
+        The use of CPU is the measured use, times the factor by which it differs between this run and the run with the
+        measured settings. It is left out if the CPU time was not measured.
+        """
+        present = self._reproduction
+        requests_per_second = run.request_count / run.run_seconds
+        yield _predict_rate("api_requests_per_second", "per_second", present.requests_per_second, requests_per_second)
+
+        measured_cpu_seconds = self.point.measured.cpu_seconds
+        if measured_cpu_seconds is not None and present.cpu_cores > 0.0:
+            measured_cores = measured_cpu_seconds / present.run_seconds
+            predicted_cores = measured_cores * run.cpu_seconds / run.run_seconds / present.cpu_cores
+            yield _predict_rate("cpu_cores", "cores", measured_cores, predicted_cores)
+
+    def _run_reduced(self, sizing: Sizing) -> RunResult:
+        """Return a run of the reduced load with other settings. No settings are simulated twice.
+
+        If no API request waited for the client limiter in an earlier run, a higher QPS would change nothing. So that
+        earlier run is also returned for settings that differ from it only by a higher QPS.
+        """
+        for earlier_sizing, result in self._runs.items():
+            has_only_lower_qps = (
+                earlier_sizing.qps < sizing.qps and earlier_sizing.with_value("qps", sizing.qps) == sizing
+            )
+            if has_only_lower_qps and result.limiter_wait_seconds_mean == 0.0:
                 return result
         if sizing not in self._runs:
-            world = self._limited_world if self._is_limit_new(sizing) else self.calibration.world
-            inputs = self._reduced.reduce(self._burst, self._get_settings(sizing, is_limit_assumed=True), world)
-            self._runs[sizing] = simulate(*inputs, self._random(1))
+            world = self._world_for_cpu_limit if self._is_cpu_limit_new(sizing) else self.calibration.world
+            settings = self._get_settings(sizing, applies_new_cpu_limit=True)
+            reduced_inputs = self._reduced.reduce(self._core_workload, settings, world)
+            self._runs[sizing] = simulate(*reduced_inputs, self._random(1))
         return self._runs[sizing]
 
     @cached_property
-    def _limited_world(self) -> WorldParameters:
-        """The world with the measured CPU time, which a calibration without a CPU limit has not fitted."""
-        world = spread_cpu(self.calibration.world)
-        usual_seconds = self._reduced.estimate_cpu_seconds(self.point, world)
-        return scale_cpu(world, (self.point.measured.cpu_seconds or 0.0) / usual_seconds)
+    def _world_for_cpu_limit(self) -> WorldParameters:
+        """The simulator's parameters, scaled so that the load takes the CPU time that was measured.
 
-    def _is_limit_new(self, sizing: Sizing) -> bool:
+        A load that ran without a known CPU limit is calibrated without regard to CPU time. With those parameters, a run
+        with a CPU limit would be throttled by the wrong amount.
+        """
+        world = spread_cpu(self.calibration.world)
+        simulated_cpu_seconds = self._reduced.estimate_cpu_seconds(self.point, world)
+        return scale_cpu(world, (self.point.measured.cpu_seconds or 0.0) / simulated_cpu_seconds)
+
+    def _is_cpu_limit_new(self, sizing: Sizing) -> bool:
+        """Whether the settings have a CPU limit, although the load was measured without a known limit."""
         return self.point.settings.cpu_limit_cores is None and sizing.cpu_cores < math.inf
 
-    def _get_settings(self, sizing: Sizing, *, is_limit_assumed: bool) -> OperatorSettings:
-        """Return the settings of a run; a CPU limit that the calibration lacks counts only if it is assumed."""
+    def _get_settings(self, sizing: Sizing, *, applies_new_cpu_limit: bool) -> OperatorSettings:
+        """Return the measured settings of the simulated operator, with the concurrency, QPS and CPU limit of a sizing.
+
+        An infinite QPS turns the client limiter off, and any other new QPS also gets a new burst. If the load was
+        measured without a known CPU limit, the limit of the sizing is set only if ``applies_new_cpu_limit`` is true.
+        """
         settings = replace(self.point.settings, concurrency=int(sizing.concurrency))
         if sizing.qps == math.inf:
             settings = replace(settings, qps=OFF)
         elif sizing.qps != settings.qps:
             settings = replace(settings, qps=sizing.qps, burst=self._get_burst(sizing.qps))
-        has_limit = sizing.cpu_cores < math.inf and (is_limit_assumed or not self._is_limit_new(sizing))
-        return replace(settings, cpu_limit_cores=sizing.cpu_cores if has_limit else None)
+
+        is_limit_ignored = self._is_cpu_limit_new(sizing) and not applies_new_cpu_limit
+        has_cpu_limit = sizing.cpu_cores < math.inf and not is_limit_ignored
+        return replace(settings, cpu_limit_cores=sizing.cpu_cores if has_cpu_limit else None)
 
 
-def _get_leading_polls(point: OperatingPoint) -> PollingFigures | None:
-    """Return the figures of the polled objects if they suffer most."""
-    polling, cluster_seconds = point.measured.polling, point.measured.queue_wait_seconds_mean or 0.0
-    return polling if polling and polling.queue_wait_seconds_mean >= _POLLED_SHARE * cluster_seconds else None
+def _add_interval(estimate: Estimate, reduced: Estimate, max_scale: int) -> Estimate:
+    """Return the ``estimate`` of a whole load, with the interval of the ``reduced`` load scaled to it.
 
-
-def _get_ready_seconds(point: OperatingPoint) -> float | None:
-    """Return the measured time until ready, unless RayJobs or RayServices arrive: a run counts from them."""
-    has_owners = any(arrival.kind != "RayCluster" for arrival in point.workload.arrivals)
-    return None if has_owners else point.measured.ready_seconds_mean
-
-
-def _reproduces_work(now: RunResult, point: OperatingPoint) -> bool:
-    """Whether a run with the point's own settings matches the measured waits and work."""
-    measured, polling = point.measured, _get_leading_polls(point)
-    main = now.controller("raycluster" if polling is None else polling.controller)
-    if main is None or measured.busy_worker_seconds is None:
-        return False
-    # Near full use, a small error in the work is a large one in the queue wait.
-    if polling is not None:
-        fits_wait = _is_close(main.queue_wait_seconds_mean, polling.queue_wait_seconds_mean, 2.0 * _CLOSE_RATIO)
-        return fits_wait and _is_close(main.reconcile_seconds_mean, polling.reconcile_seconds_mean, noise_seconds=0.0)
-    # KubeRay's metrics call a cluster provisioned once the Pods in its cache run, which may be early.
-    ready_seconds = None if point.is_rebuilt else _get_ready_seconds(point)
-    return (
-        _is_close(now.waiting_key_seconds("raycluster"), measured.waiting_key_seconds, _ROUGH_RATIO)
-        and _is_close(now.ready_seconds_mean, ready_seconds)
-        and _is_close(now.busy_worker_seconds("raycluster"), measured.busy_worker_seconds, noise_seconds=0.0)
-    )
-
-
-def _reproduces_delay(now: RunResult, delays: Sequence[float]) -> bool:
-    """Whether the requests of a run wait about as long as the measured ones, or longer.
-
-    The run may include quiet time around the episode, so only as many of its slowest requests count as were measured.
+    Suppose that the reduced load gives 3 s, from 2 to 5 s, and the whole load gives 12 s. The scale is then 4, and the
+    interval is 8 to 20 s. The scale is at most ``max_scale``, the factor by which the load was reduced. The interval
+    never reaches below 0.
     """
-    slowest = sorted(now.delay_seconds, reverse=True)[: len(delays)]
-    return not delays or fmean(slowest or (0.0,)) >= _MIN_DELAY_SHARE * fmean(delays) - _NOISE_SECONDS
-
-
-def _widen(estimate: Estimate, reduced: Estimate, factor: int) -> Estimate:
-    """Scale the reduced load's interval to the whole load's estimate, by at most ``factor``."""
-    scale = min(factor, estimate.value / reduced.value) if reduced.value else factor
-    low, high = (estimate.value + scale * (bound - reduced.value) for bound in (reduced.low, reduced.high))
+    scale = min(max_scale, estimate.value / reduced.value) if reduced.value else max_scale
+    low = estimate.value + scale * (reduced.low - reduced.value)
+    high = estimate.value + scale * (reduced.high - reduced.value)
     return replace(estimate, low=max(0.0, low), high=high)
 
 
-def _is_close(
-    simulated: float | None, measured: float | None, ratio: float = _CLOSE_RATIO, noise_seconds: float = _NOISE_SECONDS
-) -> bool:
-    if measured is None:
-        return True
-    return simulated is not None and abs(simulated - measured) <= max(noise_seconds, ratio * measured)
-
-
-def _between(quantity: str, unit: str, now: float, then: float) -> Prediction:
-    """Return a predicted rate; its interval reaches from the present to the simulated one."""
+def _predict_rate(quantity: str, unit: str, now: float, then: float) -> Prediction:
+    """Return the prediction that a rate changes from ``now`` to ``then``. Its interval lies between the two values."""
     low, high = sorted((now, then))
     return Prediction(
         quantity=quantity, unit=unit, now=now, then=then, low=low, high=high, method=_METHOD, simulated=True
