@@ -1,6 +1,19 @@
-"""The operator delay: what the operator owes, who is to blame for a wait, and when waits are an incident.
+"""Measures the operator delay: the time for which users wait for the KubeRay operator itself.
 
-A *request* is what a user asks of the operator: a start, a repair or a clean-up. The operator serves it in *steps*,
-such as creating Pods (`steps`). The `ledger` times the wait for each step, and `blame` makes its *attribution*: to the
-operator, to a team, or to nobody. `measure` adds up the operator's waits, and finds the incidents in them.
+The modules of this package share these terms:
+
+- A *request* is something that a user needs from the operator: the start of a Ray object, the replacement of lost Pods
+  (a *repair*), or a clean-up. It is not an HTTP request. Those are called *API requests*.
+- An *operator step* is one thing that the operator has to do for a request, such as creating the Pods. The package
+  `steps` derives from the present objects which operator steps are *owed*, that is, still to be taken.
+- A *wait* is the time that a request spends on one operator step. The `ledger` times each wait.
+- The *attribution* of a wait says who is responsible for it: the operator, the team that owns the object, or nobody
+  that is known (see `blame`). A wait is *charged* if it counts as operator delay.
+- A *turn* is an unbroken time in which the waits of a request are charged. The operator delay of a request is the sum
+  of its turns.
+- A request is *late* if its operator delay exceeds the objective, which by default allows a start 10 s, plus 0.1 s
+  for each Pod. `measure` groups the late requests into *incidents*.
+
+For example, a RayJob waits 8 s for its RayCluster and its Pods. The Pods take a minute to start. Then the RayJob waits
+5 s more until the operator has submitted it. This is one request with two turns, and its operator delay is 13 s.
 """

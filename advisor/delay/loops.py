@@ -1,8 +1,16 @@
-"""The one rule for loops: a corrective step that repeats on one key without progress.
+"""Decides when the operator is in a loop: it corrects the same object again and again, without making progress.
 
-A step has *repeated* if it had to correct the result of its own last round: it deletes the Pod that it has just
-created, or an object that it has already deleted. So many Pods that are lost together are one round, however long
-their deletion takes. `advisor.reasons.sequences` finds the steps in objects and logs, and what drives them.
+A *correction* is an operator step that puts something right, such as replacing a failed Pod. Its occurrences on one
+object form a *run*, and a run consists of *rounds*. A new round begins only if the operator has to correct the result
+of its own last round: it deletes the Pod that it has just created, or an object that it has already deleted. A run is a
+*loop* once it has more rounds than normal operation explains.
+
+Suppose that a correction needs three rounds and allows pauses of 300 s. The operator deletes a failed worker Pod at
+0 s, its replacement at 40 s, and the next replacement at 80 s. That is a loop. If nothing follows, the loop ends at
+200 s, when three more rounds of 40 s have failed to come. In contrast, 50 old Pods that are lost together make only one
+round, however long their deletion takes.
+
+`advisor.reasons.sequences` finds the corrections in object changes and logs, and finds out what drives them.
 """
 
 import math
@@ -15,84 +23,146 @@ from advisor.delay.steps.owed import OperatorStep
 from advisor.model.reason import Loop, ObjectId
 
 _SKEW_SECONDS: Final = 2.0
-"""Kubernetes truncates its times to whole seconds, and a watch lags slightly."""
+"""The tolerance when the times of two sources are compared. Kubernetes cuts its timestamps to whole seconds, and a
+watch lags slightly."""
 _MIN_CALM_SECONDS: Final = 60.0
+"""However fast a loop is, it has ended only after a minute without a repetition, unless its `Correction` sets a shorter
+longest pause."""
 _CALM_ROUNDS: Final = 3.0
-"""A loop has ended when that many rounds have not come, and it has been calm for a minute."""
-_RATE_ROUNDS: Final = 24
-_Detail = TypeVar("_Detail")
+"""A slow loop has ended when this many rounds have failed to come: after 120 s, if its rounds were 40 s apart."""
+_MAX_KEPT_ROUNDS: Final = 24
+"""A run keeps only this many of its latest rounds, and its rates are measured over those rounds."""
+_Evidence = TypeVar("_Evidence")
 
 
 @dataclass(frozen=True, slots=True)
 class Correction:
-    """A corrective step as one kind of evidence shows it, and how much of it ordinary life does not have."""
+    """One kind of corrective step, with the limits from which its repetition on one object counts as a loop.
+
+    The same step can have several `Correction` values, because logs, Events and watches need different limits.
+
+    Attributes:
+        step: the operator step that repeats.
+        action: the step in words, which complete "the operator ...", such as "replaces its head Pod".
+        min_rounds: a loop has at least this many rounds.
+        max_pause_seconds: after a longer pause, the last correction counts as a success, and counting begins again.
+        min_seconds: a loop lasts at least this long.
+        min_count: a loop has at least this many occurrences in all its rounds together.
+        min_per_second: a loop has at least this many occurrences a second, on average.
+        round_seconds: occurrences within this time of a round's begin belong to that round, since they may all answer
+            the same event.
+        silent_seconds: for this long the evidence may show nothing although the loop goes on. Kubernetes, for example,
+            holds back an Event that repeats.
+    """
 
     step: OperatorStep
-    action: str  # completes "the operator ..."
+    action: str
     min_rounds: int
-    max_pause_seconds: float  # a result that lasts longer was progress
+    max_pause_seconds: float
     min_seconds: float = 0.0
     min_count: int = 0
     min_per_second: float = 0.0
-    round_seconds: float = 5.0  # steps that are closer together may answer the same event
-    silent_seconds: float = 0.0  # for how long the evidence may pause while the loop goes on
+    round_seconds: float = 5.0
+    silent_seconds: float = 0.0
 
 
 class Repeat(NamedTuple):
-    """One occurrence of a step, or several at one Unix time."""
+    """One occurrence of a corrective step, or several occurrences at the same time.
+
+    Attributes:
+        time: the Unix time of the occurrences.
+        step_count: the number of occurrences.
+        request_count: the number of API requests that they cost.
+        made_at: when the corrected object, such as the deleted Pod, was created; infinite if that is not known.
+    """
 
     time: float
     step_count: int = 1
     request_count: int = 1
-    made_at: float = math.inf  # when what it corrects was created, if that is known
+    made_at: float = math.inf
 
 
-class Run(Generic[_Detail]):
-    """The repetitions of one correction without progress, in constant memory; ``evidence`` is the caller's."""
+class Run(Generic[_Evidence]):
+    """The repetitions of one correction on one object, with no progress between them. Its memory is bounded.
+
+    Attributes:
+        key: the object.
+        correction: the step that repeats, and the limits from which the run is a loop.
+        evidence: any value that the caller wants to keep with the run. This module does not read it.
+        since: the Unix time of the first occurrence.
+        last: the Unix time of the latest occurrence.
+        count: the number of occurrences.
+        round_count: the number of rounds that those occurrences make.
+        ended_at: the Unix time at which the object was deleted; infinite while it exists.
+    """
 
     __slots__ = ("_rounds", "correction", "count", "ended_at", "evidence", "key", "last", "round_count", "since")
 
-    def __init__(self, key: ObjectId, correction: Correction, first: Repeat, evidence: _Detail) -> None:
-        self.key, self.correction, self.evidence = key, correction, evidence
-        self.since = self.last = first.time
-        self.count, self.round_count = first.step_count, 1
-        self.ended_at = math.inf  # when its object was deleted
-        self._rounds = deque([first], _RATE_ROUNDS)
+    def __init__(self, key: ObjectId, correction: Correction, first: Repeat, evidence: _Evidence) -> None:
+        self.key = key
+        self.correction = correction
+        self.evidence = evidence
+        self.since = first.time
+        self.last = first.time
+        self.count = first.step_count
+        self.round_count = 1
+        self.ended_at = math.inf
+        self._rounds = deque([first], _MAX_KEPT_ROUNDS)
 
     def add(self, repeat: Repeat) -> None:
-        """Add a later occurrence, unless it corrects something that is older than the run."""
-        latest, made_at = self._rounds[-1], repeat.made_at + _SKEW_SECONDS
-        is_later = repeat.time >= latest.time + self.correction.round_seconds
-        if is_later and made_at >= latest.time:
+        """Add a later occurrence of the correction.
+
+        An occurrence within `Correction.round_seconds` of the latest round's begin joins that round. For a later
+        occurrence, the age of the corrected object decides. If the object was created since the latest round began, or
+        if its age is unknown, a new round begins. If the object is older than the whole run, the occurrence is ignored.
+        Otherwise the occurrence joins the latest round.
+        """
+        latest_round = self._rounds[-1]
+        made_at = repeat.made_at + _SKEW_SECONDS
+        is_after_round = repeat.time >= latest_round.time + self.correction.round_seconds
+        if is_after_round and made_at >= latest_round.time:
             self._rounds.append(repeat)
             self.round_count += 1
-        elif is_later and made_at < self.since:
+        elif is_after_round and made_at < self.since:
             return
         else:
-            counts = latest.step_count + repeat.step_count, latest.request_count + repeat.request_count
-            self._rounds[-1] = Repeat(latest.time, *counts)
+            self._rounds[-1] = Repeat(
+                latest_round.time,
+                step_count=latest_round.step_count + repeat.step_count,
+                request_count=latest_round.request_count + repeat.request_count,
+            )
         self.count += repeat.step_count
         self.last = max(self.last, repeat.time)
 
     @property
     def is_loop(self) -> bool:
-        """Whether it has repeated more than ordinary life explains."""
+        """Whether the run reaches all the minimums of its `Correction`: duration, rounds, occurrences and rate."""
         limits = self.correction
-        has_lasted = self.last - self.since >= limits.min_seconds
-        needed_count = max(limits.min_count, limits.min_per_second * (self.last - self.since))
-        return has_lasted and self.round_count >= limits.min_rounds and self.count >= needed_count
+        seconds = self.last - self.since
+        needed_count = max(limits.min_count, limits.min_per_second * seconds)
+        return seconds >= limits.min_seconds and self.round_count >= limits.min_rounds and self.count >= needed_count
 
     @property
     def expires(self) -> float:
-        """The Unix time at which a loop has ended, unless it repeats."""
-        round_seconds = (self._rounds[-1].time - self._rounds[0].time) / max(1, len(self._rounds) - 1)
-        calm_seconds = min(self.correction.max_pause_seconds, max(_MIN_CALM_SECONDS, _CALM_ROUNDS * round_seconds))
-        return min(self.ended_at, self.last + max(calm_seconds, self.correction.silent_seconds))
+        """The Unix time at which the loop counts as ended, unless the correction occurs again before.
+
+        That is three average rounds after the latest occurrence, but at least 60 s after it. The pause is capped at
+        `Correction.max_pause_seconds`, and then extended to `Correction.silent_seconds` if that is longer. If the
+        object was deleted earlier, the loop ends with the deletion.
+        """
+        mean_round_seconds = (self._rounds[-1].time - self._rounds[0].time) / max(1, len(self._rounds) - 1)
+        calm_seconds = max(_MIN_CALM_SECONDS, _CALM_ROUNDS * mean_round_seconds)
+        calm_seconds = min(self.correction.max_pause_seconds, calm_seconds)
+        calm_seconds = max(calm_seconds, self.correction.silent_seconds)
+        return min(self.ended_at, self.last + calm_seconds)
 
     def make_loop(self, driver: str) -> Loop:
-        """Return a run that is a loop as a value; the rates leave out its last round, which may not be over."""
-        *whole, latest = self._rounds
-        seconds = latest.time - whole[0].time
+        """Return the run as a `Loop` for a report. ``driver`` says in a few words what keeps the loop going.
+
+        The run must have at least two rounds. The rates leave out the latest round, which may not be complete yet.
+        """
+        *complete_rounds, latest_round = self._rounds
+        seconds = latest_round.time - complete_rounds[0].time
         return Loop(
             **self.key._asdict(),
             step=self.correction.step.value,
@@ -100,21 +170,29 @@ class Run(Generic[_Detail]):
             count=self.count,
             since=self.since,
             last=self.last,
-            per_second=sum(repeat.step_count for repeat in whole) / seconds,
-            requests_per_second=sum(repeat.request_count for repeat in whole) / seconds,
+            per_second=sum(repeat.step_count for repeat in complete_rounds) / seconds,
+            requests_per_second=sum(repeat.request_count for repeat in complete_rounds) / seconds,
             driver=driver,
         )
 
 
-class LoopFinder(Generic[_Detail]):
-    """Follows the corrections of all keys; those of one key and kind have to come in order of time."""
+class LoopFinder(Generic[_Evidence]):
+    """Counts the repetitions of each correction on each object (``key``), and remembers which of them were loops.
+
+    The occurrences of one correction on one object have to be added in order of time.
+    """
 
     def __init__(self) -> None:
-        self._runs: dict[ObjectId, dict[Correction, Run[_Detail]]] = {}
-        self._loops: dict[tuple[ObjectId, Correction], Run[_Detail]] = {}  # the latest, also if it has ended
+        self._runs: dict[ObjectId, dict[Correction, Run[_Evidence]]] = {}
+        # The latest run of each object and correction that became a loop. It stays here after the loop has ended.
+        self._loops: dict[tuple[ObjectId, Correction], Run[_Evidence]] = {}
 
-    def add(self, key: ObjectId, correction: Correction, repeat: Repeat, evidence: _Detail) -> None:
-        """Add an occurrence, whose evidence replaces that of the earlier ones."""
+    def add(self, key: ObjectId, correction: Correction, repeat: Repeat, evidence: _Evidence) -> None:
+        """Add an occurrence of a correction on an object. The run keeps only this latest ``evidence``.
+
+        The occurrence continues the object's run, or begins a new run if the pause was longer than the correction's
+        `max_pause_seconds`.
+        """
         run = self.get_run(key, correction, repeat.time)
         if run is None:
             self._runs.setdefault(key, {})[correction] = Run(key, correction, repeat, evidence)
@@ -124,31 +202,48 @@ class LoopFinder(Generic[_Detail]):
         if run.is_loop:
             self._loops[key, correction] = run
 
-    def get_run(self, key: ObjectId, correction: Correction, time: float) -> Run[_Detail] | None:
-        """Return the run that an occurrence at that time would continue."""
+    def get_run(self, key: ObjectId, correction: Correction, time: float) -> Run[_Evidence] | None:
+        """Return the run that an occurrence at ``time`` would continue.
+
+        The result is None if the object has no run of this correction, or if the run's latest occurrence is more than
+        `max_pause_seconds` before ``time``.
+        """
         run = self._runs.get(key, {}).get(correction)
-        return run if run is not None and time - run.last <= correction.max_pause_seconds else None
+        if run is None:
+            return None
+        return run if time - run.last <= correction.max_pause_seconds else None
 
     def note_progress(self, key: ObjectId, *corrections: Correction) -> None:
-        """Begin to count again. A loop ends only when it stops: other parts of its object may get on meanwhile."""
+        """Note that an object has made progress, so that these corrections are counted from zero again.
+
+        A run that is already a loop is kept. One worker group may make progress while the Pods of another group keep
+        failing, so a loop ends only when its repetitions stop.
+        """
         runs = self._runs.get(key, {})
         for correction in corrections:
             if correction in runs and not runs[correction].is_loop:
                 del runs[correction]
 
     def end(self, key: ObjectId, time: float) -> None:
-        """End the runs of an object that was deleted; later ones are those of its successor."""
-        runs = self._runs.get(key, {})
-        for correction in [correction for correction, run in runs.items() if run.last <= time + _SKEW_SECONDS]:
-            runs.pop(correction).ended_at = time
+        """End the runs of an object that was deleted at ``time``.
 
-    def list_loops(self) -> Iterator[Run[_Detail]]:
-        """Yield the latest loop of each key and correction, also if it has ended."""
+        A run with an occurrence more than 2 s after the deletion is kept, since it belongs to a new object that has the
+        same name.
+        """
+        runs = self._runs.get(key, {})
+        ended_corrections = [correction for correction, run in runs.items() if run.last <= time + _SKEW_SECONDS]
+        for correction in ended_corrections:
+            run = runs.pop(correction)
+            run.ended_at = time
+
+    def list_loops(self) -> Iterator[Run[_Evidence]]:
+        """Yield the latest loop of each object and correction, including loops that have ended."""
         return iter(self._loops.values())
 
     def forget_before(self, time: float) -> None:
-        """Drop the runs that nothing after that time can continue."""
+        """Drop the loops that ended before ``time``, and the objects none of whose runs could be continued then."""
         self._loops = {identity: run for identity, run in self._loops.items() if run.expires >= time}
-        self._runs = {
-            key: runs for key, runs in self._runs.items() if any(self.get_run(key, known, time) for known in runs)
-        }
+        self._runs = {key: runs for key, runs in self._runs.items() if self._can_continue(key, time)}
+
+    def _can_continue(self, key: ObjectId, time: float) -> bool:
+        return any(self.get_run(key, correction, time) is not None for correction in self._runs[key])

@@ -1,9 +1,21 @@
-"""The operator delay of an observation, and the incidents in it; the same rules for requests and for metrics.
+"""Sums up the operator delay of an observation, and finds the incidents in it.
 
-A mean over all reconciles hides a late burst among quick polls, so each request is judged by itself. Its late wait
-counts if, in the minutes before, more requests of its category were late than the objective allows. Counting waits
-without a calm time between them are one incident. Its begin is thus that of a wait, and does not move with the range
-that is analysed. Metrics show no requests; `advisor.signals.requests` gives late waits that stand for them.
+A mean over all reconciles would hide a slow sweep of jobs among thousands of quick reconciles of running objects. So
+each *request* (a start, a repair or a clean-up that a user needs) is judged by itself. It is *late* if it has waited
+longer for the operator than the objective allows. Late waits become an incident in three stages:
+
+1. A late wait *counts* if, over five minutes, more requests of its category were late than the objective allows.
+2. Counting waits form one group until there is a *calm time*: 80 s in which no request is late.
+3. A group is an *incident* if it has more than one request, and they exceed their limits by 60 s in all. It is also an
+   incident if it has at least five requests, and they span at least 60 s.
+
+Suppose that the objective allows 10 s for 95% of the requests, and that 100 jobs start in every five minutes. If three
+jobs wait 40 s each, nothing counts, since five may be late. If eight jobs that arrive together wait 40 s each, all
+eight count. They exceed their limits by 8 x 30 = 240 s, so they are an incident. The incident begins when the first of
+those jobs began to wait, so its begin does not depend on the time range that is analysed.
+
+Metrics alone show no requests. `advisor.signals.requests` then estimates late waits for the requests that would have
+arrived, and the same rules apply to those *assumed* requests. All times are Unix seconds.
 """
 
 import math
@@ -35,190 +47,284 @@ from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 
 CALM_SECONDS: Final = 80.0
-"""An incident is over when no request has been late for this long. With four requests a minute, a pause of this length
-is chance in one case of 200, and the end is still announced within two minutes."""
+"""An incident is over when no request has been late for this long. If four requests arrive in a minute, a pause of this
+length occurs by chance in only one case of 200. And the end of an incident is still announced within two minutes."""
 MIN_OBSERVED_SECONDS: Final = 300.0
-"""KubeRay reconciles every RayCluster within this time, so a shorter observation can miss its regular load."""
+"""The shortest observation that can show a healthy operator. KubeRay reconciles every RayCluster at least once in this
+time, so a shorter observation can miss a part of the operator's regular work."""
 MAX_BLIND_SECONDS: Final = 6 * 3600.0
-"""An incident outlasts a gap in the data up to this length: longer than the repair of a node, shorter than a night."""
+"""An incident stays open during a gap in the data, until six hours after its last late request. That is longer than the
+repair of a node, and shorter than a night."""
 _RECENT_SECONDS: Final = 300.0
-"""The share of late requests is that of this time: the short window of the SRE workbook's fastest alert
-(sre.google/workbook/alerting-on-slos)."""
+"""The share of late requests is measured over this much time. It is the short window of the SRE workbook's fastest
+alert (sre.google/workbook/alerting-on-slos)."""
 _MIN_INCIDENT_SECONDS: Final = 60.0
-"""An incident costs this much waiting beyond the objective, or lasts this long. A restart of the operator, which waits
-15 s for its lease, does neither."""
+"""The late requests of an incident exceed their limits by this much in all, or span this much time. An ordinary restart
+of the operator, which waits 15 s for its lease, does neither."""
 _MIN_LASTING_COUNT: Final = 5
-"""Late requests that make a lasting incident, however little each one is late."""
-_MAX_NAMED: Final = 5
-_SCRAPE_SECONDS: Final = 15.0
-"""A watcher's last scrape is not older than this."""
+"""This many late requests make an incident if they span a minute, even if each of them is only slightly late."""
+_MIN_OBSERVED_REQUESTS: Final = 5
+"""An observation with fewer requests is not enough to say that the objective is met."""
+_MAX_NAMED_OBJECTS: Final = 5
+"""An incident names this many objects: those that have waited longest."""
+_MAX_SCRAPE_AGE_SECONDS: Final = 15.0
+"""A watcher's latest scrape is never older than this. So a downtime that ended less than 15 s ago is still going on."""
 
 
 class LateWait(NamedTuple):
-    """A wait that missed the objective, in Unix seconds; it stands for ``weight`` similar or assumed requests."""
+    """A wait for the operator that was longer than the objective allows; times are Unix seconds.
+
+    It is the wait of one observed request, or it stands for ``weight`` requests that are similar or only assumed.
+    """
 
     since: float
     until: float
-    seconds: float  # the operator delay, which for a request includes its other turn
+    seconds: float  # the operator delay; for a request that waited several times, the sum of all its waits
     allowed_seconds: float
     is_waiting: bool
     weight: float = 1.0
-    bounds: tuple[float, float] | None = None  # of a delay from metrics, in seconds
+    bounds: tuple[float, float] | None = None  # the range of a delay that is estimated from metrics, in seconds
     request: Request | None = None
 
     @property
     def category(self) -> Category:
-        """Its request's category; metrics stand for starts."""
+        """The category of the request. A wait that is estimated from metrics has no request, and counts as a start."""
         return Category.START if self.request is None else self.request.category
 
     @property
     def late_at(self) -> float:
-        """When it became late."""
+        """The time at which the wait exceeded its limit: `allowed_seconds` after its begin, at the latest its end."""
         return min(self.until, self.since + self.allowed_seconds)
 
 
 @dataclass(frozen=True, slots=True)
 class Measure:
-    """The operator delay up to ``now``: its summary, the late waits, and how many requests began between two times."""
+    """The operator delay of one observation, from which its incidents are found. All times are Unix seconds.
+
+    Attributes:
+        delay: the summary of the whole observation, such as the share of the requests that were served in time.
+        now: the end of the observation.
+        late: the waits that were longer than the objective allows.
+        count_requests: returns how many requests, late or not, began between two times.
+        has_enough_data: the observation is long enough, and has enough requests, to say that the objective is met.
+        calm_seconds: an incident is over when no request has been late for this long.
+        observed: the times that have data, in order. It may be empty if the data has no gap.
+        vanished_at: the operator's last trace, if the operator counts as down only because it is missing in the data.
+        downtimes: the times in which no leading operator answered a scrape.
+        idle_starts: the times in which a new operator process had not reconciled anything yet.
+        begins: for each category, the times at which its requests began, in order. It is empty for metrics.
+        measure_work: returns the work that waits, arrives and is served in a window.
+        count_starved: given the start of an operator process and a later time, returns how many requests from before
+            that start are still being overtaken by newer requests.
+        started_at: when the operator's present process started, if that is known.
+    """
 
     delay: Delay
     now: float
     late: Sequence[LateWait]
     count_requests: Callable[[float, float], float]
-    has_enough_data: bool  # to say that the objective is met
+    has_enough_data: bool
     calm_seconds: float = CALM_SECONDS
-    observed: Sequence[Window] = ()  # the times that have data, in order; none if there is no gap
-    vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
-    downtimes: Sequence[Window] = ()  # in which the operator answered no scrape
-    idle_starts: Sequence[Window] = ()  # in which a new process had not reconciled anything yet
-    begins: Mapping[Category, Sequence[float]] = field(default_factory=dict)  # of the requests, in order
+    observed: Sequence[Window] = ()
+    vanished_at: float | None = None
+    downtimes: Sequence[Window] = ()
+    idle_starts: Sequence[Window] = ()
+    begins: Mapping[Category, Sequence[float]] = field(default_factory=dict)
     measure_work: Callable[[Window, WorkerTime | None], Work] = lambda *_: Work()
-    count_starved: Callable[[float, float], int] = lambda *_: 0  # since a process start, at a later time
-    started_at: float | None = None  # the operator's present process
+    count_starved: Callable[[float, float], int] = lambda *_: 0
+    started_at: float | None = None
 
     @property
     def is_down(self) -> bool:
-        """Whether the operator is down now, and has been for longer than a rollout takes."""
-        last = max(self.downtimes, key=attrgetter("end"), default=None)
-        return last is not None and last.seconds >= USUAL_HANDOVER_SECONDS and self.now - last.end < _SCRAPE_SECONDS
+        """Whether the operator is down now, and has been for at least 60 s, which is more than a rollout takes."""
+        latest = max(self.downtimes, key=attrgetter("end"), default=None)
+        if latest is None:
+            return False
+        is_ongoing = self.now - latest.end < _MAX_SCRAPE_AGE_SECONDS
+        return is_ongoing and latest.seconds >= USUAL_HANDOVER_SECONDS
 
     def sum_waiting(self, window: Window) -> float:
-        """Return how long late requests waited in a time, added up."""
+        """Return the seconds that all late requests together have waited within a window.
+
+        Three late requests that each spent 30 s of their wait in the window give 90.
+        """
         return sum(wait.weight * window.overlap(wait.since, wait.until) for wait in self.late)
 
     def narrow(self, incident: Incident, window: Window) -> Incident:
-        """Return the figures that an incident would have if it were only a part of its time."""
-        waits = [
-            wait._replace(seconds=seconds) for wait in self.late if (seconds := window.overlap(wait.since, wait.until))
-        ]
-        part = self.make_incident(waits) if waits else incident
+        """Return an ongoing incident that spans only ``window``, with the figures of the waiting inside that window.
+
+        This lets one phase of an incident be diagnosed by itself. If no late request waited in the window, the figures
+        of ``incident`` are kept. In both cases, the median delay is at most the length of the window.
+        """
+        waits_in_window = []
+        for wait in self.late:
+            seconds_in_window = window.overlap(wait.since, wait.until)
+            if seconds_in_window:
+                waits_in_window.append(wait._replace(seconds=seconds_in_window))
+        part = self.make_incident(waits_in_window) if waits_in_window else incident
         delay_seconds = min(part.delay_seconds, window.seconds)
         return replace(part, since=window.start, until=None, last_late=window.end, delay_seconds=delay_seconds)
 
     def find_incidents(self) -> tuple[Incident, ...]:
-        """Return the incidents in order of time, without their causes."""
-        return tuple(map(self.make_incident, self.group_incidents(self.select_counting())))
+        """Return the incidents of the observation in order of time. They have their figures, but no causes yet."""
+        groups = self.group_incidents(self.select_counting())
+        return tuple(self.make_incident(group) for group in groups)
 
     def list_late_runs(self) -> list[Incident]:
-        """Return the incidents, and in the same form the runs of late requests that were too mild to be one.
+        """Return the incidents, and also the runs of late requests that were too mild to be one, in order of time.
 
-        A few late requests are no such run, as long as all requests together meet the objective.
+        A mild run is returned as an `Incident` too. If the observation as a whole meets the objective, a mild run needs
+        at least five late requests. Otherwise one late request is enough.
         """
         incidents = self.find_incidents()
         groups: list[list[LateWait]] = []
-        reached = 0.0
+        late_until = 0.0
         for wait in self.select_counting():
-            if any(incident.since <= wait.until and wait.since <= incident.last_late for incident in incidents):
+            if any(_overlaps(wait, incident) for incident in incidents):
                 continue
-            if not groups or wait.late_at - reached >= self.calm_seconds:
+            if not groups or wait.late_at - late_until >= self.calm_seconds:
                 groups.append([])
             groups[-1].append(wait)
-            reached = max(reached, wait.until)
+            late_until = max(late_until, wait.until)
         min_count = _MIN_LASTING_COUNT if self.delay.is_met else 0
-        mild = (group for group in groups if sum(wait.weight for wait in group) >= min_count)
-        return sorted((*incidents, *map(self.make_incident, mild)), key=lambda run: run.since)
+        mild_runs = [self.make_incident(group) for group in groups if _sum_weights(group) >= min_count]
+        return sorted((*incidents, *mild_runs), key=attrgetter("since"))
 
     def group_incidents(self, waits: Iterable[LateWait]) -> list[list[LateWait]]:
-        """Return the waits of each incident. Only a calm time that was observed divides an incident."""
+        """Divide late waits into groups, and return the groups that are incidents, in order of time.
+
+        A new group begins after a calm time (`calm_seconds`, usually 80 s) without a late request. A gap in the data
+        does not count as calm, so an incident goes on across the gap. But waits that were no incident before a gap are
+        not joined to the waits after it. Otherwise one slow request would set the begin of an incident hours later.
+        """
         groups: list[list[LateWait]] = []
-        reached = -math.inf
+        late_until = -math.inf
         for wait in sorted(waits, key=attrgetter("late_at")):
-            is_apart = wait.late_at - reached >= self.calm_seconds
-            if is_apart and (self.has_ended(reached, wait.late_at) or not _is_incident(groups[-1])):
+            follows_pause = wait.late_at - late_until >= self.calm_seconds
+            if follows_pause and (self.has_ended(late_until, wait.late_at) or not _is_incident(groups[-1])):
                 groups.append([])
             groups[-1].append(wait)
-            reached = max(reached, wait.until)
-        return list(filter(_is_incident, groups))
+            late_until = max(late_until, wait.until)
+        return [group for group in groups if _is_incident(group)]
 
     def has_ended(self, last_late: float, time: float) -> bool:
-        """Whether an incident is over at a time, if no request was seen to be late in between."""
+        """Whether an incident is over at ``time``, if no request was seen to be late since ``last_late``.
+
+        The incident is over after `calm_seconds` (usually 80 s) of observed time, so a gap in the data does not count.
+        Six hours after ``last_late``, the incident is over even without any data.
+        """
         seconds = time - last_late
         if self.observed and seconds < MAX_BLIND_SECONDS:
             seconds = sum(window.overlap(last_late, time) for window in self.observed)
         return seconds >= self.calm_seconds
 
     def find_delaying_start(self, incident: Incident) -> Window | None:
-        """Return the idle start without which most late requests of an incident would have been in time."""
-        waits = [wait for wait in self.late if wait.request and incident.since <= wait.late_at <= incident.last_late]
+        """Return the idle time after a start of the operator that has caused an incident; None if there is none.
+
+        A new operator process reconciles nothing at first. That idle time is the cause if more than half of the
+        incident's late requests would have been in time without it. For example, a request that was allowed 10 s and
+        waited 25 s, of which 20 s were in the idle time, would have been in time. Only observed requests count.
+        """
+        observed_waits = [wait for wait in self.late if wait.request is not None]
+        waits = [wait for wait in observed_waits if incident.since <= wait.late_at <= incident.last_late]
         for idle in self.idle_starts:
-            timely = sum(wait.seconds - idle.overlap(wait.since, wait.until) <= wait.allowed_seconds for wait in waits)
-            if 2 * timely > len(waits):
+            explained = [
+                wait for wait in waits if wait.seconds - idle.overlap(wait.since, wait.until) <= wait.allowed_seconds
+            ]
+            if 2 * len(explained) > len(waits):
                 return idle
         return None
 
     def select_counting(self) -> list[LateWait]:
-        """Return the waits that became late while more were late than the objective allows, or shortly before."""
-        counting = (wait for category in Category for wait in self._select_counting(category))
+        """Return the late waits that count towards an incident, in the order in which they became late.
+
+        The objective allows a share of the requests to be late, by default 5%. A wait counts if that share was exceeded
+        in the five minutes up to when the wait became late. It also counts if the share was exceeded less than
+        `calm_seconds` (usually 80 s) later, so that an incident includes its first late requests. Starts, repairs and
+        clean-ups are judged separately, so many quick repairs cannot hide late starts.
+        """
+        counting = (wait for category in Category for wait in self._select_counting_of(category))
         return sorted(counting, key=attrgetter("late_at"))
 
-    def _select_counting(self, category: Category) -> list[LateWait]:
-        late = sorted((wait for wait in self.late if wait.category is category), key=attrgetter("late_at"))
-        times, totals = [wait.late_at for wait in late], [0.0, *accumulate(wait.weight for wait in late)]
+    def _select_counting_of(self, category: Category) -> list[LateWait]:
+        """Return the late waits of one category that count towards an incident, by the rule of `select_counting`."""
+        late_waits = sorted((wait for wait in self.late if wait.category is category), key=attrgetter("late_at"))
+        late_times = [wait.late_at for wait in late_waits]
+        running_counts = [0.0, *accumulate(wait.weight for wait in late_waits)]
+        begins_of_others = [begins for other, begins in self.begins.items() if other != category]
+        allowed_late_share = 1.0 - self.delay.objective.ratio
 
-        def is_missed(time: float) -> bool:
+        def is_objective_missed(time: float) -> bool:
             start = time - _RECENT_SECONDS
-            late_count = totals[bisect_right(times, time)] - totals[bisect_left(times, start)]
-            others = (_count_between(begins, start, time) for other, begins in self.begins.items() if other != category)
-            return late_count > (1.0 - self.delay.objective.ratio) * (self.count_requests(start, time) - sum(others))
+            late_count = running_counts[bisect_right(late_times, time)] - running_counts[bisect_left(late_times, start)]
+            other_count = sum(_count_between(begins, start, time) for begins in begins_of_others)
+            request_count = self.count_requests(start, time) - other_count
+            return late_count > allowed_late_share * request_count
 
-        misses = [*filter(is_missed, times), math.inf]
-        return [wait for wait in late if misses[bisect_left(misses, wait.late_at)] - wait.late_at < self.calm_seconds]
+        # The infinite time at the end gives every wait a next miss.
+        miss_times = [*filter(is_objective_missed, late_times), math.inf]
+        counting = []
+        for wait in late_waits:
+            next_miss_at = miss_times[bisect_left(miss_times, wait.late_at)]
+            if next_miss_at - wait.late_at < self.calm_seconds:
+                counting.append(wait)
+        return counting
 
     def make_incident(self, group: Sequence[LateWait]) -> Incident:
-        """Return the figures of one incident's waits. Assumed requests give them only if no real one was late."""
-        since, until = min(wait.since for wait in group), max(wait.until for wait in group)
-        group = [wait for wait in group if wait.request is not None] or group
-        middle = _find_median(group)
-        by_delay = sorted(group, key=attrgetter("seconds"), reverse=True)
-        # Metrics do not show when most requests came, so their range reaches up to the worst time.
-        low = middle.seconds if middle.bounds is None else middle.bounds[0]
-        high = max((wait.bounds[1] for wait in group if wait.bounds is not None), default=None)
-        requests = [wait.request for wait in by_delay if wait.request is not None]
-        quotes = [request.quote for request in requests if request.quote and request.held_since is None]
-        kinds = Counter[tuple[RequestKind, Category]]()
-        for wait in by_delay:
-            if wait.request is not None:
-                kinds[wait.request.kind, wait.category] += round(wait.weight)
+        """Return the incident that consists of these late waits, with its figures but without a cause.
+
+        The group must not be empty. The incident spans all the waits, and has no end yet unless a calm time has
+        followed them. If the group has both observed requests and waits that were estimated from metrics, all other
+        figures, such as the median delay, come from the observed requests alone.
+        """
+        since = min(wait.since for wait in group)
+        until = max(wait.until for wait in group)
+        observed_waits = [wait for wait in group if wait.request is not None]
+        waits = observed_waits or group
+        longest_first = sorted(waits, key=attrgetter("seconds"), reverse=True)
+        requests = [wait.request for wait in longest_first if wait.request is not None]
+
+        # Metrics do not show when most of the requests arrived. So the range of an estimated delay begins at the lower
+        # bound of the median wait, and reaches up to the highest upper bound of any wait.
+        median = _find_median(waits)
+        low_seconds = median.seconds if median.bounds is None else median.bounds[0]
+        high_seconds = max((wait.bounds[1] for wait in waits if wait.bounds is not None), default=None)
+        total_seconds = sum(wait.weight * wait.seconds for wait in waits)
+        kind_counts = _count_kinds(longest_first)
         return Incident(
             since=round(since, 3),
             until=round(until, 3) if self.has_ended(until, self.now) else None,
             last_late=round(until, 3),
-            delay_seconds=round(low, 3),
-            longest_seconds=round(by_delay[0].seconds, 3),
-            high_seconds=None if high is None else round(high, 3),
-            request_count=kinds.total() or None,
-            total_seconds=round(sum(wait.weight * wait.seconds for wait in group), 3) if requests else None,
-            waiting_count=sum(wait.is_waiting for wait in group if wait.request is not None),
-            kinds=tuple(RequestCount(kind, count, category) for (kind, category), count in kinds.most_common()),
-            objects=tuple(dict.fromkeys(request.subject for request in requests))[:_MAX_NAMED],
-            quote=quotes[0] if 2 * len(quotes) > len(requests) else "",
-            is_lower_bound=middle.request is not None and middle.request.is_lower_bound,
+            delay_seconds=round(low_seconds, 3),
+            longest_seconds=round(longest_first[0].seconds, 3),
+            high_seconds=None if high_seconds is None else round(high_seconds, 3),
+            request_count=kind_counts.total() or None,
+            total_seconds=round(total_seconds, 3) if requests else None,
+            waiting_count=len([wait for wait in observed_waits if wait.is_waiting]),
+            kinds=tuple(RequestCount(kind, count, category) for (kind, category), count in kind_counts.most_common()),
+            objects=tuple(dict.fromkeys(request.subject for request in requests))[:_MAX_NAMED_OBJECTS],
+            quote=_choose_quote(requests),
+            is_lower_bound=median.request is not None and median.request.is_lower_bound,
         )
 
 
+def _sum_weights(waits: Iterable[LateWait]) -> float:
+    """Return the number of requests that these waits stand for."""
+    return sum(wait.weight for wait in waits)
+
+
+def _overlaps(wait: LateWait, incident: Incident) -> bool:
+    return incident.since <= wait.until and wait.since <= incident.last_late
+
+
 def _is_incident(group: Sequence[LateWait]) -> bool:
-    """Whether late waits are more than one slow request or a short hiccup."""
-    count = sum(wait.weight for wait in group)
+    """Whether a group of late waits, in the order in which they became late, is serious enough to be an incident.
+
+    Either the group has more than one request, and they exceed their limits by at least 60 s in all: for example, two
+    requests that each wait 40 s where 10 s are allowed. Or it has at least five requests, and the last became late at
+    least 60 s after the first began. A single request is never an incident, however long it waits.
+    """
+    count = _sum_weights(group)
     excess_seconds = sum(wait.weight * (wait.seconds - wait.allowed_seconds) for wait in group)
     is_costly = count > 1.0 and excess_seconds >= _MIN_INCIDENT_SECONDS
     is_lasting = count >= _MIN_LASTING_COUNT and group[-1].late_at - group[0].since >= _MIN_INCIDENT_SECONDS
@@ -226,48 +332,81 @@ def _is_incident(group: Sequence[LateWait]) -> bool:
 
 
 def _find_median(waits: Sequence[LateWait]) -> LateWait:
-    ordered = sorted(waits, key=attrgetter("seconds"))
-    totals = list(accumulate(wait.weight for wait in ordered))
-    return ordered[bisect_left(totals, totals[-1] / 2.0)]
+    """Return the wait with the median delay, where each wait counts by its weight. Of two middle waits, the shorter."""
+    shortest_first = sorted(waits, key=attrgetter("seconds"))
+    running_counts = list(accumulate(wait.weight for wait in shortest_first))
+    return shortest_first[bisect_left(running_counts, running_counts[-1] / 2.0)]
+
+
+def _count_kinds(waits: Iterable[LateWait]) -> Counter[tuple[RequestKind, Category]]:
+    """Count the observed requests by kind and category. Waits that were estimated from metrics are left out."""
+    counts = Counter[tuple[RequestKind, Category]]()
+    for wait in waits:
+        if wait.request is not None:
+            counts[wait.request.kind, wait.category] += round(wait.weight)
+    return counts
+
+
+def _choose_quote(longest_first: Sequence[Request]) -> str:
+    """Return the error of the longest-waiting request that has one, if more than half of the requests have an error.
+
+    Otherwise return "", since the errors of a few requests do not explain the incident. The error of a request that is
+    now held up for a reason other than the operator, such as a quota, does not count.
+    """
+    quotes = [request.quote for request in longest_first if request.quote and request.held_since is None]
+    return quotes[0] if 2 * len(quotes) > len(longest_first) else ""
 
 
 class _Served(NamedTuple):
-    """The waits of one kind of request that the operator has served, in order of time."""
+    """The requests of one kind and category that the operator has served, each by the longest of its turns.
+
+    Attributes:
+        timely_begins: when the requests that were served in time began to wait, in ascending order.
+        ends: when the requests were served, whether in time or late, in ascending order.
+    """
 
     timely_begins: list[float]
     ends: list[float]
 
 
 def measure_requests(requests: Iterable[Request], start: float, now: float, objective: Objective) -> Measure | None:
-    """Measure the delay of observed requests; None if none waited for the operator from ``start`` on.
+    """Measure the operator delay of observed requests, for the observation from ``start`` to ``now``.
 
-    Earlier requests only show when an incident began.
+    A request that never waited for the operator, or that was cancelled before it became late, is ignored. A request
+    whose longest wait ended before ``start`` is left out of the summary, but can still show when an incident began.
+    The result is None if no request is left for the summary.
     """
     judged = [request for request in requests if objective.can_judge(request, now)]
-    turns = [(request, request.get_longest_turn(now)) for request in judged]
-    recent = [request for request, (_, end) in turns if end >= start]
+    longest_turns = [(request, request.get_longest_turn(now)) for request in judged]
+    recent = [request for request, (_, until) in longest_turns if until >= start]
     if not recent:
         return None
+
     begins: dict[Category, list[float]] = {}
-    served = defaultdict[tuple[RequestKind, Category], _Served](lambda: _Served([], []))
-    for request, (since, until) in sorted(turns, key=lambda pair: pair[1]):
+    served_by_kind = defaultdict[tuple[RequestKind, Category], _Served](lambda: _Served([], []))
+    for request, (since, until) in sorted(longest_turns, key=lambda request_and_turn: request_and_turn[1]):
         begins.setdefault(request.category, []).append(since)
-        if request.waiting_since is None and request.held_since is None and not request.is_cancelled:
-            own = served[request.kind, request.category]
-            insort(own.ends, until)
+        was_served = request.waiting_since is None and request.held_since is None and not request.is_cancelled
+        if was_served:
+            served = served_by_kind[request.kind, request.category]
+            insort(served.ends, until)
             if not objective.is_late(request, now):
-                own.timely_begins.append(since)
-    late = [
-        _make_wait(request, now, objective, served[request.kind, request.category])
-        for request, _ in turns
+                served.timely_begins.append(since)
+    late_waits = [
+        _make_late_wait(request, now, objective, served_by_kind[request.kind, request.category])
+        for request in judged
         if objective.is_late(request, now)
     ]
+
+    def count_requests(since: float, until: float) -> int:
+        return sum(_count_between(times, since, until) for times in begins.values())
+
     return Measure(
-        _summarise(recent, now, objective),
-        now,
-        late,
-        lambda low, high: sum(_count_between(times, low, high) for times in begins.values()),
-        has_enough_data=len(recent) >= _MIN_LASTING_COUNT and now - start >= MIN_OBSERVED_SECONDS,
+        delay=_summarise(recent, now, objective),
+        now=now,
+        late=late_waits,
+        count_requests=count_requests,
+        has_enough_data=len(recent) >= _MIN_OBSERVED_REQUESTS and now - start >= MIN_OBSERVED_SECONDS,
         begins=begins,
         measure_work=partial(measure_work, judged),
         count_starved=partial(count_starved, judged),
@@ -275,15 +414,17 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
 
 
 def _summarise(requests: Sequence[Request], now: float, objective: Objective) -> Delay:
+    """Return how many of the requests were late, in all and by category, and the median delay of all the requests."""
     counts = Counter(request.category for request in requests)
     late_counts = Counter(request.category for request in requests if objective.is_late(request, now))
+    sorted_delays = sorted(request.get_delay_seconds(now) for request in requests)
     return Delay(
         objective=objective,
         origin=DelayOrigin.REQUESTS,
         met_ratio=1.0 - late_counts.total() / len(requests),
         request_count=len(requests),
         late_count=late_counts.total(),
-        median_seconds=round(sorted(request.get_delay_seconds(now) for request in requests)[len(requests) // 2], 3),
+        median_seconds=round(sorted_delays[len(requests) // 2], 3),
         categories=tuple(
             CategoryShare(category=category, request_count=counts[category], late_count=late_counts[category])
             for category in Category
@@ -292,28 +433,37 @@ def _summarise(requests: Sequence[Request], now: float, objective: Objective) ->
     )
 
 
-def _count_between(times: Sequence[float], low: float, high: float) -> int:
-    return bisect_right(times, high) - bisect_left(times, low)
+def _count_between(times: Sequence[float], since: float, until: float) -> int:
+    """Return how many of the sorted times lie between ``since`` and ``until``, including both ends."""
+    return bisect_right(times, until) - bisect_left(times, since)
 
 
 def _find_next(times: Sequence[float], after: float) -> float:
-    place = bisect_right(times, after)
-    return times[place] if place < len(times) else math.inf
+    """Return the first of the sorted times that is later than ``after``; infinity if there is none."""
+    index = bisect_right(times, after)
+    return times[index] if index < len(times) else math.inf
 
 
-def _make_wait(request: Request, now: float, objective: Objective, served: _Served) -> LateWait:
-    """Return the wait of a late request, given the others of its kind.
+def _make_late_wait(request: Request, now: float, objective: Objective, served: _Served) -> LateWait:
+    """Return the longest wait of a late request. ``served`` describes the served requests of the same kind.
 
-    One that still waits a whole back-off after others were served in time is stuck for a reason of its own. It is then
-    a blocked object, and no longer keeps an incident open. One that was cancelled while its writes failed shows no
-    recovery, so it keeps the incident open until another is served, or until its last retry would have come.
+    The end of the returned wait decides how long an incident stays open. In two cases it differs from the real end:
+
+    - The request became late, and then a newer request was served in time. If this request still waits 1000 s (the
+      longest back-off) after that newer request began, it is stuck for a reason of its own. Its wait is cut off there,
+      so that one stuck object does not keep an incident open for ever.
+    - The user cancelled the request while its writes were failing. That shows no recovery. So its wait goes on until
+      another request has been served since it became late, but for at most 1000 s more, and not beyond ``now``.
     """
     since, until = request.get_longest_turn(now)
     allowed_seconds = objective.get_allowed_seconds(request.pod_count, request.category)
+    late_at = since + allowed_seconds
     is_waiting = request.waiting_since == since
-    stuck_at = _find_next(served.timely_begins, since + allowed_seconds) + MAX_BACKOFF_SECONDS
+    stuck_at = _find_next(served.timely_begins, late_at) + MAX_BACKOFF_SECONDS
     if stuck_at < until:
-        until, is_waiting = stuck_at, False
+        until = stuck_at
+        is_waiting = False
     elif request.is_cancelled and request.quote:
-        until = max(until, min(now, until + MAX_BACKOFF_SECONDS, _find_next(served.ends, since + allowed_seconds)))
+        recovered_at = min(now, until + MAX_BACKOFF_SECONDS, _find_next(served.ends, late_at))
+        until = max(until, recovered_at)
     return LateWait(since, until, request.get_delay_seconds(now), allowed_seconds, is_waiting, request=request)

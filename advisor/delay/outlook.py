@@ -1,4 +1,10 @@
-"""How an ongoing incident is going, and when its backlog will be gone. Both follow from its `Work`."""
+"""Says how an ongoing incident is going, and when its backlog will be gone. Both follow from its `Work`.
+
+An incident consists of *phases*, each with one cause and one set of operator settings. Only the present phase counts
+here, and of that phase at most the last five minutes. Suppose that 60 similar requests wait, the operator serves 30 a
+minute, and 10 a minute arrive. The backlog then drains, and it will be gone in 60 / (30 - 10) = 3 minutes. If serving
+and arriving differ by no more than chance, the backlog is steady, and no end is given.
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -11,23 +17,31 @@ from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 
 _RATE_SECONDS: Final = 300.0
-"""The rate of a queue swings within minutes, as waves of first and second turns pass through it."""
+"""Rates are measured over up to five minutes. A shorter time would make them swing, because waves of requests that need
+their Pods and waves that need only a status pass through the queue in turn."""
 _MIN_RATE_SECONDS: Final = 30.0
-_SOON_SECONDS: Final = 600.0
-"""For this long after a rollout, the rate before it is given too."""
+"""A phase that has lasted less than this is too short to measure a rate."""
+_RECENT_ROLLOUT_SECONDS: Final = 600.0
+"""For this long after a rollout of new settings, the outlook also gives the rate from before the rollout."""
 
 
 def make_outlook(measure: Measure, phases: Sequence[IncidentPhase]) -> Outlook | None:
-    """Return the outlook by the present phase alone; None if nothing waits, or that phase has only just begun."""
-    now, present = measure.now, phases[-1]
-    time = _find_worker_time(phases)
-    work = measure.measure_work(Window(min(now, max(present.since, now - _RATE_SECONDS)), now), time)
+    """Return the outlook of an ongoing incident, by the last of its phases.
+
+    The result is None if no request waits. For a backlog in the work queue, it is also None during the first 30 s of
+    the phase, and if none of the waiting requests is late. An end is predicted only for a backlog that drains.
+    """
+    now = measure.now
+    present = phases[-1]
+    rate_since = max(present.since, now - _RATE_SECONDS)
+    work = measure.measure_work(Window(min(now, rate_since), now), _find_worker_time(phases))
     trend = _find_trend(measure, present, work)
     if trend is None or not work.waiting_count:
         return None
     clears_at = None
     if trend is BacklogTrend.DRAINS and work.clearing_seconds is not None:
         clears_at = round(now + work.clearing_seconds, 3)
+    # If the operator has restarted during the incident, new requests may overtake those that were already waiting.
     starved_count = 0
     if measure.started_at is not None and measure.started_at > phases[0].since and present.kind is PhaseKind.QUEUE:
         starved_count = measure.count_starved(measure.started_at, now)
@@ -47,27 +61,39 @@ def make_outlook(measure: Measure, phases: Sequence[IncidentPhase]) -> Outlook |
 
 
 def _find_worker_time(phases: Sequence[IncidentPhase]) -> WorkerTime | None:
-    """Return the latest account of the workers' time. A phase that has just begun has none yet."""
+    """Return how the workers spent their time, from the latest phase that has those figures; None if no phase has.
+
+    A phase that has just begun has no such figures yet, so those of an earlier phase are used.
+    """
     return next((phase.worker_time for phase in reversed(phases) if phase.worker_time is not None), None)
 
 
 def _count_per_minute(workers: float, work: Work) -> float:
-    """Return a rate of work as a number of usual requests."""
+    """Convert a rate of work, given in busy workers, to a number of usual requests a minute.
+
+    If a usual request takes 4 worker-seconds, two workers make 30 requests a minute.
+    """
     return round(MINUTE_SECONDS * workers / work.unit_seconds, 1)
 
 
 def _find_trend(measure: Measure, present: IncidentPhase, work: Work) -> BacklogTrend | None:
+    """Return how the backlog develops in the present phase.
+
+    It has stopped while the operator is down, and it awaits retries during and after failing writes. Otherwise the
+    rates decide whether it drains, grows or is steady. In that case the result is None if the phase is younger than
+    30 s, or if no late request is waiting.
+    """
     last_minute = Window(measure.now - MINUTE_SECONDS, measure.now)
     is_still_down = present.kind is PhaseKind.DOWN and not measure.measure_work(last_minute, None).served_count
     if measure.is_down or is_still_down:
         return BacklogTrend.STOPPED
-    # Retries come ever more seldom, so no rate says when the last one will.
+    # The pause before a retry doubles with each failure, so no rate predicts when the last request will be retried.
     if present.kind in (PhaseKind.FAILING_WRITES, PhaseKind.BACK_OFF):
         return BacklogTrend.AWAITS_RETRIES
     if measure.now - present.since < _MIN_RATE_SECONDS:
         return None
     if not any(wait.is_waiting for wait in measure.late):
-        return None  # some request always has its turn, which is no backlog
+        return None  # on a busy platform some request is always waiting briefly, and that is no backlog
     if work.clearing_seconds is not None:
         return BacklogTrend.DRAINS
     is_growing = work.arriving_workers - work.serving_workers > work.chance_workers
@@ -75,11 +101,20 @@ def _find_trend(measure: Measure, present: IncidentPhase, work: Work) -> Backlog
 
 
 def _measure_before_rollout(measure: Measure, phases: Sequence[IncidentPhase]) -> float | None:
-    """Return the rate of the backlog that a recent rollout has met."""
+    """Return how many requests a minute the operator served in the five minutes before a recent rollout.
+
+    The result is None unless the present phase began with a rollout within the last ten minutes. It is also None unless
+    the phase before it was a backlog in the work queue that lasted at least 30 s, and in which requests were served.
+    """
     *earlier, present = phases
-    if not (earlier and present.is_rollout) or measure.now - present.since > _SOON_SECONDS:
+    if not earlier or not present.is_rollout:
         return None
-    before = Window(max(earlier[-1].since, present.since - _RATE_SECONDS), present.since)
-    work = measure.measure_work(before, _find_worker_time(earlier))
-    is_measured = earlier[-1].kind is PhaseKind.QUEUE and before.seconds >= _MIN_RATE_SECONDS and work.served_count
-    return _count_per_minute(work.serving_workers, work) if is_measured else None
+    if measure.now - present.since > _RECENT_ROLLOUT_SECONDS:
+        return None
+    previous = earlier[-1]
+    before_rollout = Window(max(previous.since, present.since - _RATE_SECONDS), present.since)
+    work = measure.measure_work(before_rollout, _find_worker_time(earlier))
+    was_backlog = previous.kind is PhaseKind.QUEUE and before_rollout.seconds >= _MIN_RATE_SECONDS
+    if not was_backlog or not work.served_count:
+        return None
+    return _count_per_minute(work.serving_workers, work)

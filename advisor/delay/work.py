@@ -1,7 +1,8 @@
 """Measures a controller's work in worker-seconds: what waits, what arrives and what is served.
 
-Counts of requests mislead, because turns differ in cost. Suppose that a Pod takes 0.7 s to create, and a status 0.02 s
-to write. Of 120 waiting RayClusters, 40 still lack their four Pods, and 80 need only their status. Then
+A start needs the operator twice: in a first *turn* to create its Pods, and in a later turn to report them ready. Counts
+of waiting requests mislead, because those turns differ in cost. Suppose that a Pod takes 0.7 s to create, and a status
+0.02 s to write. Of 120 waiting RayClusters, 40 still lack their four Pods, and 80 need only their status. Then
 40 x 2.82 + 80 x 0.02 = 114 worker-seconds wait. One worker serves one worker-second each second. If work for 0.2
 workers keeps arriving, the backlog is gone after 114 / 0.8 = 143 s.
 
@@ -23,212 +24,295 @@ MINUTE_SECONDS: Final = 60.0
 POD_CONTROLLER: Final = "raycluster"
 """The controller that creates the Pods. The turns of the other controllers cost the same for any number of Pods."""
 USUAL_STATUS_SHARE: Final = 0.05
-"""The cost of a turn that writes a status, as a share of one that creates Pods, where no figure gives it. The lab's
-backlogs behind admission webhooks have 0.01 to 0.1."""
+"""If the time of a status update was not measured, it is assumed to be this share of the time that creating all Pods of
+a request takes. In the lab's backlogs behind admission webhooks, the share is between 0.01 and 0.1."""
 TRIAL_SECONDS: Final = 120.0
-"""The busy time from which a backlog is sized, and after which a rollout is judged. One worker behind a slow webhook
-starts about twenty clusters in it, so one cluster more or less changes the rate by a twentieth."""
+"""The workers have to be busy for this long before the settings are sized for a backlog, or a rollout of new settings
+is judged. One worker behind a slow webhook starts about twenty clusters in this time, so one cluster more or less
+changes the measured rate by only a twentieth."""
 ACTING_SECONDS: Final = 180.0
 """People need about three minutes to act on a notice. A backlog that will be gone before that needs no action."""
 STARVED_SECONDS: Final = 90.0
-"""An object that has been overtaken for this long starves. A new process that has room serves its whole initial list
-sooner."""
+"""After a restart of the operator, an object counts as starved once newer objects have overtaken it for this long. A
+new process with spare workers serves all existing objects in less time."""
 _MIN_ARRIVAL_SECONDS: Final = 30.0
-_ARRIVAL_STEPS: Final = 4
+"""The rate at which work arrives is measured over at least this much time, even in a younger backlog."""
+_ARRIVAL_SLICES: Final = 4
+"""The time in which arrivals are measured is cut into this many slices, so that a single burst can be told from a
+steady stream."""
 _LEAD_SECONDS: Final = 15.0
-"""The work on the first request that was served began before that; the time until then was an outage or a restart."""
-_DEVIATIONS: Final = 1.5
-"""Chance exceeds this many standard deviations, in a given direction, in one case of fifteen."""
+"""When the rate of serving is measured, the operator is assumed to have begun its work at most this long before it
+served the first request. Any earlier time was an outage or a restart, and is left out."""
+_CHANCE_DEVIATIONS: Final = 1.5
+"""The rates of serving and arriving have to differ by this many standard deviations to show a trend. Chance alone
+exceeds that, in a given direction, in one case of fifteen."""
 _SUBMISSION_WRITES: Final = 3
-"""Once its Pods have started, a RayJob needs its RayCluster's status, the Job that submits it, and its own status."""
+"""Once its Pods have started, a RayJob needs three more writes: its RayCluster's status, the Job that submits it, and
+its own status."""
 _STATUS_STEPS: Final = (OperatorStep.REPORT_READY, OperatorStep.SUBMIT_JOB)
+"""The operator steps of a start that come after its Pods are ready."""
 
 
 class Waiting(NamedTuple):
-    """Objects that wait, and the worker-seconds that each of them needs."""
+    """A number of objects that wait, and the worker-seconds that each one of them needs."""
 
     objects: float
     seconds: float
 
 
 class Work(NamedTuple):
-    """What one controller served in some time, and what waits for it at the end of that time.
+    """What one controller served in some time, and what waits for the controller at the end of that time.
 
     Rates are in workers: work for two workers arrives if 120 worker-seconds arrive in a minute.
+
+    Attributes:
+        controller: the name of the controller.
+        waiting: the objects that wait, with the work that they need.
+        most_waiting_seconds: for an estimate from metrics, the upper end of the range of `waiting_seconds`.
+        serving_workers: the rate at which work was served.
+        arriving_workers: the rate at which new work keeps arriving.
+        polling_workers: the workers that the *polls*, KubeRay's regular reconciles of running objects, would keep busy
+            if no poll had to queue.
+        workers: the number of workers that the controller has; infinite if it is not known.
+        chance_workers: a difference between serving and arriving up to this size may be chance, and shows no trend.
+        unit_seconds: the work of one usual request. It converts the rates to numbers of requests, for people to read.
+        served_count: the number of requests that were served.
+        status_count: how many of the waiting requests have their Pods already, and need only a short turn.
+        failure_count: a count of failures. Only its rise has a meaning, which is that there are new failures.
     """
 
     controller: str = POD_CONTROLLER
     waiting: tuple[Waiting, ...] = ()
-    most_waiting_seconds: float | None = None  # from metrics, the upper end of the range of `waiting_seconds`
+    most_waiting_seconds: float | None = None
     serving_workers: float = 0.0
     arriving_workers: float = 0.0
-    polling_workers: float = 0.0  # the workers that the polls of running objects would keep busy without a queue
-    workers: float = math.inf  # that the controller has
-    chance_workers: float = 0.0  # a smaller difference between serving and arriving shows no trend
-    unit_seconds: float = 1.0  # the work of one usual request, which turns the rates into counts for people
+    polling_workers: float = 0.0
+    workers: float = math.inf
+    chance_workers: float = 0.0
+    unit_seconds: float = 1.0
     served_count: float = 0.0
-    status_count: int = 0  # of the waiting requests, those that have their Pods already
-    failure_count: float = 0.0  # only a rise has a meaning: there are new failures
+    status_count: int = 0
+    failure_count: float = 0.0
 
     @property
     def waiting_count(self) -> int:
-        """The number of requests that wait; from metrics, the number of keys."""
+        """The number of requests that wait. In an estimate from metrics, it is the number of keys in the work queue."""
         return round(sum(group.objects for group in self.waiting))
 
     @property
     def waiting_seconds(self) -> float:
-        """The worker-seconds that the waiting objects need."""
+        """The worker-seconds that all waiting objects need together."""
         return sum(group.objects * group.seconds for group in self.waiting)
 
     @property
     def is_filled_by_polls(self) -> bool:
-        """Whether polls alone keep a queue. Each polled object comes back, so such a queue never drains."""
+        """Whether the regular reconciles of running objects alone need more workers than the controller has.
+
+        Each such object is queued again after its reconcile, so the queue then never drains.
+        """
         return self.polling_workers > self.workers
 
     @property
     def clearing_seconds(self) -> float | None:
-        """The time until nothing waits any more; None unless clearly more is served than arrives."""
+        """The time until nothing waits any more, if work keeps being served and arriving at the present rates.
+
+        It is None unless serving exceeds arriving by more than chance. It is also None if the regular reconciles of
+        running objects alone fill the queue.
+        """
         spare_workers = self.serving_workers - self.arriving_workers
         if spare_workers <= self.chance_workers or self.is_filled_by_polls:
             return None
         return self.waiting_seconds / spare_workers
 
     def count_clearing_workers(self, seconds: float) -> float:
-        """Return the workers that would serve what waits within some seconds.
+        """Return how many workers it would take to serve all waiting objects within ``seconds``.
 
         An object is never reconciled by two workers at the same time. So a RayCluster that lacks 500 Pods can use only
-        one worker, however long it takes.
+        one worker, however long it takes. With 60 s, ten objects that need 30 s each count as five workers, and one
+        object that needs 600 s counts as one worker.
         """
         return sum(group.objects * min(1.0, group.seconds / seconds) for group in self.waiting)
 
 
 class _Prices(NamedTuple):
-    """The worker-seconds of a new Pod and of any other write, and the Pods of a request that does not show its own."""
+    """What the operator's writes cost, from which the work of each request is estimated.
+
+    Attributes:
+        pod_seconds: the worker-seconds that the creation of one Pod takes.
+        write_seconds: the worker-seconds of any other write, such as a status update or the deletion of a Pod.
+        usual_pod_count: the number of Pods that is assumed for a request that does not show its own number.
+    """
 
     pod_seconds: float
     write_seconds: float
     usual_pod_count: int
 
-    def get_first_seconds(self, request: Request) -> float:
-        """Return the work of a request's first turn, in which its Pods are created or deleted."""
+    def get_first_turn_seconds(self, request: Request) -> float:
+        """Return the worker-seconds for creating a request's Pods, or deleting them in a clean-up, plus one write."""
         if request.category is Category.CLEANUP:
             return self.write_seconds * (1 + request.pod_count)
         return self.write_seconds + self.pod_seconds * (request.pod_count or self.usual_pod_count)
 
-    def get_later_seconds(self, request: Request) -> float:
-        """Return the work of a turn after the Pods have started."""
-        return self.write_seconds * (_SUBMISSION_WRITES if request.kind is RequestKind.RAYJOB else 1)
+    def get_later_turn_seconds(self, request: Request) -> float:
+        """Return the worker-seconds that a request needs once its Pods are ready: one write, or three for a RayJob."""
+        write_count = _SUBMISSION_WRITES if request.kind is RequestKind.RAYJOB else 1
+        return self.write_seconds * write_count
 
 
-def measure_work(requests: Sequence[Request], window: Window, time: WorkerTime | None = None) -> Work:
-    """Measure the work of the requests in a window that ends now.
+def measure_work(requests: Sequence[Request], window: Window, worker_time: WorkerTime | None = None) -> Work:
+    """Measure how much work was served and has arrived in a window, and how much work waits now.
 
     Args:
-        requests: the observed ones. Starts, repairs and clean-ups all count, since they share the workers.
-        window: the time in which the rates are measured.
-        time: the account of the controller for which the requests queue. It has the time of a Pod and of a status
-            update. Without it only the ratios of the result have a meaning.
+        requests: all observed requests. Starts, repairs and clean-ups all count, since they share the workers.
+        window: the time in which the rates are measured. It normally ends now.
+        worker_time: the figures of the controller for which the requests queue, with the time that a Pod and a status
+            update take. Without them, a Pod is assumed to take 1 s, so only the ratios in the result have a meaning.
     """
-    prices = _find_prices(requests, time)
-    finished = [request for request in requests if request.turns and not request.is_cancelled]
-    served = [request for request in finished if _is_within(request.turns[0][1], window)]
-    ends = [end for request in finished for _, end in request.turns if _is_within(end, window)]
-    measured = _skip_idle_time(window, ends)
-    served_seconds = sum(map(prices.get_first_seconds, served))
-    for request in finished:
-        # A request that has got its Pods comes back for its status. That is no new work, but takes from what is served.
-        ended_count = sum(_is_within(end, window) for _, end in request.turns[1:])
-        begun_count = sum(_is_within(begin, measured) for begin, _ in request.list_turns(window.end)[1:])
-        served_seconds += prices.get_later_seconds(request) * (ended_count - begun_count)
+    prices = _find_prices(requests, worker_time)
+    # A turn that ended because the user cancelled the request was not served.
+    progressed = [request for request in requests if request.turns and not request.is_cancelled]
+    served = [request for request in progressed if _is_within(request.turns[0][1], window)]
+    turn_ends = [end for request in progressed for _, end in request.turns if _is_within(end, window)]
+    busy_window = _skip_idle_time(window, turn_ends)
+    served_seconds = sum(map(prices.get_first_turn_seconds, served))
+    for request in progressed:
+        # A request that has got its Pods comes back later for its status. That is not counted as arriving work. Instead
+        # it is subtracted from the served work when the request comes back, and added again when it is served.
+        later_ends = [end for _, end in request.turns[1:] if _is_within(end, window)]
+        later_begins = [begin for begin, _ in request.list_turns(window.end)[1:] if _is_within(begin, busy_window)]
+        served_seconds += prices.get_later_turn_seconds(request) * (len(later_ends) - len(later_begins))
+    served_seconds = max(0.0, served_seconds)
 
-    # The two minutes of a young backlog include the quiet time before it, so its own time counts if that shows more.
+    # Arrivals are measured over the last two minutes. For a younger backlog, those include the quiet time before it. So
+    # arrivals are also measured over the backlog's own time, and the higher rate counts.
     spans = {TRIAL_SECONDS, min(TRIAL_SECONDS, max(_MIN_ARRIVAL_SECONDS, window.seconds))}
     arriving_workers = max(_measure_arrivals(requests, Window(window.end - span, window.end), prices) for span in spans)
 
     waiting = [request for request in requests if request.waiting_since is not None]
     unit_seconds = _price_usual_request((*served, *waiting), prices)
-    flowing_count = (max(0.0, served_seconds) + arriving_workers * measured.seconds) / unit_seconds
+    # A count of n random events has a standard deviation of the square root of n.
+    served_and_arrived_count = (served_seconds + arriving_workers * busy_window.seconds) / unit_seconds
+    chance_workers = _CHANCE_DEVIATIONS * math.sqrt(served_and_arrived_count) * unit_seconds / busy_window.seconds
+    polls = None if worker_time is None else worker_time.polls
     return Work(
-        controller=POD_CONTROLLER if time is None else time.controller,
+        controller=POD_CONTROLLER if worker_time is None else worker_time.controller,
         waiting=tuple(Waiting(1.0, _price_waiting(request, prices)) for request in waiting),
-        serving_workers=max(0.0, served_seconds) / measured.seconds,
+        serving_workers=served_seconds / busy_window.seconds,
         arriving_workers=arriving_workers,
-        polling_workers=0.0 if time is None or time.polls is None else time.polls.needed_workers,
-        workers=math.inf if time is None else time.workers,
-        chance_workers=_DEVIATIONS * math.sqrt(flowing_count) * unit_seconds / measured.seconds,
+        polling_workers=0.0 if polls is None else polls.needed_workers,
+        workers=math.inf if worker_time is None else worker_time.workers,
+        chance_workers=chance_workers,
         unit_seconds=unit_seconds,
         served_count=len(served),
-        status_count=sum(map(_has_pods, waiting)),
-        failure_count=sum(bool(request.quote) for request in waiting),
+        status_count=len([request for request in waiting if _has_pods(request)]),
+        failure_count=len([request for request in waiting if request.quote]),
     )
 
 
 def count_starved(requests: Sequence[Request], started_at: float, now: float) -> int:
-    """Count the requests from before the operator's restart that newer requests keep overtaking.
+    """Count the requests from before the operator's restart at ``started_at`` that newer requests keep overtaking.
 
     A new process lists all objects, and the priority queue of KubeRay 1.7 and later gives them the priority -100. So
-    while new objects fill the workers, a request that already waited at the restart gets no turn. A request whose
+    while new objects fill the workers, a request that already waited at the restart is not served. A request whose
     writes fail waits for its retry instead, and does not count.
+
+    The result is 0 in the first 90 s after the restart. Later it is 0 unless the old requests that were served in the
+    last 90 s are fewer than the new requests that were served, and also fewer than the old requests that still wait.
     """
     if now - started_at < STARVED_SECONDS:
         return 0
     recent = Window(now - STARVED_SECONDS, now)
     served_begins = [begin for request in requests for begin, end in request.turns if _is_within(end, recent)]
-    new_count = sum(begin >= started_at for begin in served_begins)
-    old_count = len(served_begins) - new_count
-    waiting = (request for request in requests if request.waiting_since is not None and not request.quote)
-    overtaken_count = sum((request.waiting_since or now) < started_at for request in waiting)
-    # A change of an old object raises its priority, so a few of them are served even while the others starve.
-    are_overtaken = new_count > old_count and overtaken_count > old_count
-    return overtaken_count if are_overtaken else 0
+    new_served_count = len([begin for begin in served_begins if begin >= started_at])
+    old_served_count = len(served_begins) - new_served_count
+    queued = [request for request in requests if request.waiting_since is not None and not request.quote]
+    old_waiting_count = len([request for request in queued if (request.waiting_since or now) < started_at])
+    # A change of an old object raises its priority, so a few old requests are served even while the others starve.
+    are_overtaken = new_served_count > old_served_count and old_waiting_count > old_served_count
+    return old_waiting_count if are_overtaken else 0
 
 
-def _find_prices(requests: Iterable[Request], time: WorkerTime | None) -> _Prices:
-    # A RayJob that has no RayCluster yet does not show how many Pods it will need.
-    usual_pod_count = median_low([request.pod_count for request in requests if request.pod_count] or [1])
-    if time is not None and time.controller != POD_CONTROLLER:
-        return _Prices(0.0, 1.0, usual_pod_count)
-    pod_seconds = (time and time.pod_seconds) or 1.0
-    usual_write_seconds = USUAL_STATUS_SHARE * pod_seconds * usual_pod_count
-    return _Prices(pod_seconds, (time and time.update_seconds) or usual_write_seconds, usual_pod_count)
+def _find_prices(requests: Iterable[Request], worker_time: WorkerTime | None) -> _Prices:
+    """Return the worker-seconds of a new Pod and of any other write, from ``worker_time`` as far as it has them.
+
+    Without a measured time, a Pod takes 1 s, and another write takes 5% of the time for all Pods of a usual request.
+    For a controller that creates no Pods, a Pod takes no time, and each write takes 1 s.
+    """
+    # A RayJob that has no RayCluster yet does not show how many Pods it will need, so it gets the median of the others.
+    pod_counts = [request.pod_count for request in requests if request.pod_count]
+    usual_pod_count = median_low(pod_counts) if pod_counts else 1
+    if worker_time is not None and worker_time.controller != POD_CONTROLLER:
+        return _Prices(pod_seconds=0.0, write_seconds=1.0, usual_pod_count=usual_pod_count)
+    pod_seconds = 1.0
+    if worker_time is not None and worker_time.pod_seconds:
+        pod_seconds = worker_time.pod_seconds
+    write_seconds = USUAL_STATUS_SHARE * pod_seconds * usual_pod_count
+    if worker_time is not None and worker_time.update_seconds:
+        write_seconds = worker_time.update_seconds
+    return _Prices(pod_seconds, write_seconds, usual_pod_count)
 
 
 def _price_waiting(request: Request, prices: _Prices) -> float:
-    return prices.get_later_seconds(request) if _has_pods(request) else prices.get_first_seconds(request)
+    """Return the worker-seconds of the turn for which a request waits now. Its later turns are not included."""
+    return prices.get_later_turn_seconds(request) if _has_pods(request) else prices.get_first_turn_seconds(request)
 
 
 def _price_usual_request(requests: Sequence[Request], prices: _Prices) -> float:
-    """Return the mean work of a first turn. Quick clean-ups count only in a backlog that has nothing else."""
-    awaited = [request for request in requests if request.category is not Category.CLEANUP]
-    return fmean([prices.get_first_seconds(request) for request in awaited or requests] or [prices.write_seconds])
+    """Return the mean worker-seconds that these requests need in their first turn, in which the Pods are created.
+
+    Clean-ups are much quicker than starts, so they count only if there are no other requests. Without any request, the
+    result is the time of one write.
+    """
+    if not requests:
+        return prices.write_seconds
+    starts_and_repairs = [request for request in requests if request.category is not Category.CLEANUP]
+    return fmean([prices.get_first_turn_seconds(request) for request in starts_and_repairs or requests])
 
 
 def _has_pods(request: Request) -> bool:
-    """Whether a waiting request needs only a short turn. One that a watcher found in that state has no earlier turn."""
-    return request.category is not Category.CLEANUP and (bool(request.turns) or request.step in _STATUS_STEPS)
+    """Whether a waiting start or repair has its Pods already, and so needs only a short turn. False for a clean-up.
+
+    That is so if the request has had an earlier turn. A request that the watcher found when its Pods already existed
+    has no earlier turn, so the step that it waits for shows it instead.
+    """
+    if request.category is Category.CLEANUP:
+        return False
+    return bool(request.turns) or request.step in _STATUS_STEPS
 
 
 def _is_within(time: float, window: Window) -> bool:
+    """Whether a time is in a window. The window's end is included, but its start is not."""
     return window.start < time <= window.end
 
 
 def _skip_idle_time(window: Window, served_times: Sequence[float]) -> Window:
-    """Return a window without the time before the operator began to serve in it."""
-    start = max(window.start, min(served_times, default=window.start) - _LEAD_SECONDS)
+    """Return the window without the idle time at its start, in which the operator was down or restarting.
+
+    The result begins 15 s before the first request was served, or at the window's own start if that is later or if
+    nothing was served. The result is always at least 15 s long.
+    """
+    first_served_at = min(served_times, default=window.start)
+    start = max(window.start, first_served_at - _LEAD_SECONDS)
     return Window(min(start, window.end - _LEAD_SECONDS), window.end)
 
 
 def _measure_arrivals(requests: Sequence[Request], window: Window, prices: _Prices) -> float:
-    """Return the work that keeps arriving, in workers.
+    """Return the rate at which new work keeps arriving in a window, as the number of workers that it would keep busy.
 
-    A burst that is over says nothing about the next minutes. So the window is cut into four steps, and no step counts
-    for much more than twice the usual one.
+    A burst that is over says nothing about the next minutes. So the window is cut into four slices, and the work of
+    each slice is capped. The cap is twice the sum of the second-quietest slice and one usual request. If 100 requests
+    arrive in one slice and none in the others, they count as only two requests.
     """
-    arrived_seconds, step_seconds = [0.0] * _ARRIVAL_STEPS, window.seconds / _ARRIVAL_STEPS
+    slice_seconds = window.seconds / _ARRIVAL_SLICES
+    work_by_slice = [0.0] * _ARRIVAL_SLICES  # in worker-seconds, the latest slice first
     for request in requests:
         turns = request.list_turns(window.end)
-        if turns and 0 <= (step := int((window.end - turns[0][0]) // step_seconds)) < _ARRIVAL_STEPS:
-            arrived_seconds[step] += prices.get_first_seconds(request)
+        if not turns:
+            continue
+        arrived_at, _ = turns[0]
+        index = int((window.end - arrived_at) // slice_seconds)
+        if 0 <= index < _ARRIVAL_SLICES:
+            work_by_slice[index] += prices.get_first_turn_seconds(request)
     usual_request_seconds = prices.write_seconds + prices.pod_seconds * prices.usual_pod_count
-    limit_seconds = 2.0 * (median_low(arrived_seconds) + usual_request_seconds)
-    return sum(min(seconds, limit_seconds) for seconds in arrived_seconds) / window.seconds
+    max_slice_work = 2.0 * (median_low(work_by_slice) + usual_request_seconds)
+    return sum(min(work, max_slice_work) for work in work_by_slice) / window.seconds
