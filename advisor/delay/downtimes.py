@@ -1,4 +1,10 @@
-"""The times in which no replica of the operator ran and led. They are incidents even if no request waits."""
+"""Finds the times in which no replica of the operator was running as the leader.
+
+Such a *downtime* can be an incident even if no request waits, because any request would have had to wait. Suppose that
+the scrapes of the operator's metrics fail from 100 s to 400 s. From 160 s on, the silence is too long for an ordinary
+restart, so it is recorded as a downtime that began at 100 s and grows until 400 s. But if the operator creates a Pod at
+130 s, only its metrics are out of reach, and no downtime is recorded.
+"""
 
 import math
 from collections import deque
@@ -8,34 +14,53 @@ from advisor.delay.health import SETTLE_SECONDS
 from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 
 _MAX_DOWNTIMES: Final = 100
+"""Only this many of the latest downtimes are kept, which bounds the watcher's memory."""
 
 
 class Downtimes:
-    """Joins consecutive scrapes that no leader answered; times are Unix seconds."""
+    """Joins consecutive scrapes that no leading operator answered into downtimes. All times are Unix seconds."""
 
     def __init__(self) -> None:
-        self._times: deque[tuple[float, float]] = deque(maxlen=_MAX_DOWNTIMES)
-        self._since = math.inf
-        self._is_working = False
+        self._downtimes: deque[tuple[float, float]] = deque(maxlen=_MAX_DOWNTIMES)
+        self._silent_since = math.inf  # the first scrape of the present silence; infinite while a leader answers
+        self._has_worked_in_silence = False
 
     def add_answer(self) -> None:
-        """Note that a leader has answered."""
-        self._since, self._is_working = math.inf, False
+        """Note that a leading operator has answered a scrape, which ends the present silence."""
+        self._silent_since = math.inf
+        self._has_worked_in_silence = False
 
     def add_work(self, time: float) -> None:
-        """Note a step or a reconcile: an operator that works but does not answer is only out of our reach."""
-        self._is_working |= time > self._since + SETTLE_SECONDS
+        """Note that the operator has created an object or logged a reconcile at ``time``.
+
+        An operator that works but answers no scrape is not down. Only its metrics are out of reach, so the rest of the
+        present silence is no downtime. Work in the first 4 s of a silence is ignored, since it may have been done just
+        before the operator stopped.
+        """
+        if time > self._silent_since + SETTLE_SECONDS:
+            self._has_worked_in_silence = True
 
     def add_silence(self, time: float, *, has_no_pod: bool = False) -> None:
-        """Note that no leader has answered; ``has_no_pod`` if the operator is known to have no ready Pod."""
-        if self._is_working and has_no_pod:
-            self._since, self._is_working = time, False
-        self._since = min(self._since, time)
-        if time - self._since >= USUAL_HANDOVER_SECONDS and not self._is_working:
-            if self._times and self._times[-1][0] == self._since:
-                self._times.pop()
-            self._times.append((self._since, time))
+        """Note a scrape that no leading operator has answered.
+
+        Once the silence has lasted 60 s without any work of the operator, it is a downtime from its first scrape on.
+        ``has_no_pod`` says that the operator is known to have no ready Pod. An operator that still worked earlier in
+        this silence has then really stopped, so the silence is counted again from ``time``.
+        """
+        if self._has_worked_in_silence and has_no_pod:
+            self._silent_since = time
+            self._has_worked_in_silence = False
+        self._silent_since = min(self._silent_since, time)
+        is_down = time - self._silent_since >= USUAL_HANDOVER_SECONDS and not self._has_worked_in_silence
+        if not is_down:
+            return
+        if self._downtimes and self._downtimes[-1][0] == self._silent_since:
+            self._downtimes.pop()  # the same downtime goes on, and only gets a later end
+        self._downtimes.append((self._silent_since, time))
 
     def list_since(self, time: float) -> tuple[tuple[float, float], ...]:
-        """Return start and end of those that reach beyond a time."""
-        return tuple((start, end) for start, end in self._times if end >= time)
+        """Return the start and end of each downtime that ends at or after ``time``, the oldest first.
+
+        A downtime that is still going on ends at its latest unanswered scrape.
+        """
+        return tuple((start, end) for start, end in self._downtimes if end >= time)

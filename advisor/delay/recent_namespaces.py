@@ -1,29 +1,32 @@
-"""A set of namespaces that forgets those which have been unused for longest."""
+"""A set of namespaces with a bounded size.
+
+Some platforms create a namespace for each job, so a plain set would grow for as long as the watcher runs. This set
+holds 10,000 names. When one more name is added, the set forgets the name that has gone longest without being added.
+"""
 
 from collections import OrderedDict
 from typing import Final
 
 MAX_NAMESPACES: Final = 10_000
-"""Kubernetes' own limit for a cluster (kubernetes/community, sig-scalability/configs-and-limits/thresholds.md)."""
+"""The most namespaces that the set holds. It is Kubernetes' own limit for one cluster (kubernetes/community,
+sig-scalability/configs-and-limits/thresholds.md)."""
 
 
 class RecentNamespaces:
-    """The namespaces that were added last: platforms that make one for each job would fill a plain set."""
+    """The 10,000 namespaces that were added most recently. Looking a namespace up does not count as a use."""
 
     def __init__(self) -> None:
         self._names = OrderedDict[str, None]()
 
     def add(self, name: str) -> None:
-        """Add a namespace, or note that it is still in use."""
+        """Add a namespace, or make a known namespace the most recent. A full set forgets its least recent namespace."""
         self._names[name] = None
         self._names.move_to_end(name)
         if len(self._names) > MAX_NAMESPACES:
             self._names.popitem(last=False)
 
     def __contains__(self, name: str) -> bool:
-        """Whether it is among them."""
         return name in self._names
 
     def __len__(self) -> int:
-        """Return their number."""
         return len(self._names)

@@ -1,4 +1,9 @@
-"""The requests of a recording, whose log and metrics are read before its object changes."""
+"""Finds the requests in a recording, by replaying the recording through a `Ledger`.
+
+A live watcher gets object changes and scrapes in order of time. From a recording, the whole log and all metrics are
+read first, and the object changes follow. This module restores the order. If there are scrapes at 0 s, 15 s and 30 s,
+and the first change is at 20 s, the ledger gets the first two scrapes, then the change, and later the third scrape.
+"""
 
 from collections.abc import Iterator
 
@@ -12,48 +17,61 @@ from advisor.model.reason import FINISHED_STATES, RAY_KINDS
 
 
 class RecordedRequests:
-    """Takes the object changes in order, and gives a `Ledger` the scrapes between them."""
+    """Measures the requests of a recording. Call `add` for each object change in order of time, and then `finish`.
+
+    Args:
+        activity: holds the operator's log, which the caller has already read.
+        store: all metrics of the recording.
+        setup: the operator's release, arguments and environment.
+    """
 
     def __init__(self, activity: OperatorActivity, store: SeriesStore, setup: Setup) -> None:
         self._ledger = Ledger(activity, Behaviour.from_setup(setup))
         self._store = store
-        self._scrapes: list[Scrape] | None = None  # the latest first; not made for a source without objects
-        ups = (sample for up in store.get("up") for sample in zip(up.times, up.values, strict=True))
-        self._failed_at = {time for time, value in ups if not value}
+        # The scrapes that the ledger has not got yet, the latest first. The list is built when it is first needed.
+        self._pending_scrapes: list[Scrape] | None = None
+        self._failed_scrape_times = _find_failed_scrape_times(store)
         self._has_pods = False
-        self._implies_pods = False
-        self._has_details = True
+        self._should_have_pods = False
+        self._has_owner_details = True  # whether all RayJobs and RayServices say which RayCluster they use
 
     def add(self, change: ObjectChange) -> None:
-        """Add one change."""
-        self._has_pods |= change.kind == "Pod"
-        self._implies_pods = self._implies_pods or _may_have_pods(change)
-        self._has_details &= bool(change.details) or change.kind not in ("RayJob", "RayService")
+        """Add the next object change, after giving the ledger all scrapes up to the time of that change."""
+        if change.kind == "Pod":
+            self._has_pods = True
+        if not self._should_have_pods:
+            self._should_have_pods = _may_have_pods(change)
+        if change.kind in ("RayJob", "RayService") and not change.details:
+            self._has_owner_details = False
         self._add_scrapes(change.t)
         self._ledger.add_change(change)
 
     def finish(self, end: float) -> tuple[list[Request], list[Request]]:
-        """Return the finished requests, and those that are open at the end.
+        """Return two lists: the requests that have finished, and the requests that are still open at the time ``end``.
 
-        There are none if Pods were left out, so that every start would seem to wait, and none in early recordings that
-        do not link a RayJob or RayService to its RayCluster.
+        Both lists are empty if the recording cannot be measured. That is so if it has Ray objects that should have
+        Pods, but not a single Pod, because every start would then seem to wait for ever. It is also so for early
+        recordings, which do not say which RayCluster belongs to a RayJob or RayService.
         """
-        if (self._implies_pods and not self._has_pods) or not self._has_details:
+        are_pods_left_out = self._should_have_pods and not self._has_pods
+        if are_pods_left_out or not self._has_owner_details:
             return [], []
         self._add_scrapes(end)
         self._ledger.review(end)
         return self._ledger.take_finished(), self._ledger.list_open(end)
 
     def list_downtimes(self) -> tuple[tuple[float, float], ...]:
-        """Return start and end of the operator's downtimes; call `finish` first."""
+        """Return the start and end of each time in which the operator was down. Call `finish` first."""
         return self._ledger.downtimes.list_since(0.0)
 
     def _add_scrapes(self, until: float) -> None:
-        if self._scrapes is None:
-            self._scrapes = list(_list_scrapes(self._store, self._failed_at))
-        while self._scrapes and self._scrapes[-1].time <= until:
-            scrape = self._scrapes.pop()
-            if scrape.time in self._failed_at and not scrape.queues:
+        """Give the ledger the scrapes up to ``until`` that it has not got yet."""
+        if self._pending_scrapes is None:
+            self._pending_scrapes = list(_list_scrapes(self._store, self._failed_scrape_times))
+        while self._pending_scrapes and self._pending_scrapes[-1].time <= until:
+            scrape = self._pending_scrapes.pop()
+            # If the scrape of one replica has failed while the leader has answered, the operator is not down.
+            if scrape.time in self._failed_scrape_times and not scrape.queues:
                 self._ledger.downtimes.add_silence(scrape.time)
             else:
                 self._ledger.downtimes.add_answer()
@@ -61,18 +79,38 @@ class RecordedRequests:
                 self._ledger.add_scrape(scrape)
 
 
+def _find_failed_scrape_times(store: SeriesStore) -> set[float]:
+    """Return the times at which the metric ``up`` is 0 for any replica of the operator."""
+    failed_times = set()
+    for series in store.get("up"):
+        for time, is_up in zip(series.times, series.values, strict=True):
+            if not is_up:
+                failed_times.add(time)
+    return failed_times
+
+
 def _may_have_pods(change: ObjectChange) -> bool:
-    """Whether it is a Ray object that the operator may have begun to serve, and that has not ended."""
+    """Whether the object is a Ray object that has not finished, and that the operator may have begun to serve.
+
+    A new Ray object without any status has no Pods yet, so the answer is False. An object of an early recording lacks
+    the details that would show this, so the answer for it is True unless it has finished.
+    """
     if change.kind not in RAY_KINDS or change.state in FINISHED_STATES:
         return False
-    has_status = change.state or change.observed or change.desired is not None
-    return bool(has_status or not change.details or change.details.cluster)
+    if not change.details:
+        return True
+    return bool(change.state or change.observed or change.desired is not None or change.details.cluster)
 
 
-def _list_scrapes(store: SeriesStore, failed_at: set[float]) -> Iterator[Scrape]:
-    """Yield the scrapes, the latest first; only those of the replica that leads have queues."""
-    by_time: dict[float, list[Sample]] = {}
-    for series in (series for name in SCRAPED_SERIES for series in store.get(name)):
-        for time, value in zip(series.times, series.values, strict=True):
-            by_time.setdefault(time, []).append((series.name, series.labels, value))
-    return (Scrape.from_samples(time, by_time.get(time, ())) for time in sorted({*by_time, *failed_at}, reverse=True))
+def _list_scrapes(store: SeriesStore, failed_times: set[float]) -> Iterator[Scrape]:
+    """Yield one `Scrape` for each time that has samples or a failed scrape, the latest first.
+
+    A scrape has work queues only if the leading replica answered at that time.
+    """
+    samples_by_time: dict[float, list[Sample]] = {}
+    for name in SCRAPED_SERIES:
+        for series in store.get(name):
+            for time, value in zip(series.times, series.values, strict=True):
+                samples_by_time.setdefault(time, []).append((series.name, series.labels, value))
+    for time in sorted({*samples_by_time, *failed_times}, reverse=True):
+        yield Scrape.from_samples(time, samples_by_time.get(time, ()))
