@@ -1,8 +1,25 @@
-"""Follows what is owed over time, and makes requests of it.
+"""Follows the changes of Ray objects and their Pods, and times how long each request waits for the operator.
 
-A request is open for as long as `list_owed` has a step for it. A step that becomes due while we watch counts from that
-change. One that is found counts from the time in its objects, and only once there is evidence against the operator.
-A step that the operator takes confirms the wait for it. A request that its user withdraws was not served.
+After each change, the ledger asks `list_owed` which operator steps are owed to the changed *family*: a RayJob or
+RayService with its RayClusters and their Pods, or a RayCluster without an owner. A request opens with its first owed
+step, and finishes when no step is left for it. For example:
+
+    100 s  a user creates a RayJob            the request opens, and the operator's first turn begins
+    104 s  the RayCluster appears             the Pods are owed next, so the turn goes on
+    108 s  the last Pod appears               the turn ends, and the request waits for the nodes
+    170 s  all Pods are ready                 the status is owed, so a second turn begins
+    172 s  the RayCluster's status is ready   the submission of the job is owed
+    175 s  the RayJob is running              the request finishes with an operator delay of 8 + 5 = 13 s
+
+A wait whose begin the ledger has seen is charged to the operator, until evidence shows another cause. A wait that was
+*found*, because it had begun before the ledger saw the object, is charged only once there is evidence against the
+operator (see `judging`). When the operator takes the step, the wait stays charged for good. If the user deletes or
+edits the object first, the request is cancelled, and does not count as served.
+
+While the watches are not up to date, the ledger is *blind*. It keeps the objects current, but it judges no wait, since
+a Pod that it has not seen yet would seem to be missing.
+
+The watcher calls `Ledger.add_change` for every change of every object, so that path has to stay cheap.
 """
 
 import math
@@ -11,33 +28,46 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.delay.blame import NOT_TRIED, UNEXPLAINED, Attribution, OperatorActivity, Wait
+from advisor.delay.blame import UNEXPLAINED, OperatorActivity, Wait
 from advisor.delay.downtimes import Downtimes
 from advisor.delay.families import Families
 from advisor.delay.health import SETTLE_SECONDS, Scrape
-from advisor.delay.measure import MIN_OBSERVED_SECONDS
-from advisor.delay.open_request import OpenRequest, begin_wait
+from advisor.delay.judging import judge_wait
+from advisor.delay.open_request import OpenRequest, begin_wait, clear_step
 from advisor.delay.policies import PolicyOutages
 from advisor.delay.recent_namespaces import RecentNamespaces
+from advisor.delay.request_keys import RequestKeys
 from advisor.delay.state import Family, is_ray_pod
 from advisor.delay.steps import Behaviour, OperatorStep, Owed, list_owed
-from advisor.delay.steps.owed import get_details, get_spec_time
+from advisor.delay.steps.owed import get_details
 from advisor.delay.steps.raycluster import count_wanted_pods
-from advisor.delay.steps.rayjob import UNSUBMITTED_STATES
-from advisor.model.incident import Blame, Category, Request, RequestKind
+from advisor.model.incident import Category, Request, RequestKind
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, ObjectId
 
-_CREATIONS: Final = {"Pod": OperatorStep.CREATE_PODS, "RayCluster": OperatorStep.CREATE_CLUSTER}
-_REMOVALS: Final = (OperatorStep.DELETE_JOB, OperatorStep.CLEAN_UP_REDIS, OperatorStep.REMOVE_FINALIZER)
-"""The steps by which the operator itself makes an object go."""
+_CREATION_STEPS: Final = {"Pod": OperatorStep.CREATE_PODS, "RayCluster": OperatorStep.CREATE_CLUSTER}
+"""For each kind of object that the operator creates, the operator step that creates it."""
+_REMOVAL_STEPS: Final = (OperatorStep.DELETE_JOB, OperatorStep.CLEAN_UP_REDIS, OperatorStep.REMOVE_FINALIZER)
+"""The operator steps that make their own object disappear. If the object is gone after such a step was owed, the
+operator has served the request. The request does not count as cancelled by a user."""
 
 _Slot = tuple[ObjectId, RequestKind, Category]
-"""Has at most one open request."""
+"""The object, kind and category of a request. Each slot has at most one open request, so a second scale-up of a
+RayCluster joins a first scale-up that still waits."""
 
 
 class Ledger:
-    """Takes object changes and scrapes in order of time; times are Unix seconds. ``model`` may be wrong."""
+    """Turns object changes and scrapes of the operator's metrics into requests with their waiting times.
+
+    Changes and scrapes have to be added in order of time. All times are Unix seconds. A family is identified by its
+    ``top``: the RayJob, the RayService, or the RayCluster that has no such owner.
+
+    Args:
+        activity: what the operator's log and metrics show. The caller adds the log, and the ledger adds the scrapes.
+        behaviour: what this release and installation of KubeRay does.
+        model: returns the operator steps that are owed to a family. Tests pass a wrong model, to check that its
+            mistakes are not blamed on the operator.
+    """
 
     def __init__(
         self,
@@ -51,179 +81,270 @@ class Ledger:
         self._families = Families()
         self._policies = PolicyOutages(self._families, activity.served_at)
         self.downtimes = Downtimes()
-        self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}
-        self._last_keys: dict[ObjectId, dict[tuple[str, Category], tuple[float, int]]] = {}
+        self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}  # by the top of their family
+        self._keys = RequestKeys()
+        # A deadline or a TTL passes without any change of an object, so its family has a timer for that time.
         self._timers: dict[ObjectId, float] = {}
-        self._next_timer = math.inf
+        self._next_timer_at = math.inf
         self._finished: list[Request] = []
-        self._served_namespaces = RecentNamespaces()
-        self._worked_at = -math.inf  # the operator's last work before the observation, by the objects
-        self._blind_since: float | None = None
-
-    @property
-    def _is_blind(self) -> bool:
-        return self._blind_since is not None
+        self._served_namespaces = RecentNamespaces()  # in which a Pod or a status shows that an operator has worked
+        # The operator's last work that the ledger did not see happen, by the timestamps of the objects that it found.
+        self._worked_at = -math.inf
+        self._blind_since: float | None = None  # None unless the ledger is blind
 
     def add_change(self, change: ObjectChange) -> None:
-        """Add one change of an object."""
+        """Add one change of an object, and open, advance or finish the requests that the change affects.
+
+        Only Ray objects and the Pods of RayClusters count. Any other object, such as a submitter Pod, is ignored.
+        While the ledger is paused, the change is stored, but no request opens or finishes until `resume`.
+        """
         is_pod = change.kind == "Pod"
-        if not (is_ray_pod(change) if is_pod else change.kind in RAY_KINDS):
+        is_relevant = is_ray_pod(change) if is_pod else change.kind in RAY_KINDS
+        if not is_relevant:
             return
-        now, families = change.t, self._families
+        now = change.t
+        families = self._families
         self._run_timers(now)
-        is_found = self._is_blind or (change.event != "ADDED" and not families.has(change))
-        born_at = families.get_birth(change) if is_pod else None
+
+        is_blind = self._blind_since is not None
+        # An object that is unknown, although this is not its creation, has been in its state for an unknown time.
+        is_found = is_blind or (change.event != "ADDED" and not families.has(change))
+        pod_created_at = families.get_live_pod_creation(change) if is_pod else None
         tops = families.update(change)
-        is_lost = born_at is not None and families.get_birth(change) is None
+        is_pod_lost = pod_created_at is not None and families.get_live_pod_creation(change) is None
+
         self._note_work(change, is_found=is_found)
-        if change.kind in _CREATIONS and (is_found or change.event == "ADDED"):
+        if change.kind in _CREATION_STEPS and (is_found or change.event == "ADDED"):
             self._policies.note_pods(change)
-        if self._is_blind:
+        if is_blind:
             self._note_blind_creation(change, tops)
             return
         for top in tops:
             if is_found:
-                self._forget(top)  # what seemed to be owed followed from an incomplete state
-            for request in self._open.get(top, {}).values():
-                self._judge(top, request, now)
-                request.has_creation |= change.event == "ADDED"
-                if is_lost and born_at is not None and born_at >= request.opened_at:
-                    request.interrupt(now)  # the operator has done its part, and has to do it again
-            self._update(top, now, is_found=is_found)
-            for request in () if is_found else self._open.get(top, {}).values():
-                request.wait.is_queued |= request.wait.changed_at == now and _queues(change, request.wait.owed.actor)
+                # The ledger did not know this object so far. The family's open requests followed from an incomplete
+                # picture, for example from a Pod that only seemed to be missing, so they are dropped.
+                self._forget(top)
+                self._update(top, now, is_found=True)
+            else:
+                self._follow_change(top, change, pod_created_at if is_pod_lost else None)
 
     def add_scrape(self, scrape: Scrape) -> None:
-        """Add the operator's metrics at one time."""
+        """Add one scrape of the operator's metrics, and judge all open waits again with this new evidence."""
         self._activity.health.add(scrape)
         self.review(scrape.time)
 
     def set_behaviour(self, behaviour: Behaviour, now: float) -> None:
-        """Go on with an operator that has another release, scope or environment."""
-        before, self._behaviour = self._behaviour, behaviour
-        for top in () if self._is_blind or before == behaviour else self._families.list_tops():
+        """Continue with an operator that has another release, other watched namespaces or another environment.
+
+        The owed steps of all families are derived again. Open requests in a namespace that the operator no longer
+        watches are dropped, and never reported as finished. A paused ledger only stores the new behaviour.
+        """
+        previous = self._behaviour
+        self._behaviour = behaviour
+        if self._blind_since is not None or previous == behaviour:
+            return
+        for top in self._families.list_tops():
             if behaviour.namespaces and top.namespace not in behaviour.namespaces:
                 self._forget(top)
             self._update(top, now, is_found=True)
 
     def pause(self, since: float = -math.inf) -> None:
-        """Leave the open requests as they are, because changes from a time on may be missing or late."""
+        """Stop judging, because object changes from the time ``since`` on may be missing or may arrive late.
+
+        The open requests are kept. Until `resume` is called, no request opens or finishes.
+        """
         self._blind_since = since
         self._timers.clear()
 
     def resume(self, now: float) -> None:
-        """Bring the open requests up to the present state, and find the new ones."""
-        for top in dict.fromkeys((*self._families.list_tops(), *self._open, *self._last_keys)):
+        """End a pause: bring the open requests up to the present objects, and open the requests that came meanwhile."""
+        tops = dict.fromkeys((*self._families.list_tops(), *self._open, *self._keys.list_tops()))
+        for top in tops:
             self._update(top, now, is_found=True)
         self._blind_since = None
 
-    def _note_blind_creation(self, change: ObjectChange, tops: Iterable[ObjectId]) -> None:
-        """An object's own time shows how long a request has at least waited for it."""
-        if change.event != "ADDED":
-            return
-        for request in (request for top in tops for request in self._open.get(top, {}).values()):
-            request.has_creation = True
-            if request.wait.owed.step is _CREATIONS.get(change.kind) and request.blind_creation_at is None:
-                request.blind_creation_at = min(change.t, change.created_at or 0.0)
-
     def review(self, now: float) -> None:
-        """Judge all waits by the evidence up to a time."""
-        if self._is_blind:
+        """Judge all open waits again by the evidence up to ``now``. Nothing happens while the ledger is paused."""
+        if self._blind_since is not None:
             return
         self._run_timers(now)
-        if self._behaviour.namespaces is None:  # the log may have shown since that a namespace is watched
+        if self._behaviour.namespaces is None:
+            # It is not known which namespaces the operator watches. Its log may have shown another namespace since the
+            # last review, and the steps that are owed in that namespace then become certain.
             for top in list(self._open):
                 self._update(top, now)
         for top, requests in list(self._open.items()):
-            passed_over = [request.passed_over for request in requests.values()]
-            for request in requests.values():
-                self._judge(top, request, now)
-            if passed_over != [request.passed_over for request in requests.values()]:
+            family_requests = requests.values()
+            passed_over_before = [request.passed_over for request in family_requests]
+            for request in family_requests:
+                judge_wait(request, family_requests, self._activity, self._worked_at, now)
+            # If the operator turns out to skip a step, the request may go on to wait for another step that it is owed.
+            if passed_over_before != [request.passed_over for request in family_requests]:
                 self._update(top, now)
-        stopped = self._policies.select_stopped((request.wait for request in self._list_requests()), now)
-        for request in self._list_requests():
-            if request.wait in stopped:
-                request.wait.is_widespread = True
-            elif request.wait.is_widespread and self._policies.is_left_behind(request.wait, now):
-                request.interrupt(now)
+        self._review_policy_outages(now)
 
     def take_finished(self) -> list[Request]:
-        """Return the requests that have finished since the last call."""
-        finished, self._finished = self._finished, []
+        """Return the requests that have finished since the last call. Each request is returned only once."""
+        finished = self._finished
+        self._finished = []
         return finished
 
     def list_open(self, now: float) -> list[Request]:
-        """Return the open requests that wait, or have waited for the operator; call `review` first."""
+        """Return the open requests as they stand at ``now``. Call `review` first, so that their blame is current.
+
+        A request is included if it has any operator delay so far, or if it is held up for another reason, such as a
+        quota. A request that has only ever waited for its Pods to start is left out.
+        """
         requests = (self._freeze(request, now) for request in self._list_requests())
         return [request for request in requests if request.list_turns(0.0) or request.held_since is not None]
 
-    def _freeze(self, request: OpenRequest, now: float) -> Request:
-        if self._activity.is_unproven(request.wait, now):
-            unproven = request.freeze_unproven()
-            return replace(unproven, held_since=None) if self._is_blind else unproven
-        return request.freeze() if self._blind_since is None else request.freeze_blind(self._blind_since)
-
     def list_waiting(self) -> list[tuple[float, str]]:
-        """Return begin and subject of each wait that is, or may become, the operator's."""
-        requests = (request for request in self._list_requests() if request.wait.may_be_charged)
-        return [] if self._is_blind else [(request.wait.since, request.subject) for request in requests]
+        """Return the begin and the object ("Kind namespace/name") of each wait that the operator may be to blame for.
+
+        Waits that are known to be a team's fault are left out. The list is empty while the ledger is paused.
+        """
+        if self._blind_since is not None:
+            return []
+        requests = self._list_requests()
+        return [(request.wait.since, request.subject) for request in requests if request.wait.may_be_charged]
 
     def _list_requests(self) -> Iterator[OpenRequest]:
         for requests in self._open.values():
             yield from requests.values()
 
+    def _freeze(self, request: OpenRequest, now: float) -> Request:
+        """Return an open request as an immutable `Request`, with only as much operator delay as the evidence supports.
+
+        If the present wait has lasted for a while although the operator looks healthy, the wait is shown as
+        unexplained. While the ledger is blind, the present wait is not shown as continuing, since it may have ended.
+        """
+        if self._activity.is_unproven(request.wait, now):
+            unproven = request.freeze_unproven()
+            return unproven if self._blind_since is None else replace(unproven, held_since=None)
+        if self._blind_since is None:
+            return request.freeze()
+        return request.freeze_blind(self._blind_since)
+
+    def _review_policy_outages(self, now: float) -> None:
+        """Charge the waits for an admission policy that stops the whole platform, and end that after the outage."""
+        waits = (request.wait for request in self._list_requests())
+        stopped_waits = self._policies.select_stopped(waits, now)
+        for request in self._list_requests():
+            if request.wait in stopped_waits:
+                request.wait.is_widespread = True
+            elif request.wait.is_widespread and self._policies.is_left_behind(request.wait, now):
+                request.interrupt(now)
+
+    def _follow_change(self, top: ObjectId, change: ObjectChange, lost_pod_created_at: float | None) -> None:
+        """Apply a change that the ledger has seen happen to the requests of one family.
+
+        If the change is the failure or deletion of a Pod, ``lost_pod_created_at`` is when that Pod was created.
+        Otherwise it is None.
+        """
+        now = change.t
+        # The change may end a wait, so this is the last chance to judge that wait.
+        family_requests = self._open.get(top, {}).values()
+        for request in family_requests:
+            judge_wait(request, family_requests, self._activity, self._worked_at, now)
+            if change.event == "ADDED":
+                request.has_creation = True
+            if lost_pod_created_at is not None and lost_pod_created_at >= request.opened_at:
+                # The operator had already created this Pod for the request, and now has to create it again. That is a
+                # new turn. Otherwise Pods that keep failing would look like one endless wait for the operator.
+                request.interrupt(now)
+        self._update(top, now)
+        for request in self._open.get(top, {}).values():
+            wait = request.wait
+            if wait.changed_at == now and _triggers_reconcile(change, wait.owed.actor):
+                wait.is_queued = True
+
+    def _note_blind_creation(self, change: ObjectChange, tops: Iterable[ObjectId]) -> None:
+        """Remember when the first Pod or RayCluster that a request waits for was created, while the ledger is blind.
+
+        The event may arrive minutes late, so its time says little. But the object's creation timestamp shows that the
+        request has waited at least until then. Any change other than a creation is ignored.
+        """
+        if change.event != "ADDED":
+            return
+        for top in tops:
+            for request in self._open.get(top, {}).values():
+                request.has_creation = True
+                is_awaited = request.wait.owed.step is _CREATION_STEPS.get(change.kind)
+                if is_awaited and request.blind_creation_at is None:
+                    request.blind_creation_at = min(change.t, change.created_at or 0.0)
+
     def _note_work(self, change: ObjectChange, *, is_found: bool) -> None:
-        """Note what a change shows of the operator's work."""
-        if change.kind == "Pod" or change.state or change.observed:
+        """Note where and when the operator has worked, as far as one object shows that.
+
+        A Pod, or a status in a Ray object, shows that the operator serves the namespace. A new Pod, or a new RayCluster
+        that has an owner, shows that the operator could create such an object at that time. For an object that was
+        found (``is_found``), the times come from the object's own timestamps.
+        """
+        is_pod = change.kind == "Pod"
+        if is_pod or change.state or change.observed:
             self._served_namespaces.add(change.namespace)
         served_at = self._activity.served_at
-        creation = _CREATIONS.get(change.kind) if change.kind == "Pod" or change.owner else None
+        # A RayCluster without an owner was created by a user, and not by the operator.
+        creation_step = _CREATION_STEPS.get(change.kind) if is_pod or change.owner else None
         if not is_found:
-            if creation is not None and change.event == "ADDED":
-                served_at[creation] = change.t
+            if creation_step is not None and change.event == "ADDED":
+                served_at[creation_step] = change.t
                 self.downtimes.add_work(change.t)
             return
-        created_at = change.created_at if creation is not None else None
+        created_at = change.created_at if creation_step is not None else None
         self._worked_at = max(self._worked_at, created_at or 0.0, get_details(change).status_written_at or 0.0)
-        if creation is not None and created_at is not None:
-            served_at[creation] = max(created_at, served_at.get(creation, created_at))
+        if creation_step is not None and created_at is not None:
+            served_at[creation_step] = max(created_at, served_at.get(creation_step, created_at))
 
     def _forget(self, top: ObjectId) -> None:
-        for table in (self._open, self._timers, self._last_keys):
-            table.pop(top, None)
+        """Drop the open requests, the timer and the request keys of a family. No request is reported as finished."""
+        self._open.pop(top, None)
+        self._timers.pop(top, None)
+        self._keys.forget(top)
 
     def _set_timer(self, top: ObjectId, time: float) -> None:
+        """Have a family updated at ``time``. If the family already has an earlier timer, that timer is kept."""
         self._timers[top] = min(time, self._timers.get(top, time))
-        self._next_timer = min(self._next_timer, time)
+        self._next_timer_at = min(self._next_timer_at, time)
 
     def _run_timers(self, now: float) -> None:
-        while self._next_timer <= now:
-            for top, time in [timer for timer in self._timers.items() if timer[1] <= now]:
+        """Update each family whose timer has passed by ``now``.
+
+        The update uses the timer's own time. So a TTL that ends at 300 s opens its request at 300 s, even if nothing
+        calls the ledger until 310 s.
+        """
+        while self._next_timer_at <= now:
+            passed_timers = [(top, time) for top, time in self._timers.items() if time <= now]
+            for top, time in passed_timers:
                 self._update(top, time)
-            self._next_timer = min(self._timers.values(), default=math.inf)
+            self._next_timer_at = min(self._timers.values(), default=math.inf)
 
     def _update(self, top: ObjectId, now: float, *, is_found: bool = False) -> None:
-        """Bring the requests of a family in line with its state."""
+        """Derive the steps that are owed to a family now, and advance, finish and open its requests to match.
+
+        With ``is_found``, the ledger has not seen these steps become due. A request that opens is then not charged to
+        the operator until there is evidence.
+        """
         self._timers.pop(top, None)
-        family, requests = self._families.get(top), self._open.pop(top, {})
-        due = {} if family is None else self._select_due(family, requests, now)
+        family = self._families.get(top)
+        requests = self._open.pop(top, {})
+        due_steps = {} if family is None else self._select_due_steps(family, requests, now)
+
         for slot, request in list(requests.items()):
-            before = request.wait.owed
-            owed = due.get(slot) or before._replace(step=OperatorStep.WAIT, terminating_pod="", mistake="")
-            if before.step is not OperatorStep.WAIT:
-                request.is_cancelled = slot not in due and _is_withdrawn(before, family)
-            self._note_outcome(request, owed, now)
-            if self._blind_since is not None:
-                request.skip_blind_time(owed, self._blind_since, now)
-            request.move_on(owed, now)
-            if slot in due:
+            owed = due_steps.get(slot)
+            self._advance(request, owed, family, now)
+            if owed is not None:
                 continue
-            # A repair lasts a little longer, so that Pods that fail again and again make one request.
-            if owed.category is Category.REPAIR and family is not None and now < request.wait.since + SETTLE_SECONDS:
-                self._set_timer(top, request.wait.since + SETTLE_SECONDS)
+            # A repair stays open for a few seconds after its last step. If the new Pod fails immediately, its
+            # replacement then belongs to the same request. Otherwise one crash loop would make hundreds of requests.
+            _, _, category = slot
+            closes_at = request.wait.since + SETTLE_SECONDS
+            if category is Category.REPAIR and family is not None and now < closes_at:
+                self._set_timer(top, closes_at)
             else:
                 self._finish(requests.pop(slot))
-        for slot, owed in due.items():
+
+        for slot, owed in due_steps.items():
             if slot not in requests:
                 requests[slot] = self._open_request(top, owed, now, is_found=is_found)
             requests[slot].pod_count = max(requests[slot].pod_count, _count_pods(owed))
@@ -232,116 +353,115 @@ class Ledger:
         elif family is None:
             self._forget(top)
 
-    def _note_outcome(self, request: OpenRequest, following: Owed, now: float) -> None:
-        """Note a step that was taken; a cancellation shows no success, and confirms no wait."""
-        step = request.wait.owed.step
-        if request.is_cancelled:
-            if self._activity.is_unproven(request.wait, now):
-                request.apply(UNEXPLAINED, now)
-        elif following.step is not step and step not in _CREATIONS.values():
-            self._activity.served_at[step] = now
+    def _advance(self, request: OpenRequest, owed: Owed | None, family: Family | None, now: float) -> None:
+        """Move an open request on to the step that is owed now. ``owed`` is None if no step is left for the request.
 
-    def _select_due(self, family: Family, requests: Mapping[_Slot, OpenRequest], now: float) -> dict[_Slot, Owed]:
-        """Return the first step of each request that is due, and set a timer for the later ones."""
-        steps: dict[_Slot, list[Owed]] = {}
+        If the previous step is no longer owed, either the operator has taken it, or the user has deleted or edited the
+        object. Only the first case is recorded as a success of that step. In the second case the request is cancelled.
+        """
+        previous = request.wait.owed
+        if previous.step is not OperatorStep.WAIT:
+            request.is_cancelled = owed is None and _is_withdrawn(previous, family)
+        if owed is None:
+            owed = clear_step(previous)
+
+        if request.is_cancelled:
+            # The operator never took the step, so nothing confirms that the step was really owed. If the operator has
+            # looked healthy throughout, the wait is not charged.
+            if self._activity.is_unproven(request.wait, now):
+                request.apply_attribution(UNEXPLAINED, now)
+        elif owed.step is not previous.step and previous.step not in _CREATION_STEPS.values():
+            # The success of a creation is recorded by `_note_work` instead, when the new object appears.
+            self._activity.served_at[previous.step] = now
+
+        if self._blind_since is not None:
+            request.skip_blind_time(owed, self._blind_since, now)
+        request.move_on(owed, now)
+
+    def _select_due_steps(self, family: Family, requests: Mapping[_Slot, OpenRequest], now: float) -> dict[_Slot, Owed]:
+        """Return for each request of a family the one step that it waits for now; empty if nothing is due.
+
+        A step whose deadline or TTL lies in the future is left out, and gets a timer instead. If the operator may not
+        watch the family's namespace, all steps are marked as uncertain.
+        """
+        steps_by_slot: dict[_Slot, list[Owed]] = {}
         is_watched = self._is_watched(family.top.namespace)
-        for owed in sorted(self._model(family, self._behaviour), key=_rank):
+        for owed in sorted(self._model(family, self._behaviour), key=_rank_step):
             if owed.is_timed and owed.due_at is not None and owed.due_at > now:
                 self._set_timer(family.top, owed.due_at)
             else:
                 slot = (owed.subject, owed.kind, owed.category)
-                steps.setdefault(slot, []).append(owed if is_watched else owed._replace(is_certain=False))
-        due = {slot: requests[slot].choose(own) if slot in requests else own[0] for slot, own in steps.items()}
+                steps_by_slot.setdefault(slot, []).append(owed if is_watched else owed._replace(is_certain=False))
+
+        due_steps: dict[_Slot, Owed] = {}
+        for slot, steps in steps_by_slot.items():
+            due_steps[slot] = requests[slot].choose_step(steps) if slot in requests else steps[0]
+
+        # KubeRay may write the new size to the status although it has failed to create the Pods. The missing Pods would
+        # then look like lost Pods, so each RayCluster remembers how many of them belong to a scale-up.
         for name, cluster in family.clusters.items():
-            subject = ObjectId("RayCluster", family.top.namespace, name)
-            scale_up = due.get((subject, RequestKind.SCALE_UP, Category.START))
-            cluster.added_count = 0 if scale_up is None else scale_up.pod_count
-        return due
+            cluster_id = ObjectId("RayCluster", family.top.namespace, name)
+            scale_up = due_steps.get((cluster_id, RequestKind.SCALE_UP, Category.START))
+            cluster.scale_up_pod_count = 0 if scale_up is None else scale_up.pod_count
+        return due_steps
 
     def _is_watched(self, namespace: str) -> bool:
-        """Whether the operator's scope is known, or its log, or else an object, shows that it has this namespace."""
-        shown = self._activity.log.namespaces or self._served_namespaces
-        return self._behaviour.namespaces is not None or namespace in shown
+        """Whether the operator can be assumed to watch a namespace in which steps are owed.
+
+        If the operator's namespaces are known, the answer is True, because no step is owed outside of them. Otherwise
+        its log must show a reconcile in this namespace. If the log shows no reconcile at all, a Pod or a status in this
+        namespace is enough.
+        """
+        if self._behaviour.namespaces is not None:
+            return True
+        shown_namespaces = self._activity.log.namespaces or self._served_namespaces
+        return namespace in shown_namespaces
 
     def _open_request(self, top: ObjectId, owed: Owed, now: float, *, is_found: bool) -> OpenRequest:
-        wait = begin_wait(owed, now)
+        """Return a new request that waits for its first step.
+
+        If the request was found, its wait for an operator step has no attribution yet. Evidence about that wait counts
+        from the time at which the objects say that the step became due.
+        """
         if is_found and owed.step is not OperatorStep.WAIT:
-            wait = Wait(owed, now, min(now, owed.due_at or now), attribution=None)
-        return OpenRequest(self._make_key(top, owed, now), now, wait, is_found=is_found)
-
-    def _make_key(self, top: ObjectId, owed: Owed, now: float) -> str:
-        """Return a key from the times in the objects; one that they have given before gets a number."""
-        family = self._families.get(top)
-        subject = family.owner if family is not None and family.owner and owed.subject == top else owed.actor
-        time = _find_key_time(subject, owed, () if family is None else family.list_clusters()) or now
-        last_keys = self._last_keys.setdefault(top, {})
-        last_time, count = last_keys.get((subject.kind, owed.category), (-math.inf, 0))
-        last_keys[subject.kind, owed.category] = (max(time, last_time), count + 1)
-        return f"{time:.3f}" if time > last_time else f"{time:.3f}+{count}"
-
-    def _judge(self, top: ObjectId, request: OpenRequest, now: float) -> None:
-        wait, activity = request.wait, self._activity
-        if wait.owed.step is OperatorStep.WAIT:
-            return
-        if wait.attribution == UNEXPLAINED and activity.has_missed_event(wait, now):
-            # An idle operator's log shows that only with its next lines.
-            wait.attribution, request.passed_over = NOT_TRIED, None
-        attribution = activity.find_failure(wait, now) or self._find_backoff(top, wait)
-        is_teams = wait.attribution is not None and wait.attribution.blame is Blame.TEAM
-        is_known_due = wait.owed.is_certain or wait.attribution is not None
-        if attribution is None and is_known_due and not is_teams:
-            attribution = activity.find_inaction(wait, now)
-        if wait.attribution is None:
-            is_ripe = wait.owed.is_certain and now - wait.since >= SETTLE_SECONDS
-            if attribution is None and is_ripe and activity.health.shows_trouble(wait.owed.actor.kind, now):
-                attribution = NOT_TRIED
-            if attribution is not None:
-                self._date(request, attribution)
-        if attribution is not None:
-            request.apply(attribution, now)
-
-    def _find_backoff(self, top: ObjectId, wait: Wait) -> Attribution | None:
-        """Return the refusal for which an object already waited when a deadline passed; nothing wakes it for that."""
-        if not wait.owed.is_timed or wait.is_queued:
-            return None
-        others = (request.wait for request in self._open[top].values() if request.wait is not wait)
-        attributions = (other.attribution for other in others if other.owed.actor.id == wait.owed.actor.id)
-        refusals = (
-            attribution for attribution in attributions if attribution is not None and attribution.blame is Blame.TEAM
-        )
-        return next((attribution._replace(policies=frozenset()) for attribution in refusals), None)
-
-    def _date(self, request: OpenRequest, attribution: Attribution) -> None:
-        """Set the begin of a wait that was found, or not known to be owed, when its first evidence comes."""
-        wait, due_at = request.wait, request.wait.owed.due_at
-        if not wait.owed.is_certain:
-            wait.since = attribution.first_at or wait.since
-        elif attribution.blame is Blame.OPERATOR:
-            # While the operator still worked for others, the object may have been stuck for a reason of its own.
-            is_passed_over = due_at is not None and due_at + MIN_OBSERVED_SECONDS < self._worked_at
-            stopped_at = math.inf if is_passed_over else max(due_at or math.inf, self._worked_at)
-            wait.since = min(wait.since, stopped_at, max(due_at or 0.0, attribution.first_at or math.inf))
+            wait = Wait(owed, since=now, changed_at=min(now, owed.due_at or now), attribution=None)
         else:
-            wait.since = min(wait.since, due_at or attribution.first_at or math.inf)
-        request.is_lower_bound = wait.since != due_at
+            wait = begin_wait(owed, now)
+        key = self._keys.make_key(top, self._families.get(top), owed, now)
+        return OpenRequest(key, now, wait, is_found=is_found)
 
     def _finish(self, request: OpenRequest) -> None:
+        """Hand a request over to `take_finished`, unless the request never really waited for the operator.
+
+        A request without any turn is dropped. So is a request whose last step was a creation although nothing was ever
+        created for it, if the request was found or waited less than 4 s. Its Pod or RayCluster only seemed to be
+        missing: the data lacked that object, or the object's deletion was seen just before the deletion of its owner.
+        """
         finished = request.freeze()
-        # A Pod or RayCluster seems to be missing if its watch is ahead of its owner's, or if the data lacks it.
         is_doubtful = request.is_found or finished.get_delay_seconds(0.0) < SETTLE_SECONDS
-        is_needless = request.last_step in _CREATIONS.values() and not request.has_creation and is_doubtful
-        if finished.turns and not is_needless:
+        was_nothing_created = request.last_step in _CREATION_STEPS.values() and not request.has_creation
+        if finished.turns and not (was_nothing_created and is_doubtful):
             self._finished.append(finished)
 
 
-def _rank(owed: Owed) -> tuple[bool, ...]:
-    """Order the operator's steps first, the certain ones before the others; of waits, the RayCluster's says most."""
+def _rank_step(owed: Owed) -> tuple[bool, ...]:
+    """Return the sort key that puts first the step for which a request should wait.
+
+    Steps of the operator come before `OperatorStep.WAIT`, and within each of the two, certain steps come first. Among
+    the WAIT steps, the RayCluster's comes before its owner's, because it says more, such as which Pod is terminating.
+    """
     is_wait = owed.step is OperatorStep.WAIT
-    return is_wait, not owed.is_certain, is_wait and owed.actor.kind != "RayCluster"
+    is_wait_of_owner = is_wait and owed.actor.kind != "RayCluster"
+    return is_wait, not owed.is_certain, is_wait_of_owner
 
 
-def _queues(change: ObjectChange, actor: ObjectChange) -> bool:
-    """Whether KubeRay queues an object for a change: of its spec, or of what it owns (SetupWithManager)."""
+def _triggers_reconcile(change: ObjectChange, actor: ObjectChange) -> bool:
+    """Whether ``change`` makes KubeRay put the object ``actor`` in its work queue.
+
+    That is so for a change of a Pod or RayCluster that the object owns. It is also so for a change of the object
+    itself, unless its status has already observed its present generation. See SetupWithManager in KubeRay's
+    controllers.
+    """
     if change.kind == "Pod":
         return actor.kind == "RayCluster" and change.cluster == actor.name
     if change.id == actor.id:
@@ -350,38 +470,29 @@ def _queues(change: ObjectChange, actor: ObjectChange) -> bool:
 
 
 def _is_withdrawn(owed: Owed, family: Family | None) -> bool:
-    """Whether a step that is no longer owed has ended with a deletion or an edit of its object."""
-    before = owed.actor
-    if owed.step in _REMOVALS or before.deletion is not None:
+    """Whether a step is no longer owed because its object was deleted or its spec was edited in the meantime.
+
+    The answer is False if the object was already being deleted when the step was owed, or if the step itself removes
+    the object. The object's disappearance is then the operator's work.
+    """
+    actor_before = owed.actor
+    if owed.step in _REMOVAL_STEPS or actor_before.deletion is not None:
         return False
-    objects = () if family is None else (family.owner, *family.list_clusters())
-    actor = next((found for found in objects if found is not None and found.id == before.id), None)
-    return actor is None or actor.deletion is not None or actor.generation != before.generation
+    if family is None:
+        return True
+    for present in (family.owner, *family.list_clusters()):
+        if present is not None and present.id == actor_before.id:
+            return present.deletion is not None or present.generation != actor_before.generation
+    return True
 
 
 def _count_pods(owed: Owed) -> int:
-    """Return the number of Pods that a request is about; a start is about all."""
+    """Return the number of Pods that a request is about, as far as this step shows it.
+
+    For a step in the start of a RayCluster, that is all Pods of the RayCluster, including those that already exist.
+    For any other step, such as a scale-up, it is the number of Pods that the step has yet to create or delete.
+    """
     is_start = owed.category is Category.START and owed.kind is not RequestKind.SCALE_UP
-    return count_wanted_pods(owed.actor) if is_start and owed.actor.kind == "RayCluster" else owed.pod_count
-
-
-def _find_key_time(subject: ObjectChange, owed: Owed, clusters: Iterable[ObjectChange]) -> float | None:
-    """Return the time of the write that asked for a request; for a repair, that of the last status before it."""
-    is_start = owed.category is Category.START and owed.kind is not RequestKind.SCALE_UP
-    if is_start and _is_first_start(subject, clusters):
-        return subject.created_at  # however often the spec changes meanwhile
-    if subject.deletion is not None and not is_start:
-        return subject.deletion.since
-    if owed.category is Category.REPAIR:
-        return get_details(subject).status_written_at
-    return get_spec_time(subject)
-
-
-def _is_first_start(subject: ObjectChange, clusters: Iterable[ObjectChange]) -> bool:
-    """Whether an object's creation has asked for its start, and no later change of its spec."""
-    if subject.kind == "RayJob":  # one that is resumed gets a new RayCluster
-        is_edited = any((cluster.created_at or math.inf) < (get_spec_time(subject) or 0.0) for cluster in clusters)
-        return is_edited and subject.state in UNSUBMITTED_STATES
-    if subject.kind == "RayService":
-        return all(get_details(cluster).reached_at is None for cluster in clusters)
-    return not subject.state
+    if is_start and owed.actor.kind == "RayCluster":
+        return count_wanted_pods(owed.actor)
+    return owed.pod_count

@@ -1,8 +1,12 @@
-"""What the operator's log shows of its work; times are Unix seconds.
+"""Keeps the last few reconciles of each object, as the operator's log shows them.
 
-Objects show that a step is missing, but not why. The log tells an object that was never reconciled from one whose
-reconcile failed or did nothing. That takes only begin, end and outcome of a key's last reconciles, so the lines
-themselves are not kept.
+The objects show that an operator step is missing, but not why. The log distinguishes an object that was never
+reconciled from an object whose reconcile failed, or did nothing. That takes only the begin, the end and the outcome of
+the last reconciles, so the lines themselves are not kept.
+
+For example, the log has a line about the RayCluster "a" at 11.0 s, and an error of the same reconcile at 11.1 s. This
+is kept as one `Reconcile` from 11.0 s to 11.1 s, with the error as its outcome. If the log goes on with other objects
+until 200 s, it also shows that the operator has not tried "a" again. All times are Unix seconds.
 """
 
 import math
@@ -16,12 +20,17 @@ from advisor.delay.reconciles import ReconcileAssembler
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ObjectId
 
-_KEPT_RECONCILES: Final = 3
-"""Two that have finished, which an attribution may need, and one that runs."""
+_MAX_KEPT_RECONCILES: Final = 3
+"""The reconciles of one object that are kept when the log is trimmed: the last two that have finished, which `blame`
+needs, and one that may still be running."""
 
 
 class Reconcile(NamedTuple):
-    """A finished reconcile; ``outcome`` is its error, or the line by which it waited for its cache."""
+    """One finished reconcile, with the Unix times of its begin and end.
+
+    ``outcome`` is the log line with its error or write conflict. Without an error, it is the line which says that the
+    reconcile waited for the operator's cache. It is None if the reconcile logged neither.
+    """
 
     began: float
     ended: float
@@ -29,8 +38,11 @@ class Reconcile(NamedTuple):
 
 
 @dataclass(slots=True)
-class _KeyLog:
-    """The reconciles of one key, as columns; the last one has no end while it runs."""
+class _ObjectLog:
+    """The reconciles of one object in order of time, as parallel columns.
+
+    While the last reconcile is still running, ``ends`` has one entry fewer than the other two columns.
+    """
 
     begins: "array[float]" = field(default_factory=lambda: array("d"))
     ends: "array[float]" = field(default_factory=lambda: array("d"))
@@ -38,62 +50,82 @@ class _KeyLog:
 
 
 class ReconcileLog:
-    """The reconciles of each object. It may be filled ahead of the time that is judged, as from a recording.
+    """The reconciles of each object, from the operator's log.
+
+    A recording adds its whole log before any wait is judged. So each query takes a time, and ignores later reconciles.
 
     Attributes:
-        since: the time of its first line.
-        until: the time of its last line.
-        namespaces: those in which the operator has reconciled anything.
+        since: when the first logged reconcile began; infinite while the log is empty.
+        until: when the latest logged reconcile began; minus infinity while the log is empty.
+        namespaces: the namespaces in which the operator has reconciled any object.
     """
 
     def __init__(self) -> None:
         self._assembler = ReconcileAssembler()
-        self._keys: dict[tuple[str, str, str], _KeyLog] = {}
-        self.since, self.until = math.inf, -math.inf
+        self._objects: dict[tuple[str, str, str], _ObjectLog] = {}  # by controller, namespace and name
+        self.since = math.inf
+        self.until = -math.inf
         self.namespaces = RecentNamespaces()
 
     def add(self, record: LogRecord) -> None:
-        """Add a record, in the order of the log."""
+        """Add the next line of the log. A line that is not about any object is ignored.
+
+        If a reconcile has logged no end, it ends when the next reconcile of the same object begins.
+        """
         if not record.name:
             return
         reconcile = self._assembler.add(record)
         if record.subject is Subject.LINE and not reconcile.is_new:
-            return
-        log = self._keys.get(reconcile.key)
+            return  # an ordinary line in the middle of a reconcile shows neither its begin, its end nor its outcome
+        log = self._objects.get(reconcile.key)
         if log is None:
-            log = self._keys[reconcile.key] = _KeyLog()
+            log = _ObjectLog()
+            self._objects[reconcile.key] = log
         if reconcile.is_new or not log.begins:
             self.namespaces.add(record.namespace)
-            if len(log.ends) < len(log.begins):
+            is_previous_running = len(log.ends) < len(log.begins)
+            if is_previous_running:
                 log.ends.append(record.time)
             log.begins.append(reconcile.began)
             log.outcomes.append(None)
-            self.since, self.until = min(self.since, record.time), record.time
+            self.since = min(self.since, record.time)
+            self.until = record.time
         log.outcomes[-1] = reconcile.error or reconcile.expectation
         if reconcile.has_ended and len(log.ends) < len(log.begins):
             log.ends.append(record.time)
 
     def list_last(self, subject: ObjectId, now: float) -> list[Reconcile]:
-        """Return an object's last two reconciles that had finished at a time, the later one first."""
-        log = self._find(subject)
+        """Return the last two reconciles of an object that had finished by ``now``, the later one first.
+
+        The list is shorter, or empty, if the log has fewer finished reconciles of the object.
+        """
+        log = self._get_object_log(subject)
         if log is None:
             return []
-        count = bisect_right(log.ends, now)
-        return [Reconcile(log.begins[at], log.ends[at], log.outcomes[at]) for at in (count - 1, count - 2) if at >= 0]
+        finished_count = bisect_right(log.ends, now)
+        indices = (finished_count - 1, finished_count - 2)
+        return [Reconcile(log.begins[index], log.ends[index], log.outcomes[index]) for index in indices if index >= 0]
 
-    def shows_none(self, subject: ObjectId, since: float, now: float) -> bool:
-        """Whether the log covers a time, and no reconcile of an object began in it."""
-        log = self._find(subject)
-        has_begun = log is not None and bisect_right(log.begins, now) > bisect_right(log.begins, since)
-        return self.since <= since < self.until and not has_begun
+    def shows_no_reconcile(self, subject: ObjectId, since: float, until: float) -> bool:
+        """Whether the log proves that no reconcile of an object began after ``since`` and up to ``until``.
+
+        The log proves nothing unless it had begun by ``since`` and goes on after ``since``. So the answer is False for
+        an empty log, and for a log that begins later.
+        """
+        log = self._get_object_log(subject)
+        has_reconcile = log is not None and bisect_right(log.begins, until) > bisect_right(log.begins, since)
+        is_covered = self.since <= since < self.until
+        return is_covered and not has_reconcile
 
     def forget_before(self, time: float) -> None:
-        """Keep only the last reconciles of the keys that have had one since a time."""
+        """Forget the objects whose last reconcile began before ``time``. The rest keep their last three reconciles."""
         self._assembler.forget_before(time)
-        self._keys = {key: log for key, log in self._keys.items() if log.begins[-1] >= time}
-        for log in self._keys.values():
-            count = max(0, len(log.begins) - _KEPT_RECONCILES)
-            del log.begins[:count], log.ends[:count], log.outcomes[:count]
+        self._objects = {key: log for key, log in self._objects.items() if log.begins[-1] >= time}
+        for log in self._objects.values():
+            dropped_count = max(0, len(log.begins) - _MAX_KEPT_RECONCILES)
+            del log.begins[:dropped_count]
+            del log.ends[:dropped_count]
+            del log.outcomes[:dropped_count]
 
-    def _find(self, subject: ObjectId) -> _KeyLog | None:
-        return self._keys.get((subject.kind.lower(), subject.namespace, subject.name))
+    def _get_object_log(self, subject: ObjectId) -> _ObjectLog | None:
+        return self._objects.get((subject.kind.lower(), subject.namespace, subject.name))

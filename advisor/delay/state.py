@@ -1,4 +1,9 @@
-"""The present state of Ray objects and their Pods, in the form in which KubeRay's controllers look at it."""
+"""The types that hold the present state of Ray objects and their Pods, as KubeRay's controllers look at it.
+
+For example, a RayJob whose RayCluster has a head and four workers is one `Family`. The family has the RayJob as its
+owner, and one `Cluster`. That cluster has two `PodGroup` values: the head's group with one Pod, and the worker group
+with four. `families` keeps these values up to date, and `steps` derives from them what the operator has to do next.
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -9,40 +14,57 @@ from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId
 
 ALL_WORKERS: Final = ""
-"""The group of workers in data that does not name their groups."""
+"""The name of the group that gets all worker Pods, if the data does not say to which worker group a Pod belongs."""
 REDIS_CLEANUP: Final = "redis-cleanup"
-"""The role and group of the Pod that empties Redis while a RayCluster is deleted."""
-_GROUP_BY_ROLE: Final = {"head": HEAD_GROUP, REDIS_CLEANUP: REDIS_CLEANUP}
+"""The node type of the Pod that empties Redis while a RayCluster is deleted, and the name of that Pod's group."""
+_GROUP_BY_NODE_TYPE: Final = {"head": HEAD_GROUP, REDIS_CLEANUP: REDIS_CLEANUP}
 _ENDED_PHASES: Final = ("Failed", "Succeeded")
 
 
 @dataclass(slots=True)
 class PodGroup:
-    """The Pods of one group by name; a change of one Pod takes the same time however many there are."""
+    """The Pods of one group of a RayCluster, by name. Updating one Pod takes the same time in a group of any size.
 
-    created: dict[str, float] = field(default_factory=dict)  # all of them, with the Unix time of their creation
+    Attributes:
+        created: every Pod that exists, in any state, with the Unix time of its creation.
+        unready: the Pods that are not ready, as an ordered set.
+        ended: the Pods that have ended for good and that KubeRay has yet to delete, with the Unix time of their end if
+            that is known.
+        terminating: the Pods that have been deleted but are not gone yet, as an ordered set.
+    """
+
+    created: dict[str, float] = field(default_factory=dict)
     unready: dict[str, None] = field(default_factory=dict)
-    ended: dict[str, float | None] = field(default_factory=dict)  # for good, and when; KubeRay has to delete them
+    ended: dict[str, float | None] = field(default_factory=dict)
     terminating: dict[str, None] = field(default_factory=dict)
 
     @property
     def outline(self) -> tuple[int, int, int, bool]:
-        """All that decides a step; most changes of a Pod leave it as it is."""
+        """The numbers of existing, ended and terminating Pods, and whether any Pod is not ready.
+
+        A change of a Pod that leaves these four values as they are cannot alter which step the operator owes.
+        """
         return len(self.created), len(self.ended), len(self.terminating), bool(self.unready)
 
     def is_alive(self, name: str) -> bool:
-        """Whether a Pod exists, and has neither ended nor been deleted."""
+        """Whether a Pod exists, has not ended and is not terminating. The Pod need not be ready."""
         return name in self.created and name not in self.ended and name not in self.terminating
 
     def update(self, pod: ObjectChange) -> None:
-        """Take over the latest version of a Pod."""
+        """Store the latest version of a Pod, or remove the Pod if it is gone.
+
+        A Pod that has ended and is also terminating counts only as terminating, since KubeRay need not delete it again.
+        """
         name = pod.name
-        for names in (self.unready, self.ended, self.terminating):
-            names.pop(name, None)
+        self.unready.pop(name, None)
+        self.ended.pop(name, None)
+        self.terminating.pop(name, None)
         if pod.event == "DELETED":
             self.created.pop(name, None)
             return
-        self.created.setdefault(name, pod.t if pod.event == "ADDED" else pod.created_at or 0.0)
+        if name not in self.created:
+            created_at = pod.t if pod.event == "ADDED" else pod.created_at
+            self.created[name] = 0.0 if created_at is None else created_at
         if not pod.ready:
             self.unready[name] = None
         if pod.deletion is not None:
@@ -53,39 +75,55 @@ class PodGroup:
 
 @dataclass(slots=True)
 class Cluster:
-    """A RayCluster and its Pods, which may be seen first: each kind has a watch of its own."""
+    """A RayCluster and its Pods.
+
+    Attributes:
+        latest: the latest version of the RayCluster. Pods and RayClusters have separate watches, so Pods can be known
+            before their RayCluster or after its deletion. This is None then.
+        groups: the Pods, by the name of their group.
+        ready_at: the latest Unix time at which any of the Pods became ready; None if no such time is known.
+        unseen_count: the number of Pods that are assumed to exist although the data lacks them, for example because the
+            data begins in the middle of a watch.
+        scale_up_pod_count: the number of missing Pods that are known to belong to a scale-up. After a failed attempt to
+            create them, the RayCluster's status no longer distinguishes them from lost Pods.
+    """
 
     latest: ObjectChange | None = None
     groups: dict[str, PodGroup] = field(default_factory=dict)
-    ready_at: float | None = None  # when the last of its Pods became ready
-    unseen_count: int = 0  # Pods that exist but are not in the data, because that begins in mid-watch
-    added_count: int = 0  # missing Pods that are known to be a scale-up's; after a failed attempt no status shows that
+    ready_at: float | None = None
+    unseen_count: int = 0
+    scale_up_pod_count: int = 0
 
     @classmethod
     def from_objects(cls, cluster: ObjectChange, pods: Iterable[ObjectChange]) -> "Cluster":
-        """Return a RayCluster with these Pods."""
-        made = cls(cluster)
-        for pod in filter(is_ray_pod, pods):
-            made.update_pod(pod)
-        return made
+        """Return the state of a RayCluster that has these Pods. Other Pods, such as a job's submitter, are ignored."""
+        state = cls(cluster)
+        for pod in pods:
+            if is_ray_pod(pod):
+                state.update_pod(pod)
+        return state
 
     @property
     def pod_count(self) -> int:
-        """The number of its Pods, in any state."""
+        """The number of the RayCluster's Pods in any state, including the Pods that are only assumed to exist."""
         return self.unseen_count + sum(len(group.created) for group in self.groups.values())
 
     @property
     def head_count(self) -> int:
-        """The number of its head Pods, in any state."""
+        """The number of the RayCluster's head Pods, including a head that has failed or is terminating."""
         return len(self.groups[HEAD_GROUP].created) if HEAD_GROUP in self.groups else 0
 
     def get_group(self, pod: ObjectChange) -> PodGroup:
-        """Return the group to which a Pod belongs."""
-        name = _GROUP_BY_ROLE.get(pod.node_type or "") or pod.group or ALL_WORKERS
-        return self.groups.get(name) or self.groups.setdefault(name, PodGroup())
+        """Return the group to which a Pod belongs. If that group does not exist yet, an empty group is added."""
+        name = _GROUP_BY_NODE_TYPE.get(pod.node_type or "") or pod.group or ALL_WORKERS
+        group = self.groups.get(name)
+        if group is None:
+            group = PodGroup()
+            self.groups[name] = group
+        return group
 
     def update_pod(self, pod: ObjectChange) -> None:
-        """Take over the latest version of one of its Pods."""
+        """Store the latest version of one of the RayCluster's Pods, or remove the Pod if it is gone."""
         self.get_group(pod).update(pod)
         if pod.ready and pod.pod_start is not None and pod.pod_start.ready is not None:
             self.ready_at = max(self.ready_at or 0.0, pod.pod_start.ready)
@@ -93,18 +131,30 @@ class Cluster:
 
 @dataclass(slots=True)
 class Family:
-    """The object that a user has created, with its RayClusters by name."""
+    """The Ray object that a user has created, together with its RayClusters.
+
+    Attributes:
+        top: the id of that object: a RayJob, a RayService, or a RayCluster that has no such owner.
+        owner: the latest version of the RayJob or RayService. It is None if the top is a RayCluster, and also if the
+            owner has not been seen yet or is already deleted.
+        clusters: the RayClusters that the top owns, by name. If the top is a RayCluster, it is the only entry.
+        selected: the RayCluster that the owner's status names, if it exists. It need not be among ``clusters``: a
+            RayJob can select another object's RayCluster, and a RayCluster restored from a backup may have no owner.
+    """
 
     top: ObjectId
-    owner: ObjectChange | None = None  # the RayJob or RayService
+    owner: ObjectChange | None = None
     clusters: dict[str, Cluster] = field(default_factory=dict)
-    selected: ObjectChange | None = None  # the RayCluster that the owner names; a selected or restored one is not its
+    selected: ObjectChange | None = None
 
     def list_clusters(self) -> list[ObjectChange]:
-        """Return its RayClusters, also those that are being deleted."""
+        """Return the latest version of each of the family's RayClusters, including those that are being deleted."""
         return [cluster.latest for cluster in self.clusters.values() if cluster.latest is not None]
 
 
 def is_ray_pod(pod: ObjectChange) -> bool:
-    """Whether a Pod is a RayCluster's own, and no submitter."""
-    return bool(pod.cluster) and pod.node_type in (None, "worker", *_GROUP_BY_ROLE)
+    """Whether a Pod is a head, a worker or the Redis clean-up Pod of a RayCluster. A RayJob's submitter Pod is not.
+
+    A Pod that names a RayCluster but has no node type counts as a worker.
+    """
+    return bool(pod.cluster) and pod.node_type in (None, "worker", *_GROUP_BY_NODE_TYPE)

@@ -1,7 +1,12 @@
-"""One function from the present state to the next steps: what is owed, by whom, and since when.
+"""Derives from the present state of Ray objects which steps the operator still owes, and since when.
 
-It follows KubeRay's controllers (ray-project/kuberay, ray-operator/controllers/ray), which also work from the present
-state alone. What differs between releases and installations is in `behaviour`.
+This is a model of KubeRay's controllers (ray-project/kuberay, ray-operator/controllers/ray). Like those controllers, it
+looks only at the present objects, and not at their history. `behaviour` holds what differs between releases and
+installations.
+
+For example, a RayJob is "Initializing", and its new RayCluster has one of its three Pods. The result has two entries.
+The RayJob's step is WAIT, because the RayJob cannot go on until its RayCluster is ready. The RayCluster's step is
+CREATE_PODS, for two Pods. Both entries belong to the same request, which is the start of the RayJob.
 """
 
 from advisor.delay.state import Family
@@ -15,11 +20,16 @@ __all__ = ["Behaviour", "OperatorStep", "Owed", "list_owed"]
 
 
 def list_owed(family: Family, behaviour: Behaviour) -> list[Owed]:
-    """Return the next steps of a Ray object and its RayClusters, in the order in which KubeRay takes them."""
+    """Return the next steps of a Ray object and its RayClusters: first those of the RayJob or RayService, if any.
+
+    The list may include steps whose deadline or TTL is still in the future. It is empty if nothing is left to do, or if
+    the operator does not watch the namespace. An object whose spec.managedBy names another controller has no steps.
+    """
     if behaviour.namespaces and family.top.namespace not in behaviour.namespaces:
         return []
     owed: list[Owed] = []
-    if (owner := family.owner) is not None and not get_details(owner).other_manager:
+    owner = family.owner
+    if owner is not None and not get_details(owner).other_manager:
         list_steps = list_job_steps if owner.kind == "RayJob" else list_service_steps
         owed += list_steps(owner, family, behaviour)
     for cluster in family.clusters.values():

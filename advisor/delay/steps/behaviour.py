@@ -1,8 +1,13 @@
-"""What differs between KubeRay's releases and installations, as far as it decides a step."""
+"""Holds what differs between KubeRay's releases and installations, as far as it decides which steps the operator owes.
+
+For example, the RayCluster of a running RayJob loses its head Pod. KubeRay 1.4 creates a new head, and KubeRay 1.5 does
+not. So `Behaviour.replaces_job_head` is True for 1.4.2, and False for 1.5.1. If the release is unknown, the field is
+None. The step is then marked as uncertain, so that the operator is not blamed merely for not taking it.
+"""
 
 import re
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 from advisor.knowledge.command_line import flag_values, without_program
 from advisor.knowledge.versions import parse_release
@@ -12,58 +17,109 @@ _RANDOM_DELETE: Final = "ENABLE_RANDOM_POD_DELETE"
 _JOB_DELETE: Final = "DELETE_RAYJOB_CR_AFTER_JOB_FINISHES"
 _REDIS_CLEANUP: Final = "ENABLE_GCS_FT_REDIS_CLEANUP"
 SWITCHES: Final = {_RANDOM_DELETE: False, _JOB_DELETE: False, _REDIS_CLEANUP: True}
-"""The operator's environment variables that decide a step, with their defaults."""
-_NAMESPACES: Final = re.compile(r"[a-z0-9,-]*")
-"""Anything else is a variable, or was anonymised."""
+"""The environment variables of the operator that change which steps it takes, each with its default in KubeRay."""
+_NAMESPACE_LIST: Final = re.compile(r"[a-z0-9,-]*")
+"""A value of --watch-namespace that is a plain list of namespaces. Any other value, such as "$(NAMESPACE)" or an
+anonymised name, does not show which namespaces the operator watches."""
 
-_RELEASES: Final = (
-    # first series, replaces_job_head, acknowledges_updates, resumes_without_field, deletes_selecting_jobs
-    ((1, 8), True, True, True, True),
-    ((1, 6), True, True, False, False),  # an annotation marks the heads that are not replaced
-    ((1, 5), False, True, False, False),
-    ((1, 3), True, True, False, False),  # conditions carry the observed generation, and keep a suspension
-    ((0, 0), True, False, True, False),
-)
+
+class _ReleaseTraits(NamedTuple):
+    """The fields of `Behaviour` that depend only on KubeRay's release. All are None for an unknown release."""
+
+    replaces_job_head: bool | None = None
+    acknowledges_updates: bool | None = None
+    resumes_without_field: bool | None = None
+    deletes_selecting_jobs: bool | None = None
+
+
+_TRAITS_FROM_RELEASE: Final = {
+    (1, 8): _ReleaseTraits(
+        replaces_job_head=True, acknowledges_updates=True, resumes_without_field=True, deletes_selecting_jobs=True
+    ),
+    # From 1.6 on, KubeRay replaces a RayJob's head again, unless an annotation on the RayCluster forbids that.
+    (1, 6): _ReleaseTraits(
+        replaces_job_head=True, acknowledges_updates=True, resumes_without_field=False, deletes_selecting_jobs=False
+    ),
+    (1, 5): _ReleaseTraits(
+        replaces_job_head=False, acknowledges_updates=True, resumes_without_field=False, deletes_selecting_jobs=False
+    ),
+    # From 1.3 on, conditions carry the observed generation, and a condition keeps a RayCluster suspended.
+    (1, 3): _ReleaseTraits(
+        replaces_job_head=True, acknowledges_updates=True, resumes_without_field=False, deletes_selecting_jobs=False
+    ),
+    (0, 0): _ReleaseTraits(
+        replaces_job_head=True, acknowledges_updates=False, resumes_without_field=True, deletes_selecting_jobs=False
+    ),
+}
+"""Each entry applies from its major and minor version up to the next newer entry, so 1.7 has the traits of (1, 6). The
+newest entry has to come first."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Behaviour:
-    """What one operator does; None where that is not known."""
+    """What one installation of the operator does. A field is None if its value is not known.
 
-    namespaces: frozenset[str] | None = frozenset()  # that it watches; empty for all that are in the data
-    replaces_job_head: bool | None = None  # after the RayCluster of a RayJob has been ready
-    acknowledges_updates: bool | None = None  # writes a RayService's status after every change of its spec
-    resumes_without_field: bool | None = None  # a RayCluster whose spec.suspend is removed, and not set to false
-    deletes_selecting_jobs: bool | None = None  # applies deletion rules to a RayJob with spec.clusterSelector
-    deletes_surplus: bool | None = None  # of a RayCluster that has an autoscaler
-    deletes_finished_jobs: bool | None = None  # the RayJob itself, and not only its RayCluster
+    Attributes:
+        namespaces: the namespaces that the operator watches. An empty set means all namespaces that are in the data.
+        replaces_job_head: it replaces the lost head Pod of a RayJob's RayCluster that has been ready.
+        acknowledges_updates: it writes a RayService's status after each change of the RayService's spec.
+        resumes_without_field: it resumes a RayCluster whose spec.suspend is removed, instead of being set to false.
+        deletes_selecting_jobs: it applies the deletion rules to a finished RayJob that has spec.clusterSelector.
+        deletes_surplus: it deletes surplus worker Pods of its own choice, even if the RayCluster has an autoscaler.
+        deletes_finished_jobs: with shutdownAfterJobFinishes, it deletes the RayJob itself, and not only its RayCluster.
+        cleans_up_redis: it empties Redis when a RayCluster with GCS fault tolerance is deleted.
+    """
+
+    namespaces: frozenset[str] | None = frozenset()
+    replaces_job_head: bool | None = None
+    acknowledges_updates: bool | None = None
+    resumes_without_field: bool | None = None
+    deletes_selecting_jobs: bool | None = None
+    deletes_surplus: bool | None = None
+    deletes_finished_jobs: bool | None = None
     cleans_up_redis: bool | None = None
 
     @classmethod
     def from_setup(cls, setup: Setup) -> "Behaviour":
-        """Return the behaviour of an operator with this release, command line and environment."""
-        release = parse_release(setup.version or "")
-        rows = (row[1:] for row in _RELEASES if release is not None and release[:2] >= row[0])
-        replaces_job_head, acknowledges_updates, resumes_without_field, deletes_selecting_jobs = next(rows, (None,) * 4)
+        """Return the behaviour of an operator with this release, command line and environment.
+
+        A field is None if the release, or the environment variable that decides the field, is not known.
+        """
+        traits = _find_release_traits(setup.version or "")
         switches = setup.switches or {}
         return cls(
             namespaces=_find_namespaces(setup),
-            replaces_job_head=replaces_job_head,
-            acknowledges_updates=acknowledges_updates,
-            resumes_without_field=resumes_without_field,
-            deletes_selecting_jobs=deletes_selecting_jobs,
+            replaces_job_head=traits.replaces_job_head,
+            acknowledges_updates=traits.acknowledges_updates,
+            resumes_without_field=traits.resumes_without_field,
+            deletes_selecting_jobs=traits.deletes_selecting_jobs,
             deletes_surplus=switches.get(_RANDOM_DELETE),
             deletes_finished_jobs=switches.get(_JOB_DELETE),
             cleans_up_redis=switches.get(_REDIS_CLEANUP),
         )
 
 
+def _find_release_traits(version: str) -> _ReleaseTraits:
+    """Return the traits of a KubeRay version such as "1.7.0". If the text names no release, every trait is None."""
+    release = parse_release(version)
+    if release is not None:
+        for first_release, traits in _TRAITS_FROM_RELEASE.items():
+            if release[:2] >= first_release:
+                return traits
+    return _ReleaseTraits()
+
+
 def _find_namespaces(setup: Setup) -> frozenset[str] | None:
+    """Return the namespaces that the operator watches; an empty set for all in the data, and None if that is unknown.
+
+    They are unknown if the operator has a configuration file that was not read, since KubeRay then ignores the flag
+    --watch-namespace. They are also unknown if the value of that flag is a variable, or was anonymised.
+    """
     if setup.configuration is not None:
-        return frozenset()  # the file was read, and only the namespaces in it were recorded
+        # The configuration file was read, and the data was recorded only for the namespaces that the file names.
+        return frozenset()
     flags = flag_values(without_program(setup.args))
     watched = flags.get("watch-namespace", "")
-    # With a configuration file, KubeRay ignores the flag.
-    if flags.get("config") or not _NAMESPACES.fullmatch(watched):
+    if flags.get("config") or not _NAMESPACE_LIST.fullmatch(watched):
         return None
-    return frozenset(filter(None, watched.split(",")))
+    return frozenset(namespace for namespace in watched.split(",") if namespace)

@@ -1,6 +1,19 @@
-"""The next steps of a RayCluster (raycluster_controller.go: rayClusterReconcile, reconcilePods, calculateStatus)."""
+"""Derives the next steps of a RayCluster by comparing the Pods of each group with the spec.
 
-from collections.abc import Iterable, Iterator, Sequence
+This follows rayClusterReconcile, reconcilePods and calculateStatus in KubeRay's raycluster_controller.go. The
+differences are divided among up to three requests, which are timed separately:
+
+- Pods that the spec has gained since the last status are a *scale-up*.
+- Other missing or failed Pods belong to the *start* while the RayCluster is not ready, and are a *repair* once it is.
+- Pods that the spec no longer wants are a *clean-up*.
+
+For example, a ready RayCluster had four workers, and its status still says four. One worker Pod has been lost, and the
+spec now asks for six. Three Pods are missing: two are owed to a scale-up, and one to a repair.
+
+In this module, ``latest`` is the latest version of the RayCluster object, and ``cluster`` holds its Pods.
+"""
+
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from advisor.delay.state import ALL_WORKERS, REDIS_CLEANUP, Cluster, PodGroup
@@ -16,180 +29,322 @@ SUSPEND_REMOVED: Final = "spec.suspend was removed, and the condition RayCluster
 
 
 class _Difference(NamedTuple):
-    """How the Pods of a group differ from its spec. KubeRay counts a Pod until it is gone."""
+    """How the Pods of one group differ from the group's spec.
 
-    missing: int
-    ended: int
+    Attributes:
+        missing_count: the Pods that have to be created. KubeRay counts a failed or terminating Pod until it is gone, so
+            such a Pod is not missing yet.
+        ended_count: the Pods that have ended for good, and that KubeRay has to delete.
+        ended_at: the Unix time at which one of those Pods ended, the one that was reported last; None if unknown.
+        unwanted_count: the live Pods that the autoscaler has named for deletion; in a suspended group, all live Pods.
+        surplus_count: the live Pods beyond the spec's number that remain after the unwanted Pods are gone.
+        terminating_pod: the name of one terminating Pod; "" if there is none.
+        awaits_termination: the group has too few live Pods, and a terminating Pod has to go before it is replaced.
+    """
+
+    missing_count: int
+    ended_count: int
     ended_at: float | None
-    unwanted: int  # named by the autoscaler, or of a suspended group
-    surplus: int  # besides those
+    unwanted_count: int
+    surplus_count: int
     terminating_pod: str
-    awaits_termination: bool  # before a Pod is replaced
+    awaits_termination: bool
 
 
 def list_cluster_steps(latest: ObjectChange, cluster: Cluster, top: ObjectId, behaviour: Behaviour) -> Iterator[Owed]:
-    """Yield the next steps of a RayCluster; its start is a part of the start of ``top``."""
+    """Yield the next steps of a RayCluster; nothing if it is ready and has the Pods that its spec asks for.
+
+    A RayCluster that is being deleted needs the operator only if Redis has to be cleaned up. A suspended RayCluster
+    needs its remaining Pods deleted. The steps of the RayCluster's start count for the start of ``top``, which is the
+    RayJob or RayService that owns the RayCluster, or else the RayCluster itself.
+    """
+    deletion = latest.deletion
     is_suspending = any(statement.about == "RayClusterSuspending" for statement in latest.statements)
     is_suspended = latest.details.is_suspended if latest.details else latest.state == "suspended"
-    if latest.deletion is not None:
-        if _REDIS_FINALIZER in latest.deletion.message and behaviour.cleans_up_redis is not False:
-            yield _find_redis_step(latest, cluster, latest.deletion.since)
+    if deletion is not None:
+        if _REDIS_FINALIZER in deletion.message and behaviour.cleans_up_redis is not False:
+            yield _find_redis_step(latest, cluster, deletion.since)
     elif is_suspended:
-        yield from _list_removal(latest, cluster, get_spec_time(latest))
-    elif is_suspending and cluster.pod_count:  # KubeRay finishes a suspension that was taken back
-        yield from _list_removal(latest, cluster, None)
+        yield from _list_pod_removal(latest, cluster, get_spec_time(latest))
+    elif is_suspending and cluster.pod_count:
+        # The user has taken the suspension back while it was under way. KubeRay still deletes all Pods first.
+        yield from _list_pod_removal(latest, cluster, None)
     elif stays_suspended(latest, behaviour):
         yield owe_start(OperatorStep.WAIT, top, latest)._replace(mistake=SUSPEND_REMOVED)
-    elif (is_scaled := is_scaled_by_operator(latest, cluster, behaviour)) is not False:
-        differences = _compare_groups(latest, cluster)
-        steps = (*_list_growth(latest, cluster, top, differences), *_list_shrinking(latest, differences, behaviour))
-        # Without the spec, only the status says how many Pods are wanted, and that follows the operator's work.
-        is_certain = is_scaled and (latest.details or latest.state != "ready")
-        yield from steps if is_certain else (step._replace(is_certain=False) for step in steps)
+    else:
+        yield from _list_scaling(latest, cluster, top, behaviour)
 
 
 def stays_suspended(latest: ObjectChange, behaviour: Behaviour) -> bool:
-    """Whether KubeRay waits for ``suspend: false`` in a RayCluster from which that field was removed."""
+    """Whether a RayCluster stays suspended because spec.suspend was removed, instead of being set to false.
+
+    KubeRay 1.3 to 1.7 resume a RayCluster only on ``suspend: false``. For an unknown release, the answer is False.
+    """
     return get_details(latest).is_suspend_removed and behaviour.resumes_without_field is False
 
 
 def is_scaled_by_operator(latest: ObjectChange, cluster: Cluster, behaviour: Behaviour) -> bool | None:
-    """Whether KubeRay goes on to the workers: not with two heads, nor without one that it does not replace."""
+    """Whether KubeRay still creates and deletes a RayCluster's Pods; None if that depends on its unknown release.
+
+    KubeRay looks at the head first, and goes on to the workers only if there is exactly one head Pod, or if it creates
+    the missing head. It does not replace the head of a RayCluster that has been ready if an annotation forbids that.
+    Some releases also do not replace it if a RayJob owns the RayCluster.
+    """
+    head_count = cluster.head_count
+    if head_count:
+        return head_count == 1
     details = get_details(latest)
-    if cluster.head_count:
-        return cluster.head_count == 1
-    if details.reached_at is None or latest.state == "suspended" or cluster.unseen_count:
+    needs_first_head = details.reached_at is None or latest.state == "suspended"
+    may_have_unseen_head = cluster.unseen_count != 0
+    if needs_first_head or may_have_unseen_head:
         return True
     if details.is_head_final:
         return False
-    return behaviour.replaces_job_head if (latest.owner or "").startswith("RayJob/") else True
+    is_owned_by_job = (latest.owner or "").startswith("RayJob/")
+    return behaviour.replaces_job_head if is_owned_by_job else True
 
 
 def count_wanted_pods(latest: ObjectChange) -> int:
-    """Return the number of Pods that a RayCluster should have unless it is suspended, with its head."""
-    workers = get_details(latest).workers
-    return 1 + ((latest.desired or 0) if workers is None else workers)
+    """Return the number of Pods, including the head, that a RayCluster should have when it is not suspended.
+
+    The number of workers comes from the spec. If the data lacks the spec, it comes from the status, or else is 0.
+    """
+    worker_count = get_details(latest).workers
+    if worker_count is None:
+        worker_count = latest.desired or 0
+    return 1 + worker_count
 
 
-def _list_removal(latest: ObjectChange, cluster: Cluster, due_at: float | None) -> Iterator[Owed]:
-    if count := sum(len(group.created) - len(group.terminating) for group in cluster.groups.values()):
-        yield owe_cleanup(OperatorStep.DELETE_PODS, latest, due_at)._replace(pod_count=count)
+def _list_scaling(latest: ObjectChange, cluster: Cluster, top: ObjectId, behaviour: Behaviour) -> Sequence[Owed]:
+    """Return the steps that bring the Pods of an active RayCluster in line with its spec.
+
+    There are none if KubeRay does not scale this RayCluster, for example because it has two heads. The steps are marked
+    as uncertain if that depends on an unknown release, or if the data lacks the spec of a ready RayCluster.
+    """
+    is_scaled = is_scaled_by_operator(latest, cluster, behaviour)
+    if is_scaled is False:
+        return ()
+    differences = _compare_groups(latest, cluster)
+    steps = (*_list_growth(latest, cluster, top, differences), *_list_shrinking(latest, differences, behaviour))
+    # Without the spec, only the status says how many Pods are wanted. But the status is written after the operator has
+    # acted. So during a scale-down, for example, the Pods that the operator has just deleted would seem to be missing.
+    is_size_known = bool(latest.details) or latest.state != "ready"
+    if is_scaled and is_size_known:
+        return steps
+    return [step._replace(is_certain=False) for step in steps]
+
+
+def _list_pod_removal(latest: ObjectChange, cluster: Cluster, due_at: float | None) -> Iterator[Owed]:
+    """Yield the step that deletes all Pods of a RayCluster; nothing if every Pod is already terminating or gone."""
+    pod_count = sum(len(group.created) - len(group.terminating) for group in cluster.groups.values())
+    if pod_count:
+        yield owe_cleanup(OperatorStep.DELETE_PODS, latest, due_at)._replace(pod_count=pod_count)
 
 
 def _find_redis_step(latest: ObjectChange, cluster: Cluster, deleted_at: float | None) -> Owed:
-    """Return the step of a deletion: KubeRay removes the Pods, runs a Job, and removes its finalizer after that."""
-    cleanup = cluster.groups.get(REDIS_CLEANUP)
-    if cleanup is not None and cleanup.created:
-        return owe_cleanup(OperatorStep.CLEAN_UP_REDIS if cleanup.ended else OperatorStep.WAIT, latest)
-    following = owe_cleanup(OperatorStep.WAIT if cluster.head_count else OperatorStep.CLEAN_UP_REDIS, latest)
-    return next(_list_removal(latest, cluster, deleted_at), following)
+    """Return the next step in the deletion of a RayCluster whose data in Redis has to be cleaned up.
+
+    KubeRay deletes the Pods (DELETE_PODS), and waits until the head is gone (WAIT). Then it creates a Job that empties
+    Redis (CLEAN_UP_REDIS), and waits for that Job's Pod (WAIT). Once that Pod has ended, KubeRay removes its finalizer
+    (CLEAN_UP_REDIS again).
+    """
+    cleanup_pods = cluster.groups.get(REDIS_CLEANUP)
+    if cleanup_pods is not None and cleanup_pods.created:
+        return owe_cleanup(OperatorStep.CLEAN_UP_REDIS if cleanup_pods.ended else OperatorStep.WAIT, latest)
+    removal = next(_list_pod_removal(latest, cluster, deleted_at), None)
+    if removal is not None:
+        return removal
+    return owe_cleanup(OperatorStep.WAIT if cluster.head_count else OperatorStep.CLEAN_UP_REDIS, latest)
 
 
 def _compare_groups(latest: ObjectChange, cluster: Cluster) -> list[_Difference]:
-    """Compare each group with its spec; all Pods as one group, if the data does not distinguish them."""
-    scaling, groups = get_details(latest).scaling, cluster.groups
+    """Return for each group of a RayCluster how its Pods differ from its spec.
+
+    If the data lacks the spec's groups, the group of a worker Pod, or some of the Pods, the groups cannot be compared
+    separately. The list then has a single entry, which compares all Pods together with the RayCluster's total size.
+    """
+    scaling = get_details(latest).scaling
+    groups = cluster.groups
     if scaling is not None and ALL_WORKERS not in groups and not cluster.unseen_count:
-        named = ((spec, spec.name if place else HEAD_GROUP) for place, spec in enumerate(scaling.groups))
-        return [_compare(spec, [groups[name]] if name in groups else []) for spec, name in named]
-    to_delete = tuple(name for spec in scaling.groups for name in spec.to_delete) if scaling else ()
-    whole = NodeGroup(name=ALL_WORKERS, pods=count_wanted_pods(latest) - cluster.unseen_count, to_delete=to_delete)
-    return [_compare(whole, list(groups.values()))]
+        differences = []
+        for index, spec in enumerate(scaling.groups):
+            group = groups.get(HEAD_GROUP if index == 0 else spec.name)
+            differences.append(_compare(spec, [] if group is None else [group]))
+        return differences
+    to_delete = () if scaling is None else tuple(name for spec in scaling.groups for name in spec.to_delete)
+    whole_spec = NodeGroup(name=ALL_WORKERS, pods=count_wanted_pods(latest) - cluster.unseen_count, to_delete=to_delete)
+    return [_compare(whole_spec, list(groups.values()))]
 
 
 def _compare(spec: NodeGroup, groups: Sequence[PodGroup]) -> _Difference:
-    count = ended = terminating = named = 0
-    ended_at, terminating_pod = None, ""
+    """Return how the Pods of ``groups``, taken together, differ from one spec.
+
+    If the spec asks for three Pods, and one Pod runs while another has failed, then one Pod is missing and one has
+    ended. The failed Pod becomes missing only when it is gone.
+    """
+    existing_count = 0
+    ended_count = 0
+    terminating_count = 0
+    named_count = 0  # the live Pods that the autoscaler has listed in workersToDelete
+    ended_at = None
+    terminating_pod = ""
     for group in groups:
-        count += len(group.created)
-        ended += len(group.ended)
-        terminating += len(group.terminating)
-        named += sum(map(group.is_alive, spec.to_delete))
-        ended_at = next(reversed(group.ended.values()), ended_at)
-        terminating_pod = next(reversed(group.terminating), terminating_pod)
-    alive = count - ended - terminating
-    unwanted = alive if spec.is_suspended else named
+        existing_count += len(group.created)
+        ended_count += len(group.ended)
+        terminating_count += len(group.terminating)
+        for name in spec.to_delete:
+            if group.is_alive(name):
+                named_count += 1
+        if group.ended:
+            ended_at = next(reversed(group.ended.values()))
+        if group.terminating:
+            terminating_pod = next(reversed(group.terminating))
+    alive_count = existing_count - ended_count - terminating_count
+    unwanted_count = alive_count if spec.is_suspended else named_count
     return _Difference(
-        missing=max(0, spec.pods - count),
-        ended=ended,
+        missing_count=max(0, spec.pods - existing_count),
+        ended_count=ended_count,
         ended_at=ended_at,
-        unwanted=unwanted,
-        surplus=max(0, alive - unwanted - max(0, spec.pods)),
+        unwanted_count=unwanted_count,
+        surplus_count=max(0, alive_count - unwanted_count - max(0, spec.pods)),
         terminating_pod=terminating_pod,
-        awaits_termination=bool(terminating) and alive < spec.pods,
+        awaits_termination=terminating_count > 0 and alive_count < spec.pods,
     )
 
 
-def _find_terminating_pod(differences: Iterable[_Difference]) -> str:
-    """Return a terminating Pod if each of the groups has one; KubeRay scales each group by itself."""
+def _find_terminating_pod(differences: Sequence[_Difference]) -> str:
+    """Return the name of one terminating Pod if every one of these groups has such a Pod; otherwise "".
+
+    KubeRay scales each group by itself. So if one group has no terminating Pod, the operator can go on with that group.
+    """
+    # A group without a terminating Pod has the name "", which sorts before all others.
     return min((difference.terminating_pod for difference in differences), default="")
 
 
 def _list_growth(
     latest: ObjectChange, cluster: Cluster, top: ObjectId, differences: Sequence[_Difference]
 ) -> Iterator[Owed]:
-    """Yield the step of a scale-up, and that of the start or, once the RayCluster has been ready, of a repair."""
+    """Yield up to two steps that get a RayCluster its Pods: that of a scale-up, and that of its start or repair.
+
+    The second step belongs to the start of ``top`` while the RayCluster is not ready, and to a repair once it is. It is
+    the first of these that applies: delete the failed Pods, create the missing Pods, report the RayCluster as ready, or
+    wait for the Pods. Nothing is yielded for a ready RayCluster that lacks no Pod.
+    """
     is_starting = latest.state != "ready"
-    missing, ended = sum(group.missing for group in differences), sum(group.ended for group in differences)
-    awaited = [group for group in differences if group.awaits_termination]
-    if not (is_starting or missing or ended or awaited):
+    missing_count = sum(group.missing_count for group in differences)
+    ended_count = sum(group.ended_count for group in differences)
+    awaiting_groups = [group for group in differences if group.awaits_termination]
+    if not (is_starting or missing_count or ended_count or awaiting_groups):
         return
-    repair = Owed(OperatorStep.WAIT, RequestKind.SCALE_UP, Category.REPAIR, latest.id, latest)
-    own = owe_start(OperatorStep.WAIT, top, latest, get_spec_time(latest)) if is_starting else repair
-    pod = _find_terminating_pod(group for group in differences if group.missing or group.ended)
-    if not pod and cluster.head_count:  # with the upgrade strategy Recreate, all groups wait for the old head
-        pod = next(iter(cluster.groups[HEAD_GROUP].terminating), "")
-    if added := _count_added(latest, cluster, differences, missing):
-        scale_up = repair._replace(step=OperatorStep.CREATE_PODS, category=Category.START, due_at=get_spec_time(latest))
-        yield scale_up._replace(pod_count=added, terminating_pod=pod)
-    if ended:
-        due_at = min(filter(None, (group.ended_at for group in differences)), default=None)
-        count = ended + missing - added
-        yield own._replace(step=OperatorStep.DELETE_FAILED_PODS, due_at=due_at, pod_count=count, terminating_pod=pod)
-    elif missing > added or not (latest.details or _has_status(latest)):
-        # Once a reconcile has succeeded, a Pod that is missing was lost, and no object says when.
-        due_at = None if _has_status(latest) and latest.state != "suspended" else own.due_at
-        yield own._replace(step=OperatorStep.CREATE_PODS, due_at=due_at, pod_count=missing - added, terminating_pod=pod)
-    elif is_starting and _has_all_ready(latest, cluster):
-        yield own._replace(
-            step=OperatorStep.REPORT_READY, due_at=cluster.ready_at and max(cluster.ready_at, own.due_at or 0.0)
+
+    # The steps below are copies of this waiting step, each with its own details.
+    if is_starting:
+        waiting = owe_start(OperatorStep.WAIT, top, latest, get_spec_time(latest))
+    else:
+        waiting = Owed(OperatorStep.WAIT, RequestKind.SCALE_UP, Category.REPAIR, latest.id, latest)
+    blocking_pod = _find_terminating_pod([group for group in differences if group.missing_count or group.ended_count])
+    if not blocking_pod and cluster.head_count:
+        # With the upgrade strategy Recreate, all groups wait until the old head is gone.
+        blocking_pod = next(iter(cluster.groups[HEAD_GROUP].terminating), "")
+
+    scale_up_count = _count_scale_up_pods(latest, cluster, differences, missing_count)
+    if scale_up_count:
+        yield Owed(
+            OperatorStep.CREATE_PODS,
+            RequestKind.SCALE_UP,
+            Category.START,
+            subject=latest.id,
+            actor=latest,
+            due_at=get_spec_time(latest),
+            pod_count=scale_up_count,
+            terminating_pod=blocking_pod,
         )
-    elif is_starting or (awaited and not added):
-        yield own._replace(terminating_pod=_find_terminating_pod(awaited))
+
+    other_missing_count = missing_count - scale_up_count
+    # With neither a spec nor a status in the data, the number of workers is unknown, so more Pods may still be owed.
+    is_size_unknown = not latest.details and not _has_status(latest)
+    if ended_count:
+        yield waiting._replace(
+            step=OperatorStep.DELETE_FAILED_PODS,
+            due_at=min((group.ended_at for group in differences if group.ended_at), default=None),
+            pod_count=ended_count + other_missing_count,
+            terminating_pod=blocking_pod,
+        )
+    elif other_missing_count > 0 or is_size_unknown:
+        # A status shows that a reconcile has already created the Pods. So unless the RayCluster is being resumed, a
+        # missing Pod was lost afterwards, and no object says when.
+        were_pods_lost = _has_status(latest) and latest.state != "suspended"
+        yield waiting._replace(
+            step=OperatorStep.CREATE_PODS,
+            due_at=None if were_pods_lost else waiting.due_at,
+            pod_count=other_missing_count,
+            terminating_pod=blocking_pod,
+        )
+    elif is_starting and _has_all_pods_ready(latest, cluster):
+        due_at = max(cluster.ready_at, waiting.due_at or 0.0) if cluster.ready_at else cluster.ready_at
+        yield waiting._replace(step=OperatorStep.REPORT_READY, due_at=due_at)
+    elif is_starting or (awaiting_groups and not scale_up_count):
+        yield waiting._replace(terminating_pod=_find_terminating_pod(awaiting_groups))
 
 
 def _has_status(latest: ObjectChange) -> bool:
+    """Whether the operator has written a RayCluster's status: its size, its observed generation or the state ready."""
     return latest.desired is not None or latest.observed is not None or latest.state == "ready"
 
 
-def _count_added(latest: ObjectChange, cluster: Cluster, differences: Sequence[_Difference], missing: int) -> int:
-    """Return how many of the missing Pods are a scale-up: the spec has them, and the status does not yet."""
-    if not missing or not _has_status(latest) or latest.state == "suspended":
+def _count_scale_up_pods(
+    latest: ObjectChange, cluster: Cluster, differences: Sequence[_Difference], missing_count: int
+) -> int:
+    """Return how many of a RayCluster's missing Pods belong to a scale-up: the spec has them, but the status not yet.
+
+    If the spec asks for six workers, the status says four, and three Pods are missing, the result is 2. The result is 0
+    for a RayCluster that has no status yet, or that is being resumed. It is also 0 if the RayCluster is not ready and
+    lacks other Pods too, because its start then simply waits for the new Pods as well.
+    """
+    if not missing_count or not _has_status(latest) or latest.state == "suspended":
         return 0
-    added = count_wanted_pods(latest) - 1 - (latest.desired or 0)
-    if latest.observed != latest.generation:  # one group may have grown while another has shrunk
-        added += sum(group.unwanted + group.surplus for group in differences)
-    added = min(missing, max(added, cluster.added_count))
-    # A start that still waits for its own Pods now waits for these too.
-    return added if latest.state == "ready" or added == missing else 0
+    wanted_worker_count = count_wanted_pods(latest) - 1
+    added_count = wanted_worker_count - (latest.desired or 0)
+    if latest.observed != latest.generation:
+        # One edit may have grown one group and shrunk another, so that the totals hide the growth.
+        added_count += sum(group.unwanted_count + group.surplus_count for group in differences)
+    added_count = min(missing_count, max(added_count, cluster.scale_up_pod_count))
+    is_part_of_start = latest.state != "ready" and added_count != missing_count
+    return 0 if is_part_of_start else added_count
 
 
-def _has_all_ready(latest: ObjectChange, cluster: Cluster) -> bool:
-    """Whether it has exactly the Pods that it wants, and all are ready."""
-    is_waiting = cluster.unseen_count or any(group.unready or group.terminating for group in cluster.groups.values())
-    return not is_waiting and cluster.pod_count == count_wanted_pods(latest)
+def _has_all_pods_ready(latest: ObjectChange, cluster: Cluster) -> bool:
+    """Whether a RayCluster has exactly as many Pods as it wants, and all are known to be ready and not terminating."""
+    if cluster.unseen_count:
+        return False
+    if any(group.unready or group.terminating for group in cluster.groups.values()):
+        return False
+    return cluster.pod_count == count_wanted_pods(latest)
 
 
 def _list_shrinking(latest: ObjectChange, differences: Sequence[_Difference], behaviour: Behaviour) -> Iterator[Owed]:
-    """Yield the step of a scale-down. By default, KubeRay leaves the choice of Pods to an autoscaler."""
-    larger = [group for group in differences if group.unwanted or group.surplus]
-    if not larger:
+    """Yield the step that deletes the Pods of a scale-down; nothing if the operator has no Pod to delete.
+
+    KubeRay always deletes the Pods that the autoscaler has named, and those of a suspended group. It deletes other
+    surplus Pods only if the RayCluster has no autoscaler, or if ENABLE_RANDOM_POD_DELETE is set. If there are only such
+    surplus Pods, and it is not known whether KubeRay deletes them, the step is marked as uncertain.
+    """
+    oversized_groups = [group for group in differences if group.unwanted_count or group.surplus_count]
+    if not oversized_groups:
         return
     scaling = get_details(latest).scaling
-    deletes_surplus = None if scaling is None else not scaling.has_autoscaler or behaviour.deletes_surplus
-    unwanted = sum(group.unwanted for group in larger)
-    if unwanted or deletes_surplus is not False:
-        owed = owe_cleanup(
-            OperatorStep.DELETE_PODS, latest, get_spec_time(latest), is_certain=bool(unwanted or deletes_surplus)
-        )
-        count = unwanted + sum(group.surplus for group in larger)
-        yield owed._replace(pod_count=count, terminating_pod=_find_terminating_pod(larger))
+    if scaling is None:
+        deletes_surplus = None
+    elif scaling.has_autoscaler:
+        deletes_surplus = behaviour.deletes_surplus
+    else:
+        deletes_surplus = True
+    unwanted_count = sum(group.unwanted_count for group in oversized_groups)
+    if not unwanted_count and deletes_surplus is False:
+        return
+    surplus_count = sum(group.surplus_count for group in oversized_groups)
+    is_certain = bool(unwanted_count or deletes_surplus)
+    owed = owe_cleanup(OperatorStep.DELETE_PODS, latest, get_spec_time(latest), is_certain=is_certain)
+    yield owed._replace(
+        pod_count=unwanted_count + surplus_count, terminating_pod=_find_terminating_pod(oversized_groups)
+    )

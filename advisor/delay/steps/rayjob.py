@@ -1,4 +1,14 @@
-"""The next steps of a RayJob, by its jobDeploymentStatus (rayjob_controller.go: Reconcile)."""
+"""Derives the next steps of a RayJob from its state, which is the field status.jobDeploymentStatus.
+
+This follows Reconcile in KubeRay's rayjob_controller.go. An ordinary RayJob goes through these steps:
+
+    no state                                   INITIALISE
+    Initializing, without a RayCluster         CREATE_CLUSTER
+    Initializing, RayCluster not ready         WAIT (the RayCluster has steps of its own)
+    Initializing, RayCluster ready             SUBMIT_JOB
+    Running                                    nothing
+    Complete at 100 s, with a TTL of 300 s     DELETE_CLUSTER, due at 400 s
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -11,25 +21,31 @@ from advisor.model.reason import FINISHED_STATES
 
 _FINALIZER: Final = "ray.io/rayjob-finalizer"
 UNSUBMITTED_STATES: Final = ("Initializing", "WaitForDashboard", "WaitForDashboardReady")
-"""The last two are those of KubeRay 1.0."""
+"""The states of a RayJob whose start has begun, but whose job the operator has not submitted yet. Only KubeRay 1.0 uses
+the last two."""
 
 
 def list_job_steps(job: ObjectChange, family: Family, behaviour: Behaviour) -> Iterator[Owed]:
-    """Yield the next steps of a RayJob, without those of its RayCluster."""
+    """Yield the next steps of a RayJob itself. The steps of its RayCluster are not included.
+
+    Nothing is yielded for a RayJob that simply runs, that stays suspended, or that is in a state which is not known
+    here. A step for a deadline or a TTL is yielded even if its time has not come yet.
+    """
     details = get_details(job)
-    if job.deletion is not None:
-        if _FINALIZER in job.deletion.message:
-            yield owe_cleanup(OperatorStep.REMOVE_FINALIZER, job, job.deletion.since)
+    deletion = job.deletion
+    if deletion is not None:
+        if _FINALIZER in deletion.message:
+            yield owe_cleanup(OperatorStep.REMOVE_FINALIZER, job, deletion.since)
     elif job.state in FINISHED_STATES:
         yield from _list_deletions(job, family, behaviour)
     elif job.state in ("Suspending", "Retrying"):
         yield _find_reset_step(job, family)
     elif job.state in (None, "", "Suspended"):
-        if not details.is_suspended:  # otherwise no user waits for its status
-            # With a RayCluster, it is only the watch of RayJobs that is behind.
-            yield owe_start(
-                OperatorStep.WAIT if family.clusters else OperatorStep.INITIALISE, job.id, job, _get_state_time(job)
-            )
+        # While the spec suspends the RayJob, for example in Kueue's queue, no user is waiting for the operator.
+        if not details.is_suspended:
+            # If the RayCluster already exists, the operator has done this step, and only the watch of RayJobs lags.
+            step = OperatorStep.WAIT if family.clusters else OperatorStep.INITIALISE
+            yield owe_start(step, job.id, job, _get_state_time(job))
     elif job.state in (*UNSUBMITTED_STATES, "Running") and details.is_suspended:
         yield owe_cleanup(OperatorStep.SUSPEND, job, get_spec_time(job))
     elif job.state in (*UNSUBMITTED_STATES, "Running", "Waiting"):
@@ -37,72 +53,113 @@ def list_job_steps(job: ObjectChange, family: Family, behaviour: Behaviour) -> I
         yield from _list_end(job, family)
 
 
-def _list_end(job: ObjectChange, family: Family) -> Iterator[Owed]:
-    """Yield the failure of a RayJob at its deadline, or for the loss of the head Pod that has its submitter."""
-    details = get_details(job)
-    if details.plan is not None and details.plan.deadline_at is not None:
-        yield _owe_at(OperatorStep.END_JOB, job, details.plan.deadline_at)
-    cluster = family.clusters.get(details.cluster)
-    has_lost_head = cluster is not None and not (cluster.head_count or cluster.unseen_count)
-    if job.state == "Running" and details.submission_mode == "SidecarMode" and has_lost_head:
-        yield owe_cleanup(OperatorStep.END_JOB, job)
-
-
-def _get_state_time(job: ObjectChange) -> float | None:
-    return get_details(job).written_at or job.created_at
-
-
-def _owe_at(step: OperatorStep, job: ObjectChange, time: float) -> Owed:
-    """Return a step for a set time; a later change of the spec may have set that."""
-    due_at = max(time, get_details(job).spec_written_at or 0.0)
-    return owe_cleanup(step, job, due_at)._replace(is_timed=True)
-
-
 def _list_start(job: ObjectChange, family: Family) -> Iterator[Owed]:
+    """Yield the next step in the start of a RayJob that the operator has initialised.
+
+    The operator creates the RayCluster, unless the RayJob selects an existing one. It waits until the RayCluster is
+    ready, and then submits the job. A running RayJob has no step, unless its own RayCluster has to be created again.
+    """
     details = get_details(job)
-    cluster = (
-        family.selected if details.is_cluster_selected else next(reversed(family.list_clusters()), family.selected)
-    )
-    if job.state == "Waiting":  # for its user, who submits the job
+    if job.state == "Waiting":
+        # In this state the user submits the job. The operator has work only once the user has put its id in the spec.
         if details.plan is not None and details.plan.has_job_id:
             yield owe_start(OperatorStep.SUBMIT_JOB, job.id, job, _get_state_time(job))
-    elif cluster is None and not details.is_cluster_selected:
-        yield owe_start(
-            OperatorStep.CREATE_CLUSTER, job.id, job, None if job.state == "Running" else _get_state_time(job)
-        )
-    elif job.state != "Running" and cluster is not None and cluster.state == "ready":
+        return
+
+    owned_clusters = [] if details.is_cluster_selected else family.list_clusters()
+    cluster = owned_clusters[-1] if owned_clusters else family.selected
+    is_running = job.state == "Running"
+    if cluster is None and not details.is_cluster_selected:
+        # A running RayJob has lost its RayCluster, and no object says when.
+        due_at = None if is_running else _get_state_time(job)
+        yield owe_start(OperatorStep.CREATE_CLUSTER, job.id, job, due_at)
+    elif is_running:
+        return
+    elif cluster is not None and cluster.state == "ready":
         times = (get_details(cluster).reached_at, _get_state_time(job))
-        yield owe_start(OperatorStep.SUBMIT_JOB, job.id, job, max(filter(None, times), default=None))
-    elif job.state != "Running":
+        due_at = max((time for time in times if time), default=None)
+        yield owe_start(OperatorStep.SUBMIT_JOB, job.id, job, due_at)
+    else:
         yield owe_start(OperatorStep.WAIT, job.id, job)
 
 
+def _list_end(job: ObjectChange, family: Family) -> Iterator[Owed]:
+    """Yield the steps by which the operator has to mark an unfinished RayJob as failed; usually there are none.
+
+    A RayJob with a deadline has such a step, which is due at the deadline. A running RayJob in SidecarMode has such a
+    step once its head Pod is gone, because its submitter ran in that Pod.
+    """
+    details = get_details(job)
+    if details.plan is not None and details.plan.deadline_at is not None:
+        yield _owe_timed_cleanup(OperatorStep.END_JOB, job, details.plan.deadline_at)
+    if job.state != "Running" or details.submission_mode != "SidecarMode":
+        return
+    cluster = family.clusters.get(details.cluster)
+    has_lost_head = cluster is not None and not cluster.head_count and not cluster.unseen_count
+    if has_lost_head:
+        yield owe_cleanup(OperatorStep.END_JOB, job)
+
+
 def _find_reset_step(job: ObjectChange, family: Family) -> Owed:
-    """Return the step of a RayJob between two attempts: its status moves on when its RayCluster is gone."""
-    clusters, is_suspended = family.list_clusters(), get_details(job).is_suspended
+    """Return the next step of a RayJob that is "Suspending" or "Retrying".
+
+    KubeRay deletes the RayCluster, waits until it is gone, and only then moves the RayJob's status on. If the spec
+    suspends the RayJob, these steps are a clean-up. Otherwise they are the beginning of the RayJob's next start.
+    """
+    clusters = family.list_clusters()
+    is_suspended = get_details(job).is_suspended
+    due_at = None
     if any(cluster.deletion is None for cluster in clusters):
-        step, due_at = OperatorStep.DELETE_CLUSTER, _get_state_time(job)
+        step = OperatorStep.DELETE_CLUSTER
+        due_at = _get_state_time(job)
     elif clusters:
-        step, due_at = OperatorStep.WAIT, None
+        step = OperatorStep.WAIT
+    elif is_suspended:
+        step = OperatorStep.SUSPEND
     else:
-        step, due_at = OperatorStep.SUSPEND if is_suspended else OperatorStep.INITIALISE, None
+        step = OperatorStep.INITIALISE
     return owe_cleanup(step, job, due_at) if is_suspended else owe_start(step, job.id, job, due_at)
 
 
 def _list_deletions(job: ObjectChange, family: Family, behaviour: Behaviour) -> Iterator[Owed]:
-    """Yield what is left to delete of a RayJob that has finished."""
-    plan = get_details(job).plan
-    clusters = [cluster for cluster in family.list_clusters() if cluster.deletion is None]
-    if plan is None:
-        if clusters:
+    """Yield a step for each deletion rule of a finished RayJob that still has something to delete.
+
+    A rule deletes the RayJob itself, its RayCluster, or only the workers, and its step is due when its TTL ends. Some
+    releases ignore the rules of a RayJob that selects an existing RayCluster. Older recordings lack the rules, so there
+    the deletion of a remaining RayCluster is yielded as an uncertain step.
+    """
+    details = get_details(job)
+    live_clusters = [cluster for cluster in family.list_clusters() if cluster.deletion is None]
+    if details.plan is None:
+        if live_clusters:
             yield owe_cleanup(OperatorStep.DELETE_CLUSTER, job, is_certain=False)
         return
-    is_deleted = not get_details(job).is_cluster_selected or behaviour.deletes_selecting_jobs
-    for policy, time in () if is_deleted is False else plan.deletions:
-        if policy is DeletionPolicy.SELF or (policy is DeletionPolicy.SHUTDOWN and behaviour.deletes_finished_jobs):
-            yield _owe_at(OperatorStep.DELETE_JOB, job, time)._replace(is_certain=bool(is_deleted))
+    # This is None if the answer depends on the operator's release, and that is not known.
+    are_rules_applied = behaviour.deletes_selecting_jobs if details.is_cluster_selected else True
+    if are_rules_applied is False:
+        return
+    for policy, time in details.plan.deletions:
+        is_shutdown_of_job = policy is DeletionPolicy.SHUTDOWN and behaviour.deletes_finished_jobs
+        if policy is DeletionPolicy.SELF or is_shutdown_of_job:
+            yield _owe_timed_cleanup(OperatorStep.DELETE_JOB, job, time)._replace(is_certain=bool(are_rules_applied))
         elif policy is DeletionPolicy.WORKERS:
-            if any(get_details(cluster).workers for cluster in clusters):
-                yield _owe_at(OperatorStep.SUSPEND, job, time)
-        elif clusters:
-            yield _owe_at(OperatorStep.DELETE_CLUSTER, job, time)
+            # KubeRay deletes the workers by suspending the worker groups of the RayCluster.
+            if any(get_details(cluster).workers for cluster in live_clusters):
+                yield _owe_timed_cleanup(OperatorStep.SUSPEND, job, time)
+        elif live_clusters:
+            yield _owe_timed_cleanup(OperatorStep.DELETE_CLUSTER, job, time)
+
+
+def _get_state_time(job: ObjectChange) -> float | None:
+    """Return a time since which a RayJob has been in its present state: its last write, or else its creation."""
+    return get_details(job).written_at or job.created_at
+
+
+def _owe_timed_cleanup(step: OperatorStep, job: ObjectChange, time: float) -> Owed:
+    """Return a clean-up step that is due at a deadline or at the end of a TTL (``time``), which may be in the future.
+
+    If the spec was written after that time, the step is due only from that write on. The write may have shortened the
+    TTL, and the operator could not have acted on the new TTL earlier.
+    """
+    due_at = max(time, get_details(job).spec_written_at or 0.0)
+    return owe_cleanup(step, job, due_at)._replace(is_timed=True)
