@@ -1,4 +1,17 @@
-"""The API server answers slowly or sheds load."""
+"""Finds an API server that answers the operator's writes slowly, or refuses its API requests with 429.
+
+A reconcile worker waits for the answer to each write, so slow writes keep the workers busy. The finding is made if a
+write takes at least 0.1 s on average and API requests take at least half of the workers' busy time. It is also made if
+at least 5% of the API requests are refused with 429. `causes.api_slow` has the whole condition.
+
+Suppose that two workers spend 90% of their time in API requests, and that a write takes 0.2 s. A usual write takes
+0.03 s, so 85% of each write is lost. The finding then explains 90% x 85% = 76.5% of the time in which workers were busy
+or objects waited for a worker.
+
+Whether more workers help depends on the kind of slowness. With latency, a write takes the same time however many writes
+are in flight, so more workers get more done. With congestion, writes queue at the server, and more workers only make
+that queue longer.
+"""
 
 from msgspec.structs import replace
 
@@ -9,6 +22,7 @@ from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttl
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_signal
 from advisor.model.signal import Signal
+from advisor.model.signals import ApiServerSignals
 
 _PAGE = Page(
     code=FindingCode.API_SERVER_SLOW,
@@ -59,33 +73,97 @@ _PAGE = Page(
         "target_utilisation",
     ),
 )
-_DEEP_KEYS = 10.0
-"""Mean depth from which a queue is more than a few keys that arrive together. Assumed."""
-_MANY_CONTROLLERS = 3
-"""Controllers with deep queues from which a common cause is likelier than one of each. Assumed."""
+
+_MIN_DEEP_QUEUE_KEYS = 10.0
+"""A work queue is deep if it holds this many keys on average. Assumed: fewer keys may just have arrived together."""
+_MIN_DEEP_QUEUES = 3
+"""If this many controllers have a deep work queue, the API server becomes a likely cause, because they all use it.
+Assumed: one common cause is then likelier than a separate cause for each controller."""
 WEBHOOK_LABEL = "time of the admission webhook "
+"""The start of a line of evidence, which the name of a webhook follows. That name is untrusted text from the cluster,
+and the MCP server finds it by this label in order to quote it."""
 SHOW_PARTS = "kubectl get --raw /metrics | grep -E '(webhook_admission|flowcontrol_request_wait)_duration_seconds_sum'"
+"""A command for the user. It prints the total time that the API server has spent in each admission webhook, and in the
+queue of each priority level."""
 _CHECK_CONTROL_PLANE = "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds"
+_FAIRNESS_WAIT_LABEL = "wait in the API server's priority and fairness queues, mean"
 
 
-def _severity(case: Case) -> Severity:
-    """By the queue wait; a server that refuses requests, or may be full, is a warning even without one."""
+def _examine(case: Case) -> Finding | None:
+    """Return the finding if the figures prove that the API server is slow or refuses API requests; otherwise None.
+
+    Some operators do not expose the time of a write, which is then inferred from the time of the reconciles. Such a
+    guess is not reported if the workers are idle and the finding would only be information.
+    """
+    if not causes.api_slow(case):
+        return None
+    severity = _rate_severity(case)
+    is_harmless = case.idle and severity is Severity.INFO
+    is_write_time_measured = case.signals.client.write_api_seconds_mean.known
+    if is_harmless and not is_write_time_measured:
+        return None
+
+    is_cpu_limit_excluded = causes.cpu_bound(case) is False
+    return finding(
+        case,
+        _PAGE,
+        severity=severity,
+        confidence=_rate_confidence(case),
+        summary=_summarise(case),
+        shown=_list_evidence(case),
+        checks=(
+            check(
+                "Is it the client's own limiter?",
+                evidence("limiter share of reconcile time", case.signals.budget.client_limiter),
+                cause=FindingCode.CLIENT_THROTTLED,
+            ),
+            check(
+                "Is the process at its CPU limit?",
+                describe_throttling(case),
+                refuted=False if is_cpu_limit_excluded else None,
+                cause=FindingCode.CPU_LIMITED,
+            ),
+        ),
+        next_steps=_list_instructions(case),
+        lost_seconds=causes.excess_share(case) * case.worker_bound_seconds,
+    )
+
+
+def _rate_severity(case: Case) -> Severity:
+    """Return the severity of a slow API server. The first of these rules that applies decides.
+
+    1. Objects wait for a single reconcile worker, and writes do not queue at the server: information. A second worker
+       would help, so the lack of workers is the problem to report.
+    2. Objects wait noticeably in the work queue: a warning from a mean wait of 1 s, and critical from 5 s.
+    3. The server refuses API requests with 429: a warning, even though no object waits.
+    4. The workers of a controller are at least 70% busy, and it is unknown how long objects wait or whether writes
+       queue at the server: a warning, because the server may be full.
+    5. Otherwise: information.
+    """
     if causes.one_at_a_time(case) and causes.is_latency(case):
-        return Severity.INFO  # a single worker waits for latency, and a second one would help
+        return Severity.INFO
     if case.harm is not Severity.INFO:
         return case.harm
     if causes.server_sheds_load(case):
         return Severity.WARNING
 
-    is_known_harmless = case.waiting_is_known and causes.is_congested(case) is not None
+    are_wait_and_congestion_known = case.waiting_is_known and causes.is_congested(case) is not None
     are_workers_mostly_busy = any(
         controller.utilisation.at_least(case.thresholds.target_utilisation) for controller in case.signals.controllers
     )
-    return Severity.WARNING if are_workers_mostly_busy and not is_known_harmless else Severity.INFO
+    if are_workers_mostly_busy and not are_wait_and_congestion_known:
+        return Severity.WARNING
+    return Severity.INFO
 
 
-def _confidence(case: Case) -> Confidence:
-    """High for 429, and where the time is measured and a CPU quota, which looks the same, is excluded."""
+def _rate_confidence(case: Case) -> Confidence:
+    """Return how certain it is that the API server is slow.
+
+    Answers with 429 can only come from the server, so they give high confidence. A write time that the operator has
+    measured gives high confidence only if its CPU throttling is known too, and otherwise medium confidence: a throttled
+    process also measures slow writes. A write time that is merely inferred gives medium confidence if the API server's
+    own metrics account for the busy workers, and otherwise low confidence.
+    """
     if causes.server_sheds_load(case):
         return Confidence.HIGH
     if not case.signals.client.write_api_seconds_mean.known:
@@ -93,60 +171,50 @@ def _confidence(case: Case) -> Confidence:
     return Confidence.HIGH if case.signals.process.cpu_throttled_ratio.known else Confidence.MEDIUM
 
 
-def _examine(case: Case) -> Finding | None:
-    if not causes.api_slow(case):
-        return None
-    signals = case.signals
-    if case.idle and _severity(case) is Severity.INFO and not signals.client.write_api_seconds_mean.known:
-        return None  # nothing is delayed, and the time of a write is only inferred
-    server_causes, server_figures = _server_evidence(case)
-    lost = causes.excess_share(case) * case.worker_bound_seconds
-    # A short report shows only the first figures. Where the 429 responses make the finding, they have to be among them.
-    refusals = (evidence("API requests refused with 429", signals.client.too_many_requests_ratio),)
-    sheds_load = causes.server_sheds_load(case)
-    return finding(
-        case,
-        _PAGE,
-        severity=_severity(case),
-        confidence=_confidence(case),
-        summary=_summarise(case),
-        shown=(
-            *(refusals if sheds_load else ()),
-            *server_causes,
-            evidence("time of a write at the API server, mean", signals.client.write_api_seconds_mean),
-            evidence("API server's share of reconcile time", signals.budget.api_server),
-            evidence("write latency, estimated from reconcile times", signals.client.inferred_write_seconds_mean),
-            *(() if sheds_load else refusals),
-            evidence("API requests in flight, mean", signals.client.in_flight),
-            *_list_known(
-                ("added API latency when many are in flight", case.queueing_seconds),
-                ("time of an update", case.update_seconds),
-            ),
-            *server_figures,
-        ),
-        checks=(
-            check(
-                "Is it the client's own limiter?",
-                evidence("limiter share of reconcile time", signals.budget.client_limiter),
-                cause=FindingCode.CLIENT_THROTTLED,
-            ),
-            check(
-                "Is the process at its CPU limit?",
-                describe_throttling(case),
-                refuted=False if causes.cpu_bound(case) is False else None,
-                cause=FindingCode.CPU_LIMITED,
-            ),
-        ),
-        next_steps=_list_next_steps(case),
-        lost_seconds=lost,
-    )
+def _summarise(case: Case) -> str:
+    """Return the summary. If a slow admission webhook or priority level is known, the first sentence names it."""
+    slow_part = causes.find_slow_part(case)
+    if slow_part is None:
+        return _describe_answers(case)
+    return f"{slow_part.sentence} {_describe_answers(case)}"
 
 
-def _list_next_steps(case: Case) -> tuple[str, ...]:
-    if (part := causes.find_slow_part(case)) is not None:
-        return part.next_steps
+def _describe_answers(case: Case) -> str:
+    """Say that the API server refuses API requests with 429, or else that it answers slowly.
+
+    For slow answers, a second sentence says whether API requests queue at the server. That sentence is left out if no
+    figure shows the answer.
+    """
+    if causes.server_sheds_load(case):
+        return "Some API requests are refused with 429, and reconciles wait to retry them."
+    summary = "Reconciles wait for the API server's answers, and the average write takes unusually long."
+    is_congested = causes.is_congested(case)
+    if is_congested is None:
+        return summary
+    if is_congested:
+        return f"{summary} API requests queue at the server."
+    if case.queueing_seconds.known:
+        return f"{summary} Most of that time does not grow with the API requests in flight."
+    if case.update_seconds.known:
+        update_time = format_signal(case.update_seconds)
+        return f"{summary} Updates take only {update_time}, so most of that time is not a queue at the server."
+    return summary
+
+
+def _list_instructions(case: Case) -> tuple[str, ...]:
+    """Return what the user should do about a slow API server.
+
+    If a slow admission webhook or priority level is known, the instructions are about that part of the server. If the
+    server's own metrics were read and point to neither, and the server does not refuse API requests with 429, the
+    control plane itself is left to check. In all other cases, the instructions say how to look for the slow part.
+    """
+    slow_part = causes.find_slow_part(case)
+    if slow_part is not None:
+        return slow_part.next_steps
+
     server = case.signals.api_server
-    if server is not None and server.fairness_share.known and not causes.server_sheds_load(case):
+    were_parts_measured = server is not None and server.fairness_share.known
+    if were_parts_measured and not causes.server_sheds_load(case):
         return (f"{_CHECK_CONTROL_PLANE}; neither admission webhooks nor a priority level account for the time",)
     return (
         "look for an admission webhook or a priority level (flow control) whose total time rises quickly",
@@ -156,80 +224,125 @@ def _list_next_steps(case: Case) -> tuple[str, ...]:
     )
 
 
-def _summarise(case: Case) -> str:
-    part = causes.find_slow_part(case)
-    return _describe_answers(case) if part is None else f"{part.sentence} {_describe_answers(case)}"
+def _list_evidence(case: Case) -> tuple[Evidence, ...]:
+    """Return the figures of the finding, with those that name the cause first, since a short report shows only a few.
 
-
-def _describe_answers(case: Case) -> str:
-    if causes.server_sheds_load(case):
-        return "Some API requests are refused with 429, and reconciles wait to retry them."
-    summary = "Reconciles wait for the API server's answers, and the average write takes unusually long."
-    is_congested = causes.is_congested(case)
-    if is_congested:
-        summary += " API requests queue at the server."
-    elif is_congested is False and case.queueing_seconds.known:
-        summary += " Most of that time does not grow with the API requests in flight."
-    elif is_congested is False and case.update_seconds.known:
-        seconds = format_signal(case.update_seconds)
-        summary += f" Updates take only {seconds}, so most of that time is not a queue at the server."
-    return summary
-
-
-def _list_known(*figures: tuple[str, Signal]) -> tuple[Evidence, ...]:
-    return tuple(evidence(text, signal) for text, signal in figures if signal.known)
-
-
-def _server_evidence(case: Case) -> tuple[tuple[Evidence, ...], tuple[Evidence, ...]]:
-    """Return the API server's own figures: those that name a cause, which a short report shows, and the others."""
+    If the server sheds load, the share of answers with 429 is the very first figure. Otherwise that share comes after
+    the time of a write. The time of a slow webhook or priority level comes before the time of a write.
+    """
+    client = case.signals.client
     server = case.signals.api_server
-    if server is None:
-        return (), ()
-    part = causes.find_slow_part(case)
-    figures = (
-        (
-            case.has_fairness_queue,
-            "wait in the API server's priority and fairness queues, mean",
-            server.fairness_wait_seconds_mean,
-        ),
-        (
-            part is not None and part.is_webhook,
-            f"{WEBHOOK_LABEL}{server.slowest_webhook}, mean",
-            server.webhook_seconds_mean,
-        ),
-        (False, "time of a write by the API server's own series, mean", server.write_seconds_mean),
-        (False, "answers 429 by the API server's own series", server.rejected_per_second),
-        (False, "writes of Pods, Services and Ray objects in flight at the server, mean", server.writes_in_flight),
-        (False, "writes of any kind that the server executes at the same time, peak", server.executing_writes_peak),
+    refusals = evidence("API requests refused with 429", client.too_many_requests_ratio)
+    is_shedding_load = causes.server_sheds_load(case)
+
+    figures = []
+    if is_shedding_load:
+        figures.append(refusals)
+    if server is not None:
+        figures += _list_times_of_slow_parts(case, server)
+    figures += [
+        evidence("time of a write at the API server, mean", client.write_api_seconds_mean),
+        evidence("API server's share of reconcile time", case.signals.budget.api_server),
+        evidence("write latency, estimated from reconcile times", client.inferred_write_seconds_mean),
+    ]
+    if not is_shedding_load:
+        figures.append(refusals)
+    figures.append(evidence("API requests in flight, mean", client.in_flight))
+    figures += _list_known_figures(
+        ("added API latency when many are in flight", case.queueing_seconds),
+        ("time of an update", case.update_seconds),
     )
-    others = (
-        evidence(f"{WEBHOOK_LABEL}{other.name}, mean", replace(server.webhook_seconds_mean, value=other.seconds_mean))
-        for other in (server.webhooks[1:] if part is not None and part.is_webhook else ())
-    )
-    return (
-        (*_list_known(*((text, signal) for is_cause, text, signal in figures if is_cause)), *others),
-        _list_known(*((text, signal) for is_cause, text, signal in figures if not is_cause)),
-    )
+    if server is not None:
+        figures += _list_other_server_figures(case, server)
+    return tuple(figures)
+
+
+def _list_times_of_slow_parts(case: Case, server: ApiServerSignals) -> list[Evidence]:
+    """Return the times of the API server's priority and fairness queues and of its webhooks, as far as they are slow.
+
+    If several webhooks may be to blame, each webhook gets a line. The list is empty if neither the queues nor the
+    webhooks are slow.
+    """
+    figures = []
+    if case.has_fairness_queue:
+        figures += _list_known_figures((_FAIRNESS_WAIT_LABEL, server.fairness_wait_seconds_mean))
+    if _is_webhook_to_blame(case):
+        figures += _list_known_figures((_label_webhook(server.slowest_webhook), server.webhook_seconds_mean))
+        for webhook in server.webhooks[1:]:
+            webhook_seconds = replace(server.webhook_seconds_mean, value=webhook.seconds_mean)
+            figures.append(evidence(_label_webhook(webhook.name), webhook_seconds))
+    return figures
+
+
+def _list_other_server_figures(case: Case, server: ApiServerSignals) -> list[Evidence]:
+    """Return the known figures from the API server's own metrics that name no cause, for the end of the evidence.
+
+    The time of the priority and fairness queues, or of the slowest webhook, is in this list only if that part is not to
+    blame. A part that is to blame is already shown at the start of the evidence.
+    """
+    figures = []
+    if not case.has_fairness_queue:
+        figures.append((_FAIRNESS_WAIT_LABEL, server.fairness_wait_seconds_mean))
+    if not _is_webhook_to_blame(case):
+        figures.append((_label_webhook(server.slowest_webhook), server.webhook_seconds_mean))
+    figures += [
+        ("time of a write by the API server's own series, mean", server.write_seconds_mean),
+        ("answers 429 by the API server's own series", server.rejected_per_second),
+        ("writes of Pods, Services and Ray objects in flight at the server, mean", server.writes_in_flight),
+        ("writes of any kind that the server executes at the same time, peak", server.executing_writes_peak),
+    ]
+    return _list_known_figures(*figures)
+
+
+def _is_webhook_to_blame(case: Case) -> bool:
+    slow_part = causes.find_slow_part(case)
+    return slow_part is not None and slow_part.is_webhook
+
+
+def _label_webhook(name: str) -> str:
+    return f"{WEBHOOK_LABEL}{name}, mean"
+
+
+def _list_known_figures(*figures: tuple[str, Signal]) -> list[Evidence]:
+    """Return a line of evidence for each pair of a label and a figure. A figure without a value is left out."""
+    return [evidence(label, signal) for label, signal in figures if signal.known]
 
 
 def _suspect(case: Case) -> Candidate | None:
+    """Return a slow API server as a possible cause; None if the figures already prove it or rule it out."""
     if causes.api_slow(case) is not None:
         return None
+    weight, reason = _weigh_suspicion(case)
+    deciding_figures = ("client.request_seconds_mean", "client.limiter_wait_seconds_mean")
+    return Candidate(_PAGE.code, weight, reason, deciding_figures, get_support(weight))
+
+
+def _weigh_suspicion(case: Case) -> tuple[float, str]:
+    """Return how likely a slow API server is, from 0 to 1, and the reason for that weight.
+
+    If objects wait for a single reconcile worker, the weight is REMOTE whatever else is seen, because a second worker
+    would help even with slow answers. Otherwise the weight is LIKELY if API requests are measured to be slow, or if
+    three controllers have deep work queues. It is EVEN if only the duration of the reconciles suggests slow API
+    requests, and SLIGHT without any sign.
+    """
     client = case.signals.client
-    deep_queues = sum(controller.depth_mean.at_least(_DEEP_KEYS) for controller in case.served)
-    weight, reason = SLIGHT, "the API server's latency is not known"
+    thresholds = case.thresholds
+    no_sign = "the API server's latency is not known"
     if causes.one_at_a_time(case):
-        weight = REMOTE  # a single worker waits for latency, and another one would help
-    elif client.request_seconds_mean.at_least(case.thresholds.slow_write_seconds):
-        weight, reason = LIKELY, "API requests take long, at the API server or in the client's limiter"
-    elif client.request_seconds_p99.at_least(case.thresholds.wait_warning_seconds):
-        weight, reason = LIKELY, "some API requests take seconds"
-    elif deep_queues >= _MANY_CONTROLLERS:
-        weight, reason = LIKELY, "the queues of several controllers are deep, and all of them use the API server"
-    elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.seems_idle:
-        weight, reason = EVEN, "each API request takes long, and the API server may be why"
-    figures = ("client.request_seconds_mean", "client.limiter_wait_seconds_mean")
-    return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
+        return REMOTE, no_sign
+    if client.request_seconds_mean.at_least(thresholds.slow_write_seconds):
+        return LIKELY, "API requests take long, at the API server or in the client's limiter"
+    if client.request_seconds_p99.at_least(thresholds.wait_warning_seconds):
+        return LIKELY, "some API requests take seconds"
+
+    deep_queues = [controller for controller in case.served if controller.depth_mean.at_least(_MIN_DEEP_QUEUE_KEYS)]
+    if len(deep_queues) >= _MIN_DEEP_QUEUES:
+        return LIKELY, "the queues of several controllers are deep, and all of them use the API server"
+
+    do_requests_seem_slow = estimate_request_seconds(case) >= thresholds.slow_write_seconds
+    if do_requests_seem_slow and not case.seems_idle:
+        return EVEN, "each API request takes long, and the API server may be why"
+    return SLIGHT, no_sign
 
 
 RULE = Rule(

@@ -1,4 +1,16 @@
-"""The operator's own client limiter takes the workers' time."""
+"""Finds an operator whose reconcile workers wait in its own rate limiter, which `--qps` and `--burst` set.
+
+The limiter is a token bucket for each kind of object. A full bucket lets Burst API requests pass immediately, and an
+empty bucket lets QPS API requests pass each second. A worker that waits for a token counts as busy, so the operator
+looks as if it had too few workers. But more workers would only share the same tokens.
+
+Suppose that 100 new RayClusters need 500 Pods, and that QPS and Burst are both 20. The Pods then take at least
+(500 - 20) / 20 = 24 s, with any number of workers. If the workers spend 96% of their busy time in the limiter, the
+finding explains 96% of the time in which workers were busy or objects waited for a worker. A share of 30% is enough.
+
+KubeRay exposes the wait in the limiter only from 1.7 on. For earlier releases, `causes.limiter_bound` uses the log, or
+a rate of Pods that equals QPS. The summary, the evidence and the confidence follow whichever sign was available.
+"""
 
 from msgspec.structs import replace
 
@@ -58,75 +70,95 @@ _PAGE = Page(
     ),
 )
 
-
-_MEASURED = (
+_MEASURED_SUMMARY = (
     "Reconciles wait for the client's own rate limiter, not for the API server: more reconcile workers alone "
     "would only wait longer each."
 )
-_BATCH = "The batch needs more API requests than QPS lets through in reasonable time."
-_INFERRED = "The wait itself is not in the data."
+_BATCH_SUMMARY = "The batch needs more API requests than QPS lets through in reasonable time."
+_WAIT_IS_INFERRED = "The wait itself is not in the data."
 _MAX_WEIGHT = 0.9
-"""Weight of the candidate if workers can send far more than QPS. Assumed: a setting alone is never certain."""
-
-
-def _severity(case: Case, share: float) -> Severity:
-    """Info where no key waits, workers are idle and no reconcile takes noticeably longer."""
-    if case.effect is not Severity.INFO:
-        return case.effect
-    are_workers_busy = case.busy_workers >= case.thresholds.idle_workers
-    longest_seconds = max(
-        (
-            signal.or_else(0.0)
-            for controller in case.signals.controllers
-            for signal in (controller.longest_running_seconds, controller.reconcile_seconds_p99)
-        ),
-        default=0.0,
-    )
-    is_reconcile_stretched = share * longest_seconds >= case.thresholds.wait_warning_seconds
-    return Severity.WARNING if are_workers_busy or is_reconcile_stretched else Severity.INFO
+"""The weight that the limiter approaches as a possible cause, if the workers can send far more API requests than QPS
+allows. A weight of 1 would mean certainty. Assumed: the settings alone never make a cause certain."""
+_HOUR_SECONDS = 3600.0
 
 
 def _examine(case: Case) -> Finding | None:
-    # Retries of failing writes use up any QPS, and the limiter then protects the API server.
+    """Return the finding if the figures prove that the operator's rate limiter takes the workers' time; else None.
+
+    There are two exceptions, which also give None. If many writes fail, their retries use up any QPS. The limiter then
+    protects the API server, and must not be raised. And if nothing is delayed, the waits in the limiter are reported
+    only if they cannot all belong to other callers than the workers, such as the recorder of Events.
+    """
     if not causes.limiter_bound(case) or causes.writes_mostly_fail(case):
         return None
     signals = case.signals
-    share = signals.budget.client_limiter.or_else(1.0)
-    severity = _severity(case, share)
-    may_be_other_callers = signals.budget.client_limiter.low == 0.0
-    if severity is Severity.INFO and may_be_other_callers:
+    limiter_share = signals.budget.client_limiter.or_else(1.0)
+    severity = _rate_severity(case, limiter_share)
+    may_only_other_callers_wait = signals.budget.client_limiter.low == 0.0
+    if severity is Severity.INFO and may_only_other_callers_wait:
         return None
 
     return finding(
         case,
         _PAGE,
         severity=severity,
-        confidence=_confidence(case),
+        confidence=_rate_confidence(case),
         summary=_summarise(case),
         shown=_list_evidence(case),
         checks=(
             check(
                 "Is the API server slow instead?",
                 evidence("API server latency, mean", signals.client.api_seconds_mean),
-                refuted=False if _is_wait_measured(case) else None,
+                refuted=False if _is_limiter_wait_measured(case) else None,
                 cause=FindingCode.API_SERVER_SLOW,
             ),
         ),
-        next_steps=(_choose_step(case).value,),
+        next_steps=(_choose_instruction(case).value,),
         subject=signals.log.throttled_kind,
-        lost_seconds=share * case.worker_bound_seconds,
+        lost_seconds=limiter_share * case.worker_bound_seconds,
     )
 
 
-def _is_wait_measured(case: Case) -> bool:
+def _rate_severity(case: Case, limiter_share: float) -> Severity:
+    """Return the severity of a rate limiter that takes `limiter_share` of the reconcile workers' busy time.
+
+    If objects wait in the work queue, or may wait unseen, that wait decides. Without such a wait, the result is still a
+    warning if half a worker or more is busy on average, or if the limiter adds at least 1 s to the longest reconcile.
+    For example, a share of 40% adds 2 s to a reconcile of 5 s. Otherwise the result is information.
+    """
+    if case.effect is not Severity.INFO:
+        return case.effect
+    are_workers_busy = case.busy_workers >= case.thresholds.idle_workers
+    added_seconds = limiter_share * _find_longest_reconcile_seconds(case)
+    is_reconcile_delayed = added_seconds >= case.thresholds.wait_warning_seconds
+    return Severity.WARNING if are_workers_busy or is_reconcile_delayed else Severity.INFO
+
+
+def _find_longest_reconcile_seconds(case: Case) -> float:
+    """Return the longest running reconcile or the 0.99 quantile of any controller, whichever is more; 0 if unknown."""
+    durations = []
+    for controller in case.signals.controllers:
+        durations.append(controller.longest_running_seconds.or_else(0.0))
+        durations.append(controller.reconcile_seconds_p99.or_else(0.0))
+    return max(durations, default=0.0)
+
+
+def _is_limiter_wait_measured(case: Case) -> bool:
     return case.signals.budget.client_limiter.known or case.signals.client.limiter_wait_seconds_mean.known
 
 
-def _confidence(case: Case) -> Confidence:
-    """High for a wait that is seen or follows from arithmetic; a rate at QPS is less, and slow writes least."""
-    if _is_wait_measured(case) or causes.batch_seconds_at_qps(case) is not None:
+def _rate_confidence(case: Case) -> Confidence:
+    """Return how certain it is that the rate limiter is the cause. The first of these rules that applies decides.
+
+    1. The wait in the limiter is measured, or a batch needs more API requests than QPS allows: high.
+    2. The log has many lines about throttling: high. But without a figure of any controller, the confidence is low,
+       because a piece of a log shows neither how long the throttling lasted nor whether reconciles waited.
+    3. The rate at which Pods are created is known, and so can be compared with QPS: medium.
+    4. There are only weaker signs, such as slow writes: low.
+    """
+    if _is_limiter_wait_measured(case) or causes.batch_seconds_at_qps(case) is not None:
         return Confidence.HIGH
-    if causes.throttled_in_log(case):  # an excerpt alone shows neither how long it went on, nor who waited
+    if causes.throttled_in_log(case):
         return Confidence.HIGH if case.signals.controllers else Confidence.LOW
     if case.signals.demand.sustained_pods_per_second.known:
         return Confidence.MEDIUM
@@ -134,21 +166,26 @@ def _confidence(case: Case) -> Confidence:
 
 
 def _list_evidence(case: Case) -> tuple[Evidence, ...]:
+    """Return the measured waits in the limiter or, if they are not measured, the indirect signs of such waits.
+
+    If QPS explains the duration of a batch, that calculation comes first. The settings QPS and Burst always come last.
+    """
     signals = case.signals
-    shown = []
-    if (batch_seconds := causes.batch_seconds_at_qps(case)) is not None:
+    figures = []
+    batch_seconds = causes.batch_seconds_at_qps(case)
+    if batch_seconds is not None:
         text = f"API requests of the batch at QPS: {format_value(batch_seconds, Unit.SECONDS)} at least"
         origin = "items x calls per item / QPS"
-        shown.append(Evidence(text=text, value=batch_seconds, unit=Unit.SECONDS.value, origin=origin))
+        figures.append(Evidence(text=text, value=batch_seconds, unit=Unit.SECONDS.value, origin=origin))
 
-    if _is_wait_measured(case):
-        shown += [
+    if _is_limiter_wait_measured(case):
+        figures += [
             evidence("limiter share of reconcile time", signals.budget.client_limiter),
             evidence("limiter wait of an API request, mean", signals.client.limiter_wait_seconds_mean),
             evidence("API requests that waited", signals.client.limited_share),
         ]
     else:
-        shown += [
+        figures += [
             evidence("Pods created, sustained", signals.demand.sustained_pods_per_second),
             evidence("POST requests", signals.client.post_requests_per_second),
             evidence("write latency, estimated from reconcile times", signals.client.inferred_write_seconds_mean),
@@ -161,71 +198,95 @@ def _list_evidence(case: Case) -> tuple[Evidence, ...]:
     qps_text = format_setting("qps", qps.value, UNKNOWN_SIGNAL)
     burst_text = format_setting("burst", signals.settings.burst.value, UNKNOWN_SIGNAL)
     text = f"QPS {qps_text}, Burst {burst_text}"
-    return (*shown, Evidence(text=text, value=qps.value, unit=Unit.PER_SECOND.value, origin=qps.detail))
+    figures.append(Evidence(text=text, value=qps.value, unit=Unit.PER_SECOND.value, origin=qps.detail))
+    return tuple(figures)
 
 
 def _describe_throttling_lines(case: Case) -> Evidence:
-    """Return the lines as they were counted; only a facts file states them for an hour."""
-    lines, logged = case.signals.log.throttle_lines, case.signals.logged_throttling
+    """Return the number of log lines about throttling, in the form in which the user can recognise it.
+
+    If the log was read along with samples of the metrics, the result is the count in the episode. If a log was read
+    without such samples, it is the count in that log, with the time that the log covers. A facts file states a number
+    of lines per hour, so the result is then per hour too.
+    """
+    lines = case.signals.log.throttle_lines
     if case.scrapes or lines.value is None:
         return evidence("throttling lines in the log", lines)
+
+    logged = case.signals.logged_throttling
     if logged is None:
-        hours = case.signals.window.seconds / 3600.0
+        hours = case.signals.window.seconds / _HOUR_SECONDS
         return evidence("throttling lines per hour", replace(lines, value=lines.value / hours))
-    length = f" in {format_value(logged.log_seconds, Unit.SECONDS)}" if logged.log_seconds else ""
-    text = f"throttling lines in the log: {logged.line_count:,}{length}"
+
+    text = f"throttling lines in the log: {logged.line_count:,}"
+    if logged.log_seconds:
+        text += f" in {format_value(logged.log_seconds, Unit.SECONDS)}"
     return Evidence(text=text, value=logged.line_count, unit=Unit.COUNT.value, origin="operator log")
 
 
 def _summarise(case: Case) -> str:
-    if _is_wait_measured(case):
-        return _MEASURED
+    if _is_limiter_wait_measured(case):
+        return _MEASURED_SUMMARY
     if causes.batch_seconds_at_qps(case) is not None:
-        return _BATCH
-    return _describe_signs(case)
+        return _BATCH_SUMMARY
+    return _describe_strongest_sign(case)
 
 
-def _describe_signs(case: Case) -> str:
-    """Say what points to the limiter where its mean wait is unknown, with the figures that do."""
+def _describe_strongest_sign(case: Case) -> str:
+    """Say what points to the rate limiter, if the mean wait in the limiter is unknown.
+
+    Only the first available sign is named. The order is: the 0.99 quantile of the wait, the longest wait in the log,
+    any throttling line in the log, a rate of Pods or of API requests within 15% of QPS, and finally slow writes.
+    """
     signals = case.signals
-    qps, pods = signals.settings.qps.value, signals.demand.sustained_pods_per_second.value
-    requests, tolerance = signals.client.requests_per_second.value, case.thresholds.plateau_tolerance
-    if slowest := signals.client.limiter_wait_seconds_p99.value:
-        return (
-            f"The slowest 1% of its API requests waited {format_value(slowest, Unit.SECONDS)} or more in the limiter."
-        )
-    if peak := signals.log.throttle_wait_seconds_peak.value:
-        return f"By its log, an API request waited {format_value(peak, Unit.SECONDS)} in the client's own limiter."
+    quantile_seconds = signals.client.limiter_wait_seconds_p99.value
+    if quantile_seconds:
+        wait = format_value(quantile_seconds, Unit.SECONDS)
+        return f"The slowest 1% of its API requests waited {wait} or more in the limiter."
+
+    longest_logged_seconds = signals.log.throttle_wait_seconds_peak.value
+    if longest_logged_seconds:
+        wait = format_value(longest_logged_seconds, Unit.SECONDS)
+        return f"By its log, an API request waited {wait} in the client's own limiter."
     if signals.log.throttle_lines.value:
         return "By its log, the client's own limiter has held up or refused API requests."
-    for subject, rate in (("Pods are created", pods), ("API requests go out", requests)):
-        if qps and rate and abs(rate - qps) <= tolerance * qps:
-            return f"{subject} at {rate:.3g} a second while objects wait, and QPS allows {qps:g}. {_INFERRED}"
-    return f"Writes take long while objects wait, and there are enough of them to exhaust QPS. {_INFERRED}"
+
+    qps = signals.settings.qps.value
+    rates = (
+        ("Pods are created", signals.demand.sustained_pods_per_second.value),
+        ("API requests go out", signals.client.requests_per_second.value),
+    )
+    for activity, rate in rates:
+        if not qps or not rate:
+            continue
+        is_close_to_qps = abs(rate - qps) <= case.thresholds.plateau_tolerance * qps
+        if is_close_to_qps:
+            return f"{activity} at {rate:.3g} a second while objects wait, and QPS allows {qps:g}. {_WAIT_IS_INFERRED}"
+    return f"Writes take long while objects wait, and there are enough of them to exhaust QPS. {_WAIT_IS_INFERRED}"
 
 
-def _choose_step(case: Case) -> AdvisedStep:
+def _choose_instruction(case: Case) -> AdvisedStep:
+    """Return the instruction to raise QPS, or to upgrade if this release of KubeRay has no flag for QPS."""
     settings = case.signals.settings
     needs_upgrade = settings.is_kuberay and find_qps_upgrade(settings.version) is not None
     return AdvisedStep.UPGRADE_FOR_QPS if needs_upgrade else AdvisedStep.RAISE_QPS
 
 
 def _suspect(case: Case) -> Candidate | None:
-    """Likely if the workers, each with one request after the other, can send more than QPS."""
+    """Return the rate limiter as a possible cause; None if the figures already prove it or rule it out.
+
+    If QPS is known, the weight grows with the rate of API requests that the workers could send. If QPS is unknown, the
+    weight is SLIGHT where reconciles take less than 0.1 s for each API request, and EVEN where they take longer or
+    their time is unknown.
+    """
     if causes.limiter_bound(case) is not None:
         return None
     qps = case.signals.settings.qps.value
     request_seconds = estimate_request_seconds(case)
     are_requests_slow = request_seconds >= case.thresholds.slow_write_seconds
 
-    sent_rate = case.signals.client.requests_per_second.or_else(0.0)
     if qps:
-        workers = sum(controller.max_concurrent_reconciles.or_else(1.0) for controller in case.signals.controllers)
-        max_rate = max(sent_rate, max(1.0, workers) / case.thresholds.usual_write_seconds)
-        weight = _MAX_WEIGHT * max_rate / (max_rate + qps)
-        can_send = f"{workers:.0f} reconcile worker{'' if workers == 1.0 else 's'} can send some"
-        sends = "the client sends" if sent_rate == max_rate else can_send
-        reason = f"{sends} {max_rate:.0f} API requests a second, and QPS is {qps:g}"
+        weight, reason = _weigh_rate_against_qps(case, qps)
     else:
         are_requests_quick = request_seconds > 0.0 and not are_requests_slow
         weight = SLIGHT if are_requests_quick else EVEN
@@ -237,12 +298,33 @@ def _suspect(case: Case) -> Candidate | None:
         support = Support.SETTING
     else:
         support = Support.NONE
-    figures = (
+    deciding_figures = (
         "client.limiter_wait_seconds_mean",
         "client.requests_per_second",
         *name_figures(case, "api_calls_per_reconcile"),
     )
-    return Candidate(_PAGE.code, weight, reason, figures, support)
+    return Candidate(_PAGE.code, weight, reason, deciding_figures, support)
+
+
+def _weigh_rate_against_qps(case: Case, qps: float) -> tuple[float, str]:
+    """Return how likely it is that the operator reaches its QPS, from 0 to 0.9, and the reason for that weight.
+
+    A worker sends one API request after the other, and a usual write takes 0.03 s. So three workers can send 100 API
+    requests a second. If the operator is measured to send more than that, the measured rate is used instead. The weight
+    is 0.9 x rate / (rate + QPS), which is 0.45 for these three workers at QPS 100, and 0.75 at QPS 20.
+    """
+    workers = sum(controller.max_concurrent_reconciles.or_else(1.0) for controller in case.signals.controllers)
+    possible_per_second = max(1.0, workers) / case.thresholds.usual_write_seconds
+    sent_per_second = case.signals.client.requests_per_second.or_else(0.0)
+    if sent_per_second >= possible_per_second:
+        rate = sent_per_second
+        sender = "the client sends"
+    else:
+        rate = possible_per_second
+        noun = "worker" if workers == 1.0 else "workers"
+        sender = f"{workers:.0f} reconcile {noun} can send some"
+    weight = _MAX_WEIGHT * rate / (rate + qps)
+    return weight, f"{sender} {rate:.0f} API requests a second, and QPS is {qps:g}"
 
 
 RULE = Rule(

@@ -1,4 +1,13 @@
-"""More workers get less done."""
+"""Finds a controller that gets less done with its present reconcile workers than it did with fewer.
+
+Workers can compete for something that gets slower when it is shared, such as a disk or a lock. The metrics of a single
+setting cannot show that. So this finding needs a facts file in which the user states the throughput that they measured
+with different numbers of workers.
+
+Suppose that 4 workers finished 0.3 objects a second, and that the present 20 workers finish 0.1. The present throughput
+is more than 10% below the best one, so the finding is made, and the recommendation is to go back to 4 workers. With
+0.28 objects a second there would be no finding: the throughput has then only stopped growing.
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import LONG_RECONCILE_SECONDS, SLIGHT, Candidate
@@ -30,60 +39,69 @@ _PAGE = Page(
 )
 
 
-def _list_best_workers(case: Case) -> list[tuple[ControllerSignals, float]]:
-    """Return each controller that got more done with fewer workers, and their best number."""
-    return [
-        (controller, best)
-        for controller in case.signals.controllers
-        if (best := causes.best_workers(controller, case.thresholds)) is not None
-    ]
-
-
 def _examine(case: Case) -> Finding | None:
-    found = _list_best_workers(case)
-    if not found:
+    """Return the finding for the first controller that got more done with fewer workers; None if there is none."""
+    contended = _list_contended_controllers(case)
+    if not contended:
         return None
-    controller, best = found[0]
-    points = ", ".join(
-        f"{point.workers:g} reconcile workers {point.items_per_second:g}/s"
-        for point in sorted(controller.scaling, key=lambda point: point.workers)
-    )
+    controller, best_workers = contended[0]
+    points = sorted(controller.scaling, key=lambda point: point.workers)
+    measurements = ", ".join(f"{point.workers:g} reconcile workers {point.items_per_second:g}/s" for point in points)
     return finding(
         case,
         _PAGE,
         severity=warning_at_least(case.harm),
-        summary=f"{controller.controller} got most done with {best:g} reconcile workers, and less now.",
+        summary=f"{controller.controller} got most done with {best_workers:g} reconcile workers, and less now.",
         shown=(
-            Evidence(text=f"measured: {points}", origin="measured points"),
+            Evidence(text=f"measured: {measurements}", origin="measured points"),
             evidence("reconcile workers", controller.max_concurrent_reconciles),
             evidence("time of one reconcile, mean", controller.work_seconds_mean),
         ),
-        checks=(check("Is the throughput level rather than falling?", f"most at {best:g} reconcile workers"),),
+        checks=(check("Is the throughput level rather than falling?", f"most at {best_workers:g} reconcile workers"),),
         next_steps=("find what the reconcile workers compete for: disk, locks, a remote service",),
         subject=controller.controller,
         lost_seconds=case.worker_bound_seconds,
     )
 
 
+def _list_contended_controllers(case: Case) -> list[tuple[ControllerSignals, float]]:
+    """Return each controller that got more done with fewer reconcile workers than it has now; empty if there is none.
+
+    Each controller is paired with the number of workers that gave its highest measured throughput.
+    """
+    contended = []
+    for controller in case.signals.controllers:
+        best_workers = causes.best_workers(controller, case.thresholds)
+        if best_workers is not None:
+            contended.append((controller, best_workers))
+    return contended
+
+
 def _suspect(case: Case) -> Candidate | None:
+    """Return contention as a slightly possible cause if a controller has several workers and reconciles take 10 s.
+
+    Otherwise the result is None. It is also None if the time of calls to other services is known, since such calls can
+    explain long reconciles. A controller whose throughput was measured with different numbers of workers is passed
+    over, because those measurements already prove contention or rule it out.
+    """
     if case.signals.external.call_seconds_mean.known:
         return None
     for controller in case.signals.controllers:
         workers = controller.max_concurrent_reconciles.or_else(1.0)
         are_reconciles_long = controller.work_seconds_mean.at_least(LONG_RECONCILE_SECONDS)
-        # Measured points would have proven or excluded it.
-        if workers > 1.0 and are_reconciles_long and not controller.scaling:
-            work = format_value(controller.work_seconds_mean.or_else(0.0), "seconds")
-            reason = f"{workers:.0f} reconcile workers may slow each other down: a reconcile takes {work}"
+        was_throughput_measured = bool(controller.scaling)
+        if workers > 1.0 and are_reconciles_long and not was_throughput_measured:
+            reconcile_time = format_value(controller.work_seconds_mean.or_else(0.0), "seconds")
+            reason = f"{workers:.0f} reconcile workers may slow each other down: a reconcile takes {reconcile_time}"
             return Candidate(_PAGE.code, SLIGHT, reason, (f"controllers.{controller.controller}.scaling",))
     return None
 
 
-def _lower_workers(case: Case, current: float | None, _: Policy) -> KnobAdvice:
-    """Advise the number of workers with the highest measured throughput."""
-    best = _list_best_workers(case)[0][1]
-    reason = f"{best:g} reconcile workers got more done than the present number"
-    return KnobAdvice(direction=Direction.LOWER, current=current, value=best, reason=reason)
+def _lower_workers(case: Case, current_workers: float | None, _policy: Policy) -> KnobAdvice:
+    """Recommend the number of workers with the highest measured throughput. Call this only if the finding was made."""
+    _controller, best_workers = _list_contended_controllers(case)[0]
+    reason = f"{best_workers:g} reconcile workers got more done than the present number"
+    return KnobAdvice(direction=Direction.LOWER, current=current_workers, value=best_workers, reason=reason)
 
 
 RULE = Rule(

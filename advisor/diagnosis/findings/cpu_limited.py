@@ -1,4 +1,14 @@
-"""A CPU quota stops the operator."""
+"""Finds an operator that the kernel throttles because it has used up its CPU limit.
+
+The kernel gives a container its CPU limit in short periods (CFS periods). Once the container has used its part of a
+period, all its threads stop until the next period. So every reconcile and every API request seems slow, and more
+reconcile workers would only share the same CPU time.
+
+Suppose that the limit is 0.1 cores, as in KubeRay's chart. The operator uses 0.095 cores, and is throttled in 60% of
+the periods. The finding needs a use of 80% of the limit and, if throttling is measured, 25% of throttled periods. Both
+are reached, so the finding is made. With a use of 0.05 cores it would not be made, because short peaks can throttle a
+process that has enough CPU. `causes.cpu_bound` has the whole condition.
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import (
@@ -43,23 +53,36 @@ _PAGE = Page(
     ),
     thresholds=("cpu_used_ratio", "cpu_throttled_ratio", "idle_workers"),
 )
-_HALF_EXPLAINED = 0.4
-"""A weight that is enough for a question, but not to put a finding by exclusion in doubt by itself."""
-_SMALL_QUOTA_CORES = 0.2
-"""A limit that any burst reaches. Assumed: twice that of KubeRay's chart, which 100 new RayClusters exhaust."""
+
+_WEAK_SIGN_WEIGHT = 0.4
+"""The weight of CPU throttling as a possible cause if there is only a weak sign, such as slow reconciles of an
+operator whose CPU limit is unknown.
+
+It is above SLIGHT (0.2), so the report can name the cause and ask for the CPU figures. It is below the 0.45 at which
+open causes make the engine withhold a finding such as `workers-saturated`, so it cannot have that effect by itself.
+"""
+_MAX_SMALL_LIMIT_CORES = 0.2
+"""A CPU limit up to this size is so small that any burst of new objects reaches it. Assumed: it is twice the limit in
+KubeRay's chart, which 100 new RayClusters exhaust."""
 
 
 def _examine(case: Case) -> Finding | None:
+    """Return the finding if the figures prove that the CPU limit throttles the operator; otherwise None.
+
+    The finding is only information if the reconcile workers are idle. Otherwise it is at least a warning, even if no
+    object waits.
+    """
     if not causes.cpu_bound(case):
         return None
     process = case.signals.process
-    shown = [evidence("CPU used", process.cpu_cores), evidence("CPU limit", process.cpu_limit_cores)]
+    throttled_periods = evidence("CFS periods throttled", process.cpu_throttled_ratio)
+    figures = [evidence("CPU used", process.cpu_cores), evidence("CPU limit", process.cpu_limit_cores)]
     if case.signals.controllers:
-        worst = case.longest_waiting or case.signals.controllers[0]
-        shown += [
-            evidence("CFS periods throttled", process.cpu_throttled_ratio),
+        controller = case.longest_waiting or case.signals.controllers[0]
+        figures += [
+            throttled_periods,
             evidence("time throttled", process.cpu_throttled_seconds),
-            evidence("queue wait, mean", worst.queue_wait_seconds_mean),
+            evidence("queue wait, mean", controller.queue_wait_seconds_mean),
         ]
     return finding(
         case,
@@ -67,23 +90,23 @@ def _examine(case: Case) -> Finding | None:
         severity=Severity.INFO if case.idle else warning_at_least(case.harm),
         confidence=Confidence.HIGH if process.cpu_throttled_ratio.known else Confidence.MEDIUM,
         summary="The operator reaches its CPU limit and is stopped by the kernel, which stretches everything it does.",
-        shown=tuple(shown),
-        checks=(
-            check(
-                "Is the process only seldom stopped?",
-                evidence("CFS periods throttled", process.cpu_throttled_ratio),
-            ),
-        ),
+        shown=tuple(figures),
+        checks=(check("Is the process only seldom stopped?", throttled_periods),),
         next_steps=(AdvisedStep.RAISE_CPU.value,),
         lost_seconds=causes.cpu_share(case) * case.worker_bound_seconds,
     )
 
 
 def describe_starvation(case: Case) -> Finding:
-    """Return the finding for an operator that seems to be down, because its CPU limit hardly lets it run."""
+    """Return the finding for an operator that seems to be down, because its CPU limit hardly lets it run.
+
+    The caller has already decided that this is the cause, so nothing is checked here. If the limit was just changed,
+    the summary also says how much CPU the operator used before the change.
+    """
     process = case.signals.process
     summary = "The operator gets too little CPU to answer scrapes or to renew its lease in time."
-    if (resize := case.signals.cpu_resize) is not None:
+    resize = case.signals.cpu_resize
+    if resize is not None:
         summary += f" Before its limit was changed, it used {format_value(resize.used_cores, Unit.CORES)}."
     return finding(
         case,
@@ -100,45 +123,63 @@ def describe_starvation(case: Case) -> Finding:
 
 
 def _suspect(case: Case) -> Candidate | None:
+    """Return CPU throttling as a possible cause; None if the figures already prove it or rule it out."""
     if causes.cpu_bound(case) is not None:
         return None
     limit_cores = case.signals.process.cpu_limit_cores.value
-    known = f"the CPU limit is {limit_cores:g} cores" if limit_cores else "CPU limit and use are not known"
-    reason = f"{known}, and it is not known whether the process is throttled"
+    limit_text = f"the CPU limit is {limit_cores:g} cores" if limit_cores else "CPU limit and use are not known"
+    reason = f"{limit_text}, and it is not known whether the process is throttled"
     weight = _weigh_suspicion(case, limit_cores)
-    figures = ("process.cpu_throttled_ratio", "process.cpu_cores")
-    return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
+    deciding_figures = ("process.cpu_throttled_ratio", "process.cpu_cores")
+    return Candidate(_PAGE.code, weight, reason, deciding_figures, get_support(weight))
 
 
 def _weigh_suspicion(case: Case, limit_cores: float | None) -> float:
-    """Return how likely throttling is, by how much time of the reconciles lacks another explanation."""
-    if causes.api_slow(case) and not causes.server_sheds_load(case):
-        return EVEN  # both make requests look slow
+    """Return how likely CPU throttling is, from 0 to 1, if it is not measured. `limit_cores` is None if unknown.
 
-    may_be_cpu = not case.seems_idle and not case.signals.external.call_seconds_mean.known
-    are_reconciles_slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds
-    is_time_unexplained = may_be_cpu and _time_is_unexplained(case)
-    if limit_cores is not None and may_be_cpu and (are_reconciles_slow or is_time_unexplained):
+    The first of these rules that applies decides.
+
+    1. The API server seems to answer slowly, and does not refuse API requests with 429: EVEN (0.5). A throttled process
+       reads its answers late, so it measures the same slow API requests.
+    2. The CPU limit is known, the workers are not idle, and reconciles are slow without a known call to another
+       service: EVEN.
+    3. The workers are not idle. Either API requests leave most of the time of long reconciles unexplained, or
+       reconciles are slow although no object waits for a worker: 0.4. This is less than EVEN because there may be no
+       limit at all. Slow reconciles with a backlog do not count here, because too few workers are the commoner cause.
+    4. Otherwise: SLIGHT (0.2) for a limit of at most 0.2 cores, and REMOTE (0.1) for a larger or unknown limit.
+    """
+    if causes.api_slow(case) and not causes.server_sheds_load(case):
         return EVEN
 
-    # There may be no limit at all, and a backlog is more often due to too few workers.
+    may_time_go_to_cpu = not case.seems_idle and not case.signals.external.call_seconds_mean.known
+    are_reconciles_slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds
+    is_time_unexplained = may_time_go_to_cpu and _has_unexplained_reconcile_time(case)
+    has_sign_of_throttling = is_time_unexplained or (may_time_go_to_cpu and are_reconciles_slow)
+    if limit_cores is not None and has_sign_of_throttling:
+        return EVEN
+
     is_slow_without_backlog = are_reconciles_slow and not case.backlogged and not case.seems_idle
     if is_time_unexplained or is_slow_without_backlog:
-        return _HALF_EXPLAINED
-    is_limit_small = limit_cores is not None and limit_cores <= _SMALL_QUOTA_CORES
+        return _WEAK_SIGN_WEIGHT
+    is_limit_small = limit_cores is not None and limit_cores <= _MAX_SMALL_LIMIT_CORES
     return SLIGHT if is_limit_small else REMOTE
 
 
-def _time_is_unexplained(case: Case) -> bool:
-    """Whether reconciles take long and known requests explain less than half of it."""
+def _has_unexplained_reconcile_time(case: Case) -> bool:
+    """Whether a controller's reconciles take at least 0.5 s on average, and API requests explain less than half of it.
+
+    For example, five API requests of 0.02 s explain only 0.1 s of a reconcile that takes 1 s. If the number of API
+    requests in a reconcile is unknown, five are assumed. If the time of an API request is unknown, the answer is False.
+    """
     request_seconds = case.signals.client.request_seconds_mean.value
     if request_seconds is None:
         return False
-    long_seconds = USUAL_CALLS * case.thresholds.slow_write_seconds
+    min_long_seconds = USUAL_CALLS * case.thresholds.slow_write_seconds
     for controller in case.signals.controllers:
-        work_seconds = controller.work_seconds_mean.or_else(0.0)
+        reconcile_seconds = controller.work_seconds_mean.or_else(0.0)
         explained_seconds = controller.api_calls_per_reconcile.or_else(USUAL_CALLS) * request_seconds
-        if work_seconds >= long_seconds and explained_seconds < (1.0 - case.thresholds.external_share) * work_seconds:
+        is_mostly_unexplained = explained_seconds < (1.0 - case.thresholds.external_share) * reconcile_seconds
+        if reconcile_seconds >= min_long_seconds and is_mostly_unexplained:
             return True
     return False
 

@@ -1,4 +1,15 @@
-"""Workers wait for external calls, such as those to Ray dashboards."""
+"""Finds reconcile workers that wait for a service other than the API server, such as a Ray dashboard.
+
+The reconcile of a RayJob or RayService calls the cluster's dashboard, and holds its worker until the answer comes. No
+metric times these calls. So their time is found by subtraction: it is the busy time of the workers that the API server,
+the client's rate limiter and the CPU cannot explain.
+
+Suppose that the RayJob controller's workers are busy for 400 s, and no other controller has work. API requests, the
+limiter and the CPU explain at most 40 s. The other 360 s are 90% of the busy time, and half is enough for the finding.
+The finding is also made if such reconciles never end, or if most calls time out (`causes.external_bound`).
+
+More workers do help here, because a worker that waits for a dashboard puts no load on the API server.
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import (
@@ -45,83 +56,110 @@ _PAGE = Page(
     thresholds=("external_share", "idle_workers", "slow_write_seconds", "wait_warning_seconds", "wait_target_seconds"),
 )
 
-
-_SUCH_AS = ", such as Ray dashboards"
-_KUBERAY_STEPS = (
+_KUBERAY_INSTRUCTIONS = (
     "look for time-outs and slow answers of the dashboards in the log (Failed to get job info)",
     "check the network path to the head services, or the Kubernetes proxy if it is used",
 )
-_OTHER_STEPS = (
+_OTHER_OPERATOR_INSTRUCTIONS = (
     "look for time-outs and slow answers of what the operator calls in its log",
     "check the network path to it, and whether calls have a time-out",
 )
 
 
-def _severity(case: Case) -> Severity:
-    """By the queue wait; calls that time out are a warning even without one."""
-    if case.has_external_timeouts or causes.calls_never_end(case):
-        return warning_at_least(case.effect)
-    return case.effect
-
-
 def _examine(case: Case) -> Finding | None:
+    """Return the finding if calls to other services than the API server hold the reconcile workers; otherwise None.
+
+    Of the controllers that make such calls, the finding names the controller whose workers were busy for longest.
+    """
     if not causes.external_bound(case):
         return None
     signals = case.signals
-    worst = max(case.external_controllers, key=lambda controller: controller.busy_worker_seconds.or_else(0.0))
-    measured = signals.budget.external.known
-    share = signals.budget.external.or_else(causes.external_controllers_busy_share(case))
-    if causes.calls_never_end(case):
-        share = 1.0
-    kuberay = signals.profile.is_kuberay
+    busiest = max(case.external_controllers, key=lambda controller: controller.busy_worker_seconds.or_else(0.0))
+    is_share_known = signals.budget.external.known
+    is_kuberay = signals.profile.is_kuberay
+    example = ", such as Ray dashboards" if is_kuberay else ""
     return finding(
         case,
         _PAGE,
-        severity=_severity(case),
-        confidence=Confidence.HIGH if measured else Confidence.MEDIUM,
+        severity=_rate_severity(case),
+        confidence=Confidence.HIGH if is_share_known else Confidence.MEDIUM,
         summary=(
-            f"Reconciles of {worst.controller} wait for answers from outside{_SUCH_AS if kuberay else ''}: API server, "
-            f"limiter and CPU together cannot explain their time."
+            f"Reconciles of {busiest.controller} wait for answers from outside{example}: "
+            "API server, limiter and CPU together cannot explain their time."
         ),
         shown=(
             evidence("share of reconcile time outside API server, limiter and CPU", signals.budget.external),
-            evidence(f"time of one {worst.controller} reconcile, mean", worst.work_seconds_mean),
-            evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
-            evidence("queue wait, mean", worst.queue_wait_seconds_mean),
-            evidence("longest reconcile", worst.longest_running_seconds),
+            evidence(f"time of one {busiest.controller} reconcile, mean", busiest.work_seconds_mean),
+            evidence(f"reconcile workers of {busiest.controller} busy", busiest.utilisation),
+            evidence("queue wait, mean", busiest.queue_wait_seconds_mean),
+            evidence("longest reconcile", busiest.longest_running_seconds),
             evidence("API server latency, mean", signals.client.api_seconds_mean),
         ),
         checks=(
             check(
                 "Can the API server's time explain it?",
                 evidence("API server's share", signals.budget.api_server),
-                refuted=False if measured else None,
+                refuted=False if is_share_known else None,
                 cause=FindingCode.API_SERVER_SLOW,
             ),
         ),
-        next_steps=_KUBERAY_STEPS if kuberay else _OTHER_STEPS,
-        subject=worst.controller,
-        lost_seconds=share * case.worker_bound_seconds,
+        next_steps=_KUBERAY_INSTRUCTIONS if is_kuberay else _OTHER_OPERATOR_INSTRUCTIONS,
+        subject=busiest.controller,
+        lost_seconds=_estimate_external_share(case) * case.worker_bound_seconds,
     )
 
 
+def _rate_severity(case: Case) -> Severity:
+    """Return the severity of slow calls to other services, which follows from the wait of objects in the work queue.
+
+    If no object waits, slow calls are only information. But calls that time out or never end are at least a warning.
+    """
+    if case.has_external_timeouts or causes.calls_never_end(case):
+        return warning_at_least(case.effect)
+    return case.effect
+
+
+def _estimate_external_share(case: Case) -> float:
+    """Return the share of the reconcile workers' busy time that goes into calls to other services.
+
+    The share is 1 if the calls never end or mostly time out. If the share cannot be calculated, all busy time of the
+    controllers that make such calls is counted.
+    """
+    if causes.calls_never_end(case):
+        return 1.0
+    return case.signals.budget.external.or_else(causes.external_controllers_busy_share(case))
+
+
 def _suspect(case: Case) -> Candidate | None:
+    """Return slow calls to other services as a possible cause.
+
+    The result is None if the cause is proven, if the calls' share of the workers' time is known, or if every controller
+    is known to call only the API server. Otherwise the weight is LIKELY if the user has stated the time of such calls,
+    EVEN if reconciles take 10 s or more, and REMOTE without any sign.
+    """
     signals = case.signals
-    outside = [
+    possible_callers = [
         controller for controller in signals.controllers if not signals.profile.stays_inside(controller.controller)
     ]
-    if causes.external_bound(case) or not outside or signals.budget.external.known:
+    is_decided = causes.external_bound(case) or signals.budget.external.known
+    if is_decided or not possible_callers:
         return None
-    weight, reason = REMOTE, "the operator may call other services, and no series shows it"
+
     if signals.external.call_seconds_mean.known:
-        weight, reason = LIKELY, "reconciles call something outside the cluster's API"
-    elif any(map(_has_long_reconciles, outside)):
-        weight, reason = EVEN, "reconciles run for longer than API requests and CPU usually explain"
-    figures = ("external.call_seconds_mean", *name_figures(case, "reconcile_seconds_mean"))
-    return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
+        weight = LIKELY
+        reason = "reconciles call something outside the cluster's API"
+    elif any(_has_long_reconciles(controller) for controller in possible_callers):
+        weight = EVEN
+        reason = "reconciles run for longer than API requests and CPU usually explain"
+    else:
+        weight = REMOTE
+        reason = "the operator may call other services, and no series shows it"
+    deciding_figures = ("external.call_seconds_mean", *name_figures(case, "reconcile_seconds_mean"))
+    return Candidate(_PAGE.code, weight, reason, deciding_figures, get_support(weight))
 
 
 def _has_long_reconciles(controller: ControllerSignals) -> bool:
+    """Whether the mean reconcile, the 0.99 quantile or the longest running reconcile takes at least 10 s."""
     durations = (controller.work_seconds_mean, controller.reconcile_seconds_p99, controller.longest_running_seconds)
     return any(duration.at_least(LONG_RECONCILE_SECONDS) for duration in durations)
 

@@ -1,8 +1,15 @@
-"""The operator runs into its memory limit."""
+"""Finds an operator that the kernel has killed for lack of memory, or that is close to its memory limit.
+
+A kill restarts the operator, and the new process has to reconcile every object again. So one kill makes the finding
+critical. It counts wherever it lies in the observation, even outside the episode that is being diagnosed.
+
+Without a kill, the finding is a warning if the operator uses at least 90% of its limit. With the limit of 512 MiB in
+KubeRay's chart, a working set of 470 MiB (92%) gives a warning, and 450 MiB (88%) gives no finding.
+"""
 
 import math
 
-from advisor.diagnosis.candidates import EVEN, LIKELY, SLIGHT, Candidate, Support, get_support
+from advisor.diagnosis.candidates import EVEN, LIKELY, SLIGHT, Candidate, Support
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
@@ -35,20 +42,26 @@ _PAGE = Page(
     ),
     thresholds=("memory_used_ratio",),
 )
-_NEAR_RATIO = 0.8
-"""Used share of the limit from which a peak between two readings may have exceeded it. Assumed."""
-_FIGURES = ("process.oom_kills", "process.memory_bytes")
+
+_MIN_SUSPICIOUS_USED_RATIO = 0.8
+"""If it is unknown whether the operator was killed, memory is a likely cause from this used share of the limit. The use
+may then have exceeded the limit between two readings. The number is assumed."""
+_ROUNDING_TOLERANCE = 1e-9
+"""Subtracted before a number of workers is rounded up. In floating point, 2.1 / 0.7 is slightly above 3, which would
+otherwise become 4 workers."""
+_DECIDING_FIGURES = ("process.oom_kills", "process.memory_bytes")
 _KEEP_WORKERS = "each busy reconcile worker needs memory of its own; raise the memory limit first"
 
 
 def _examine(case: Case) -> Finding | None:
+    """Return a critical finding after a kill for memory, a warning from 90% of the memory limit, and otherwise None."""
     process = case.whole.process
-    killed = process.oom_kills.at_least(1.0)
-    limit, used = process.memory_limit_bytes.value, process.memory_bytes.value
-    if killed:
+    was_killed = process.oom_kills.at_least(1.0)
+    limit_bytes = process.memory_limit_bytes.value
+    if was_killed:
         severity = Severity.CRITICAL
         summary = "The kernel kills the operator for memory; each restart puts every object into the queue again."
-    elif limit and used is not None and used >= case.thresholds.memory_used_ratio * limit:
+    elif limit_bytes and process.memory_bytes.at_least(case.thresholds.memory_used_ratio * limit_bytes):
         severity = Severity.WARNING
         summary = "The operator's working set is close to its memory limit; a burst may get it killed."
     else:
@@ -68,52 +81,94 @@ def _examine(case: Case) -> Finding | None:
             check(
                 "Do the restarts have another reason?",
                 evidence("lease errors an hour", process.lease_errors_per_hour),
-                refuted=False if killed else None,
+                refuted=False if was_killed else None,
                 cause=FindingCode.NOT_LEADER,
             ),
         ),
         next_steps=(AdvisedStep.RAISE_MEMORY.value,),
-        lost_seconds=case.lost_seconds if killed else 0.0,
+        lost_seconds=case.lost_seconds if was_killed else 0.0,
     )
 
 
 def _suspect(case: Case) -> Candidate | None:
+    """Return the memory limit as a possible cause; None if the number of kills for memory is known, even if it is 0.
+
+    If both the limit and the use are known, they decide: the cause is likely from 80% of the limit, and the result is
+    None below that. Otherwise `_suspect_from_indirect_signs` decides.
+    """
     process = case.signals.process
-    limit, used = process.memory_limit_bytes.value, process.memory_bytes.value
     if process.oom_kills.known:
         return None
-    if limit and used is not None:
-        if used < _NEAR_RATIO * limit:
-            return None
-        weight, reason = LIKELY, f"{used / limit:.0%} of the memory limit is in use, and a peak may exceed it"
-    elif case.signals.absent_series and not case.signals.controllers:
-        weight, reason = EVEN, "no controller has any series, as if the process never started to work"
-    elif process.restarts.at_least(1.0) and not _is_usual_restart(case):
-        weight, reason = EVEN, "a kill for memory is a common reason for restarts"
-    elif limit and limit < CHART_MEMORY_LIMIT_BYTES and case.signals.profile.is_kuberay and not case.waiting_is_known:
-        reason = f"the memory limit of {format_value(limit, 'bytes')} is below that of KubeRay's chart"
-        return Candidate(_PAGE.code, LIKELY, reason, _FIGURES, Support.SETTING)
-    elif process.memory_limit_bytes.known:
-        weight, reason = SLIGHT, "there is a limit, and use is not known"
-    else:
+    limit_bytes = process.memory_limit_bytes.value
+    used_bytes = process.memory_bytes.value
+    if not limit_bytes or used_bytes is None:
+        return _suspect_from_indirect_signs(case)
+    if used_bytes < _MIN_SUSPICIOUS_USED_RATIO * limit_bytes:
         return None
-    return Candidate(_PAGE.code, weight, reason, _FIGURES, get_support(weight))
+    reason = f"{used_bytes / limit_bytes:.0%} of the memory limit is in use, and a peak may exceed it"
+    return Candidate(_PAGE.code, LIKELY, reason, _DECIDING_FIGURES)
+
+
+def _suspect_from_indirect_signs(case: Case) -> Candidate | None:
+    """Return the memory limit as a possible cause, if the memory use cannot be compared with the limit.
+
+    The first of these rules that applies decides.
+
+    1. The metrics of all controllers are missing, as if the process died before it started to work: weight EVEN.
+    2. The operator has restarted, and that does not look like a rollout or a node drain: EVEN.
+    3. KubeRay has less than the 512 MiB of its chart, and the queue wait is unknown: LIKELY.
+    4. The limit is known: SLIGHT.
+    5. Otherwise: None.
+    """
+    signals = case.signals
+    if signals.absent_series and not signals.controllers:
+        reason = "no controller has any series, as if the process never started to work"
+        return Candidate(_PAGE.code, EVEN, reason, _DECIDING_FIGURES)
+    if signals.process.restarts.at_least(1.0) and not _is_usual_restart(case):
+        return Candidate(_PAGE.code, EVEN, "a kill for memory is a common reason for restarts", _DECIDING_FIGURES)
+
+    limit_bytes = signals.process.memory_limit_bytes.value
+    if limit_bytes is None:
+        return None
+    has_limit = limit_bytes != 0.0
+    is_below_chart = has_limit and signals.profile.is_kuberay and limit_bytes < CHART_MEMORY_LIMIT_BYTES
+    if is_below_chart and not case.waiting_is_known:
+        reason = f"the memory limit of {format_value(limit_bytes, 'bytes')} is below that of KubeRay's chart"
+        return Candidate(_PAGE.code, LIKELY, reason, _DECIDING_FIGURES, Support.SETTING)
+    return Candidate(_PAGE.code, SLIGHT, "there is a limit, and use is not known", _DECIDING_FIGURES, Support.NONE)
 
 
 def _is_usual_restart(case: Case) -> bool:
-    """Whether samples show few restarts and a working operator, as after a rollout or the drain of its node."""
-    return case.scrapes is not None and not case.keeps_restarting and case.waiting_is_known
+    """Whether a restart looks like a rollout or the drain of the operator's node, and not like a crash.
+
+    That needs samples of the metrics with fewer than three restarts, and with a known queue wait, which shows that the
+    operator works. For a facts file or a saved scrape, the answer is always False.
+    """
+    has_samples = case.scrapes is not None
+    return has_samples and not case.keeps_restarting and case.waiting_is_known
 
 
-def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdvice:
-    """Advise no more workers than the load needs after a kill for memory."""
-    busy = max((controller.busy_workers_mean.or_else(0.0) for controller in case.signals.controllers), default=0.0)
-    needed = math.ceil(busy / policy.target_utilisation - 1e-9)  # a rounding error must not add a worker
-    killed = case.whole.process.oom_kills.at_least(1.0)
-    if not killed or current is None or needed <= 1 or needed >= current:
-        return keep_setting(current, _KEEP_WORKERS)
-    reason = f"the load needs {needed} reconcile workers; at peaks all {current:.0f} need memory at the same time"
-    return KnobAdvice(direction=Direction.LOWER, current=current, value=float(needed), reason=reason)
+def _lower_workers(case: Case, current_workers: float | None, policy: Policy) -> KnobAdvice:
+    """After a kill for memory, recommend only as many reconcile workers as the load needs, since each needs memory.
+
+    Workers are planned to be 70% busy. So if the busiest controller keeps 2.1 of its 20 workers busy on average, 3
+    workers are recommended. The setting is kept if there was no kill, if the present number is unknown, if the load
+    needs all present workers, or if it needs at most one worker.
+    """
+    busy_workers = max(
+        (controller.busy_workers_mean.or_else(0.0) for controller in case.signals.controllers), default=0.0
+    )
+    needed_workers = math.ceil(busy_workers / policy.target_utilisation - _ROUNDING_TOLERANCE)
+    was_killed = case.whole.process.oom_kills.at_least(1.0)
+    if not was_killed or current_workers is None:
+        return keep_setting(current_workers, _KEEP_WORKERS)
+    if needed_workers <= 1 or needed_workers >= current_workers:
+        return keep_setting(current_workers, _KEEP_WORKERS)
+    reason = (
+        f"the load needs {needed_workers} reconcile workers; "
+        f"at peaks all {current_workers:.0f} need memory at the same time"
+    )
+    return KnobAdvice(direction=Direction.LOWER, current=current_workers, value=float(needed_workers), reason=reason)
 
 
 RULE = Rule(

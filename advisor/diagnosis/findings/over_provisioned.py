@@ -1,4 +1,13 @@
-"""Far more workers than were ever busy."""
+"""Finds an operator that has far more reconcile workers than were ever busy. This is a special case of the all-clear.
+
+An idle worker costs almost nothing, so the finding is only information. But after a restart or an outage, all workers
+call the API server at the same time. A quiet episode says nothing about the workers that a busy one needs, so the rule
+looks at the whole observation.
+
+Suppose that the operator has 64 workers, that at most 2 were ever seen busy, and that no object waited noticeably. The
+finding needs at least 16 workers, of which at most a quarter were busy, so it is made. If the observation lasted for
+at least 30 minutes, the rule also proposes four times the peak, which is 8 workers.
+"""
 
 import math
 
@@ -9,6 +18,7 @@ from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.inputs.policy import Policy
+from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
     code=FindingCode.OVER_PROVISIONED,
@@ -44,65 +54,98 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    limits = case.thresholds
+    """Return the finding if a controller has at least 16 workers, and no controller ever used over a quarter as many.
+
+    Otherwise the result is None. It is also None if objects waited noticeably, if fewer than 20 reconciles were seen,
+    or if the input is a saved scrape or a log, which shows no peak of busy workers.
+    """
+    thresholds = case.thresholds
     controllers = case.whole.controllers
     workers = max((controller.max_concurrent_reconciles.or_else(0.0) for controller in controllers), default=0.0)
-    if workers < limits.over_provisioned_workers or case.harm is not Severity.INFO or case.is_excerpt:
+    if workers < thresholds.over_provisioned_workers:
         return None
-    peaks = [causes.peak_workers(controller, limits) for controller in controllers]
-    # A controller whose peak is unknown may have used every worker.
-    peak = max(workers if seen is None else seen for seen in peaks)
-    are_many_used = peak > limits.over_provisioned_ratio * workers
+    if case.harm is not Severity.INFO or case.is_excerpt:
+        return None
+
+    peak_workers = _find_peak_workers(case, workers)
+    are_many_used = peak_workers > thresholds.over_provisioned_ratio * workers
     has_long_wait = any(
-        controller.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds) for controller in controllers
+        controller.queue_wait_seconds_mean.at_least(thresholds.wait_warning_seconds) for controller in controllers
     )
-    # Only a count that is known can be too small.
-    reconciles = sum(controller.reconciles.or_else(math.inf) for controller in controllers)
-    if are_many_used or has_long_wait or reconciles < limits.fewest_reconciles:
+    # If the number of a controller's reconciles is unknown, it counts as infinite, and so does not prevent the finding.
+    reconcile_count = sum(controller.reconciles.or_else(math.inf) for controller in controllers)
+    has_too_few_reconciles = reconcile_count < thresholds.fewest_reconciles
+    if are_many_used or has_long_wait or has_too_few_reconciles:
         return None
 
     largest = [controller for controller in controllers if controller.max_concurrent_reconciles.value == workers]
     busiest = max(largest, key=lambda controller: controller.busy_workers_mean.or_else(0.0))
-    used = f"at most {math.ceil(peak)} were seen busy"
-    if not busiest.active_workers_peak.known:
-        used = f"about {math.ceil(peak)} are busy at a peak, judging by the mean"
+    return _describe_unused_workers(case, busiest, workers, peak_workers)
+
+
+def _find_peak_workers(case: Case, configured_workers: float) -> float:
+    """Return the most workers that any controller had busy at the same time, over the whole observation.
+
+    If nothing is known about one controller's busy workers, it may have used all of them. That controller therefore
+    counts with `configured_workers`.
+    """
+    peaks = []
+    for controller in case.whole.controllers:
+        peak = causes.peak_workers(controller, case.thresholds)
+        peaks.append(configured_workers if peak is None else peak)
+    return max(peaks)
+
+
+def _describe_unused_workers(case: Case, controller: ControllerSignals, workers: float, peak_workers: float) -> Finding:
+    if controller.active_workers_peak.known:
+        usage = f"at most {math.ceil(peak_workers)} were seen busy"
+    else:
+        usage = f"about {math.ceil(peak_workers)} are busy at a peak, judging by the mean"
     return finding(
         case,
         _PAGE,
         severity=Severity.INFO,
         confidence=Confidence.MEDIUM,
-        summary=f"Of {workers:.0f} reconcile workers {used}, and nothing waited for one.",
+        summary=f"Of {workers:.0f} reconcile workers {usage}, and nothing waited for one.",
         shown=(
-            evidence("reconcile workers", busiest.max_concurrent_reconciles),
-            evidence("reconcile workers busy, peak at a scrape", busiest.active_workers_peak),
-            evidence("reconcile workers busy, mean", busiest.busy_workers_mean),
-            evidence("queue wait, mean", busiest.queue_wait_seconds_mean),
+            evidence("reconcile workers", controller.max_concurrent_reconciles),
+            evidence("reconcile workers busy, peak at a scrape", controller.active_workers_peak),
+            evidence("reconcile workers busy, mean", controller.busy_workers_mean),
+            evidence("queue wait, mean", controller.queue_wait_seconds_mean),
         ),
         checks=(
             check(
                 "Did objects wait noticeably for a reconcile worker?",
-                evidence("queue wait, mean over everything", busiest.queue_wait_seconds_mean),
+                evidence("queue wait, mean over everything", controller.queue_wait_seconds_mean),
             ),
         ),
         next_steps=("check that the observation covers the busiest time of the week before lowering",),
-        subject=busiest.controller,
+        subject=controller.controller,
     )
 
 
-def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdvice:
-    peak = max(
-        (causes.peak_workers(controller, case.thresholds) or 0.0 for controller in case.whole.controllers),
-        default=0.0,
-    )
-    limits = case.thresholds
-    if case.whole.window.seconds < limits.lowering_seconds or peak < 1.0:
-        needed = format_value(limits.lowering_seconds, "seconds")
-        return keep_setting(current, f"lowering it needs an observation of at least {needed} that includes load")
-    value = max(policy.fewest_workers, float(math.ceil(peak * policy.lower_headroom)))
-    if current is None or value >= current:
-        return keep_setting(current, "the reconcile workers seen busy leave no room to lower it")
-    reason = f"at most {peak:.0f} were seen busy; {value:.0f} leaves {policy.lower_headroom:g} x that"
-    return KnobAdvice(direction=Direction.LOWER, current=current, value=value, reason=reason)
+def _lower_workers(case: Case, current_workers: float | None, policy: Policy) -> KnobAdvice:
+    """Recommend four times the peak of busy reconcile workers, and at least four workers. A peak of 2 gives 8.
+
+    The setting is kept if the observation is shorter than 30 minutes, or if the peak is below one worker: such an
+    observation has probably missed the real load. It is also kept if the present number is unknown, or is not above the
+    number that would be recommended.
+    """
+    thresholds = case.thresholds
+    peaks = [causes.peak_workers(controller, thresholds) or 0.0 for controller in case.whole.controllers]
+    peak_workers = max(peaks, default=0.0)
+    is_observation_short = case.whole.window.seconds < thresholds.lowering_seconds
+    if is_observation_short or peak_workers < 1.0:
+        min_duration = format_value(thresholds.lowering_seconds, "seconds")
+        reason = f"lowering it needs an observation of at least {min_duration} that includes load"
+        return keep_setting(current_workers, reason)
+
+    workers_with_headroom = float(math.ceil(peak_workers * policy.lower_headroom))
+    new_workers = max(policy.fewest_workers, workers_with_headroom)
+    if current_workers is None or new_workers >= current_workers:
+        return keep_setting(current_workers, "the reconcile workers seen busy leave no room to lower it")
+    reason = f"at most {peak_workers:.0f} were seen busy; {new_workers:.0f} leaves {policy.lower_headroom:g} x that"
+    return KnobAdvice(direction=Direction.LOWER, current=current_workers, value=new_workers, reason=reason)
 
 
 RULE = Rule(

@@ -1,4 +1,14 @@
-"""Keys at low priority wait for ever behind others."""
+"""Finds objects that get no reconcile worker, because objects of a higher priority keep all workers busy.
+
+From KubeRay 1.7 on, the work queue has priorities. An object that has changed gets priority 0. An object that is queued
+without a change, at a start of the operator or at a periodic resync, gets priority -100. The queue always hands out
+priority 0 first, however long the other objects have waited. The metric of the queue wait does not show this, because
+it counts a wait only when the wait ends.
+
+Suppose that for 300 s, on average 5 objects wait at priority 0 and 40 objects at -100, and that the workers are 95%
+busy. The finding needs one waiting object at each priority, and workers that are not below 70% busy. So it is made, and
+it explains 40 x 300 = 12,000 s of waiting.
+"""
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
@@ -32,14 +42,23 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
+    """Return the finding for the first controller that has objects waiting at both priority 0 and -100; else None.
+
+    On average, at least one object must wait at each priority. A controller whose workers are known to be less than 70%
+    busy is passed over. During the operator's start-up the result is always None, because all objects are then queued
+    at -100 as a matter of course.
+    """
     if case.episode.kind is EpisodeKind.STARTUP:
         return None
-    fewest = case.thresholds.starved_keys
+    min_keys = case.thresholds.starved_keys
     for controller in case.signals.controllers:
-        low, high = controller.depth_at(PRIORITY_INITIAL_LIST), controller.depth_at(PRIORITY_EVENT)
-        if low is None or high is None or not low.mean.at_least(fewest) or not high.mean.at_least(fewest):
+        low_priority = controller.depth_at(PRIORITY_INITIAL_LIST)
+        high_priority = controller.depth_at(PRIORITY_EVENT)
+        if low_priority is None or high_priority is None:
             continue
-        if controller.utilisation.below(case.thresholds.target_utilisation):
+        do_both_priorities_wait = low_priority.mean.at_least(min_keys) and high_priority.mean.at_least(min_keys)
+        are_workers_often_idle = controller.utilisation.below(case.thresholds.target_utilisation)
+        if not do_both_priorities_wait or are_workers_often_idle:
             continue
         return finding(
             case,
@@ -47,16 +66,16 @@ def _examine(case: Case) -> Finding | None:
             severity=warning_at_least(case.harm_of(controller)),
             summary=f"Objects of {controller.controller} at priority -100 wait while priority 0 occupies all workers.",
             shown=(
-                evidence("objects waiting at priority -100, mean", low.mean),
-                evidence("objects waiting at priority 0, mean", high.mean),
+                evidence("objects waiting at priority -100, mean", low_priority.mean),
+                evidence("objects waiting at priority 0, mean", high_priority.mean),
                 evidence("reconcile workers busy", controller.utilisation),
             ),
-            checks=(check("Is the queue of real changes empty?", evidence("objects in it, mean", high.mean)),),
+            checks=(check("Is the queue of real changes empty?", evidence("objects in it, mean", high_priority.mean)),),
             next_steps=(
                 "find who changes objects so often; low-priority objects get their turn once the changes slow down",
             ),
             subject=controller.controller,
-            lost_seconds=low.mean.or_else(0.0) * case.signals.window.seconds,
+            lost_seconds=low_priority.mean.or_else(0.0) * case.signals.window.seconds,
         )
     return None
 

@@ -1,4 +1,12 @@
-"""A controller has another number of workers than configured."""
+"""Finds a controller whose number of reconcile workers differs from the configured concurrency.
+
+The configured number comes from the operator's flags or Helm values. The real number comes from the metric
+`controller_runtime_max_concurrent_reconciles`. While the two differ, a recommendation to change the flag is useless.
+
+Suppose that KubeRay 1.1 runs with `--reconcile-concurrency=8`, and the metric shows one worker for RayJobs. In that
+release the flag reaches only the RayCluster controller, so the finding tells the user to upgrade. With KubeRay 1.2 or
+later, it would tell the user to check the Deployment's arguments and its last rollout.
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
@@ -29,15 +37,12 @@ _PAGE = Page(
 )
 
 
-def _differs_from_flag(case: Case, controller: ControllerSignals) -> bool:
-    configured, actual = controller.configured_concurrency.value, controller.max_concurrent_reconciles.value
-    is_fixed_by_design = controller.controller in case.signals.profile.fixed_workers
-    if configured is None or actual is None or is_fixed_by_design:
-        return False
-    return configured != actual
-
-
 def _examine(case: Case) -> Finding | None:
+    """Return the finding if a controller has more or fewer workers than configured; otherwise None.
+
+    The finding is at least a warning. If several controllers differ, it is about the controller whose objects waited
+    longest in total.
+    """
     differing = [controller for controller in case.signals.controllers if _differs_from_flag(case, controller)]
     if not differing:
         return None
@@ -46,10 +51,10 @@ def _examine(case: Case) -> Finding | None:
     difference = f"{worst.controller} has another number of reconcile workers than the flag sets"
     if causes.flag_reaches(case.signals, worst.controller):
         summary = f"{difference}."
-        next_step = "look at the Deployment's arguments, --config and the time of the last rollout"
+        instruction = "look at the Deployment's arguments, --config and the time of the last rollout"
     else:
         summary = f"{difference}; in this release the flag does not reach it."
-        next_step = "upgrade: from KubeRay 1.2 on the flag reaches RayJobs and RayServices"
+        instruction = "upgrade: from KubeRay 1.2 on the flag reaches RayJobs and RayServices"
     return finding(
         case,
         _PAGE,
@@ -61,10 +66,23 @@ def _examine(case: Case) -> Finding | None:
             evidence("queue wait, mean", worst.queue_wait_seconds_mean),
         ),
         checks=(check("Does the metric agree with the flag?", "it does not"),),
-        next_steps=(next_step,),
+        next_steps=(instruction,),
         subject=worst.controller,
         lost_seconds=worst.waiting_key_seconds.or_else(0.0),
     )
+
+
+def _differs_from_flag(case: Case, controller: ControllerSignals) -> bool:
+    """Whether a controller's real number of workers differs from the configured concurrency.
+
+    The answer is False if either number is unknown, and for a controller whose number of workers is fixed by design.
+    """
+    configured_workers = controller.configured_concurrency.value
+    real_workers = controller.max_concurrent_reconciles.value
+    is_fixed_by_design = controller.controller in case.signals.profile.fixed_workers
+    if configured_workers is None or real_workers is None or is_fixed_by_design:
+        return False
+    return configured_workers != real_workers
 
 
 RULE = Rule(

@@ -1,4 +1,15 @@
-"""All workers are busy and keys wait: more concurrency helps."""
+"""Finds a controller that has too few reconcile workers, so that a higher concurrency helps.
+
+The sign is a backlog: objects wait in the work queue because every worker is busy. But nearly every other cause also
+makes a backlog, and with most of them more workers are useless or harmful. So this finding is made by exclusion. It
+needs a lasting backlog with a noticeable wait, and none of its five checks may show another cause: the client's rate
+limiter, the CPU limit, a congested API server, one hot object, or retries.
+
+Suppose that the only worker of the RayCluster controller is busy all the time, and that on average 20 objects wait, for
+6 s each. Writes take 0.02 s, nothing waits in the limiter, the CPU is not throttled, and no reconcile fails. The
+finding is made, and it is critical because the mean wait is at least 5 s. If the worker spent 30% of its time in the
+limiter, the finding would be `client-throttled` instead.
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import LIKELY, SLIGHT, Candidate, Support, get_main_controller, name_figures
@@ -38,37 +49,134 @@ _PAGE = Page(
     ),
     thresholds=("wait_warning_seconds", "wait_target_seconds", "error_ratio", "fewest_errors", "hot_key_share"),
 )
-_MOSTLY_CPU = 0.5
-"""Share of the busy time from which twice the workers would not fit into a CPU limit that is reached already."""
+
+_MIN_REFUTING_CPU_SHARE = 0.5
+"""An operator that reaches its CPU limit is not reported as short of workers, if computing and throttling can explain
+at least this share of the workers' busy time. Twice as many workers would then not fit into the limit."""
 _HALVING_WORKERS = 4.0
-"""Further workers at which it is half as likely as with one that they are too few. Assumed."""
+"""The more workers a controller has, the less likely it is that they are too few. With this many workers beyond the
+first, that cause has half the weight that it has with a single worker. The number is assumed."""
 
 
-def _checks(case: Case) -> tuple[Check, ...]:
-    signals = case.signals
+def _examine(case: Case) -> Finding | None:
+    """Return the finding if a controller has a lasting backlog that no other cause explains; otherwise None.
+
+    A check that cannot be answered does not prevent the finding. But the result is None if writes are slow and the data
+    cannot show whether the rate limiter or the API server is why. It is also None if fewer workers were measured to get
+    more done.
+    """
+    controller = _find_controller_short_of_workers(case)
+    if controller is None:
+        return None
+    has_other_cause = any(result.refuted for result in _check_other_causes(case))
+    if has_other_cause or causes.cause_hidden(case) or causes.more_workers_are_slower(case):
+        return None
+    return describe_shortage(case, controller)
+
+
+def describe_shortage(case: Case, controller: ControllerSignals) -> Finding:
+    """Return the finding that `controller` has too few reconcile workers. The caller has already decided that.
+
+    The instruction is to raise the concurrency. But if this controller's number of workers is fixed by design, the
+    instruction is to find out why its reconciles are slow.
+    """
+    name = controller.controller
+    if name in case.signals.profile.fixed_workers:
+        instruction = "this controller's reconcile workers are fixed; find out why its reconciles take so long"
+    else:
+        instruction = AdvisedStep.RAISE_CONCURRENCY.value
+    return finding(
+        case,
+        _PAGE,
+        severity=case.harm_of(controller),
+        summary=f"All reconcile workers of {name} are busy while objects wait: their number is the limit.",
+        shown=(
+            evidence("reconcile workers busy", controller.utilisation),
+            evidence("time of one reconcile, mean", controller.work_seconds_mean),
+            evidence("longest wait in the queue", controller.oldest_wait_seconds_peak),
+            evidence("queue wait, mean", controller.queue_wait_seconds_mean),
+            evidence("objects in the backlog, mean", controller.backlog_mean),
+            evidence("objects in the backlog, peak", controller.backlog_peak),
+        ),
+        checks=_check_other_causes(case),
+        next_steps=(instruction,),
+        subject=name,
+        lost_seconds=_estimate_lost_seconds(case),
+    )
+
+
+def _find_controller_short_of_workers(case: Case) -> ControllerSignals | None:
+    """Return the controller that is short of workers and whose objects waited longest in total; None if none is."""
+    controllers = [controller for controller in case.signals.controllers if _is_short_of_workers(case, controller)]
+    return max(controllers, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
+
+
+def _is_short_of_workers(case: Case, controller: ControllerSignals) -> bool:
+    """Whether a controller has a lasting backlog in which objects wait long enough for a warning.
+
+    A backlog that comes from a periodic resync drains by itself, and does not count. A backlog does not count either
+    while the figures leave open whether it comes from a resync.
+    """
+    if not _has_lasting_backlog(case, controller):
+        return False
+    is_resync_excluded = causes.is_periodic_backlog(case, controller) is False
+    return is_resync_excluded and case.harm_of(controller) is not Severity.INFO
+
+
+def _has_lasting_backlog(case: Case, controller: ControllerSignals) -> bool:
+    """Whether objects waited for a controller's workers for more than a moment.
+
+    That is so if at least one object waited on average. A backlog at only some times is enough too, unless the workers
+    are known to be less than 70% busy. So one short burst in an otherwise quiet time does not count.
+    """
+    if not case.has_backlog(controller):
+        return False
+    are_workers_often_idle = controller.utilisation.below(case.thresholds.target_utilisation)
+    return controller.backlog_mean.at_least(1.0) or not are_workers_often_idle
+
+
+def _estimate_lost_seconds(case: Case) -> float:
+    """Return the total time for which objects waited for a worker, less the share that other causes explain.
+
+    These causes are slow writes, a CPU limit that is reached, and calls to other services. If objects waited 1,000 s in
+    all, and calls to other services took 30% of the workers' time, the result is 700 s. With a single worker, slow
+    writes are not subtracted, because a second worker could work while the first waits for its answer.
+    """
+    server_share = 0.0 if causes.one_at_a_time(case) else causes.excess_share(case)
+    cpu_share = causes.cpu_share(case) if causes.cpu_bound(case) else 0.0
+    explained_share = server_share + cpu_share + case.signals.budget.external.or_else(0.0)
+    return case.backlog_key_seconds * max(0.0, 1.0 - explained_share)
+
+
+def _check_other_causes(case: Case) -> tuple[Check, ...]:
+    """Return a check for each of the five causes of a backlog that more reconcile workers would not fix.
+
+    In each check, `refuted` is True if that cause is present, False if it is ruled out, and None if the figures do not
+    say.
+    """
     return (
         check(
             "Does the client limiter take the reconciles' time?",
-            _limiter_answer(case),
+            _describe_limiter_wait(case),
             refuted=causes.limiter_bound(case),
             cause=FindingCode.CLIENT_THROTTLED,
         ),
         check(
             "Does a CPU quota take most of the time?",
             describe_throttling(case),
-            refuted=causes.cpu_bound(case) and causes.cpu_share(case) >= _MOSTLY_CPU,
+            refuted=_does_cpu_limit_explain_backlog(case),
             cause=FindingCode.CPU_LIMITED,
         ),
         check(
             "Is the API server slow?",
-            _write_time(signals.client),
-            refuted=_slow_api_refutes(case),
+            _describe_write_time(case.signals.client),
+            refuted=_does_api_server_explain_backlog(case),
             cause=FindingCode.API_SERVER_SLOW,
         ),
         check(
             "Does one object cause the backlog?",
             _describe_busiest_object(case),
-            refuted=_one_key_refutes(case),
+            refuted=_does_one_object_explain_backlog(case),
             cause=FindingCode.HOT_KEY,
         ),
         check(
@@ -80,11 +188,66 @@ def _checks(case: Case) -> tuple[Check, ...]:
     )
 
 
-def _one_key_refutes(case: Case) -> bool | None:
-    """Whether one key causes the backlog; only figures of single keys can exclude that."""
+def _does_cpu_limit_explain_backlog(case: Case) -> bool | None:
+    """Whether the operator reaches its CPU limit, and CPU can explain at least half of the workers' busy time.
+
+    The answer is None if it is unknown whether the limit is reached.
+    """
+    is_limit_reached = causes.cpu_bound(case)
+    if is_limit_reached is None:
+        return None
+    return is_limit_reached and causes.cpu_share(case) >= _MIN_REFUTING_CPU_SHARE
+
+
+def _does_api_server_explain_backlog(case: Case) -> bool | None:
+    """Whether the API server is slow in a way that more reconcile workers would not fix; None if that is unknown.
+
+    The answer is False for a server that is shown to take equally long under any load, because more workers can then
+    wait for their answers side by side. If the server is not proven slow and the time of a write is unknown, the answer
+    is None: a short mean over all kinds of API requests does not show that the writes are quick.
+    """
+    is_slow = causes.api_slow(case)
+    if is_slow:
+        return not causes.can_workers_overlap(case)
+    if causes.write_seconds(case) is None:
+        return None
+    return is_slow
+
+
+def _does_one_object_explain_backlog(case: Case) -> bool | None:
+    """Whether one hot object is the reason why the queue is not empty.
+
+    Only figures of single objects, such as those from the operator's log, can rule that out. Without such figures, the
+    answer is True if the metrics show an object that waits for its own reconcile, and otherwise None.
+    """
     if causes.one_key_decides(case):
         return True
     return None if case.hottest is None else False
+
+
+def _describe_limiter_wait(case: Case) -> str | Evidence:
+    """Return the answer to the question whether the client's rate limiter takes the workers' time.
+
+    Usually that is the limiter's share of the busy time. If that share is only a rough estimate, the mean wait of an
+    API request is shown instead. If the share is unknown but the limiter is ruled out, the answer says why in words.
+    """
+    limiter_share = case.signals.budget.client_limiter
+    if limiter_share.is_rough:
+        return evidence("limiter wait of an API request, mean", case.signals.client.limiter_wait_seconds_mean)
+    is_excluded_without_share = not limiter_share.known and causes.limiter_bound(case) is False
+    if not is_excluded_without_share:
+        return evidence("limiter share of busy time", limiter_share)
+    if case.signals.settings.limiter_off:
+        return "it is off"
+    return "fewer API requests are made than QPS allows"
+
+
+def _describe_write_time(client: ClientSignals) -> Evidence:
+    """Return the measured time of a write as evidence, or the estimated time if only an estimate is known."""
+    is_only_estimate_known = client.inferred_write_seconds_mean.known and not client.write_api_seconds_mean.known
+    if is_only_estimate_known:
+        return evidence("write latency, estimated from reconcile times", client.inferred_write_seconds_mean)
+    return evidence("mean time of a write at the API server", client.write_api_seconds_mean)
 
 
 def _describe_busiest_object(case: Case) -> str:
@@ -96,131 +259,61 @@ def _describe_busiest_object(case: Case) -> str:
     return text
 
 
-def _limiter_answer(case: Case) -> str | Evidence:
-    """Return the limiter's share of the time, or why it is excluded."""
-    share = case.signals.budget.client_limiter
-    if share.is_rough:
-        return evidence("limiter wait of an API request, mean", case.signals.client.limiter_wait_seconds_mean)
-    if share.known or causes.limiter_bound(case) is not False:
-        return evidence("limiter share of busy time", share)
-    return "it is off" if case.signals.settings.limiter_off else "fewer API requests are made than QPS allows"
-
-
-def _slow_api_refutes(case: Case) -> bool | None:
-    """Whether a slow API server refutes the finding; latency does not, since more workers overlap it."""
-    is_slow = causes.api_slow(case)
-    if is_slow:
-        return not causes.can_workers_overlap(case)
-    # Quick requests of all kinds together do not show that writes are quick.
-    return None if causes.write_seconds(case) is None else is_slow
-
-
-def _write_time(client: ClientSignals) -> Evidence:
-    if client.write_api_seconds_mean.known or not client.inferred_write_seconds_mean.known:
-        return evidence("mean time of a write at the API server", client.write_api_seconds_mean)
-    return evidence("write latency, estimated from reconcile times", client.inferred_write_seconds_mean)
-
-
-def _lasting_backlog(case: Case, controller: ControllerSignals) -> bool:
-    """Whether keys wait most of the time, or sometimes while workers are mostly busy; not after one burst."""
-    if not case.has_backlog(controller):
-        return False
-    are_workers_often_idle = controller.utilisation.below(case.thresholds.target_utilisation)
-    return controller.backlog_mean.at_least(1.0) or not are_workers_often_idle
-
-
-def _worst(case: Case) -> ControllerSignals | None:
-    """Return the controller whose keys wait longest in total, among those with a noticeable wait."""
-    short_of_workers = [
-        controller
-        for controller in case.signals.controllers
-        if _lasting_backlog(case, controller)
-        and causes.is_periodic_backlog(case, controller) is False  # None leaves a resync open
-        and case.harm_of(controller) is not Severity.INFO
-    ]
-    return max(short_of_workers, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
-
-
-def _estimate_lost_seconds(case: Case) -> float:
-    """Return the wait for workers, less the part that slow requests, a CPU limit or external calls explain."""
-    # For a single worker slow requests are latency, which a second worker overlaps.
-    server_share = 0.0 if causes.one_at_a_time(case) else causes.excess_share(case)
-    cpu_share = causes.cpu_share(case) if causes.cpu_bound(case) else 0.0
-    explained_share = server_share + cpu_share + case.signals.budget.external.or_else(0.0)
-    return case.backlog_key_seconds * max(0.0, 1.0 - explained_share)
-
-
-def _examine(case: Case) -> Finding | None:
-    worst = _worst(case)
-    if worst is None:
-        return None
-    checks = _checks(case)
-    if any(result.refuted for result in checks) or causes.cause_hidden(case) or causes.more_workers_are_slower(case):
-        return None
-    return describe_shortage(case, worst)
-
-
-def describe_shortage(case: Case, worst: ControllerSignals) -> Finding:
-    """Return the finding for one controller with a backlog."""
-    if worst.controller in case.signals.profile.fixed_workers:
-        next_step = "this controller's reconcile workers are fixed; find out why its reconciles take so long"
-    else:
-        next_step = AdvisedStep.RAISE_CONCURRENCY.value
-    return finding(
-        case,
-        _PAGE,
-        severity=case.harm_of(worst),
-        summary=f"All reconcile workers of {worst.controller} are busy while objects wait: their number is the limit.",
-        shown=(
-            evidence("reconcile workers busy", worst.utilisation),
-            evidence("time of one reconcile, mean", worst.work_seconds_mean),
-            evidence("longest wait in the queue", worst.oldest_wait_seconds_peak),
-            evidence("queue wait, mean", worst.queue_wait_seconds_mean),
-            evidence("objects in the backlog, mean", worst.backlog_mean),
-            evidence("objects in the backlog, peak", worst.backlog_peak),
-        ),
-        checks=_checks(case),
-        next_steps=(next_step,),
-        subject=worst.controller,
-        lost_seconds=_estimate_lost_seconds(case),
-    )
-
-
 def _suspect(case: Case) -> Candidate | None:
-    """Likely with few workers, unless the figures show that more would gain nothing."""
-    main = get_main_controller(case)
-    if case.waiting_is_short or (main is not None and _has_enough_workers(case, main)):
+    """Return too few reconcile workers as a possible cause.
+
+    The result is None if objects are known to wait only briefly, if more workers were measured to gain nothing, or if
+    there are too few objects to form a queue.
+    """
+    if case.waiting_is_short:
+        return None
+    main_controller = get_main_controller(case)
+    if main_controller is not None and _has_enough_workers(case, main_controller):
         return None
 
-    workers = None if main is None else main.max_concurrent_reconciles.value
-    further_workers = max(0.0, (workers or 1.0) - 1.0)
-    weight = LIKELY * (_HALVING_WORKERS / (_HALVING_WORKERS + further_workers))
-    if case.backlogged:
-        reason = "objects wait for a reconcile worker"
-    elif main is not None and main.utilisation.below(case.thresholds.target_utilisation):
-        weight, reason = SLIGHT, "reconcile workers are idle on average, but may be short at times"
-    elif workers is None:
-        reason = "the number of reconcile workers is not known"
-    elif workers <= 1.0:
-        reason = "a single reconcile worker serves all objects, one after the other"
-    else:
-        reason = f"{workers:.0f} reconcile workers may be too few"
-
-    is_setting_a_sign = workers is not None and weight > SLIGHT and _knows_load_or_limits(case)
+    weight, reason = _weigh_suspicion(case, main_controller)
+    are_workers_known = main_controller is not None and main_controller.max_concurrent_reconciles.known
+    is_setting_a_sign = are_workers_known and weight > SLIGHT and _is_load_or_limit_known(case)
     support = Support.SETTING if is_setting_a_sign else Support.NONE
     return Candidate(_PAGE.code, weight, reason, name_figures(case, "queue_wait_seconds_mean", "utilisation"), support)
 
 
-def _has_enough_workers(case: Case, main: ControllerSignals) -> bool:
-    """Whether more workers were measured to gain nothing, or there are too few keys for a queue."""
-    has_too_few_keys = not case.backlogged and all(map(case.cannot_queue, case.served))
-    return causes.levelled_off(main, case.thresholds) or has_too_few_keys
+def _weigh_suspicion(case: Case, controller: ControllerSignals | None) -> tuple[float, str]:
+    """Return how likely it is that a controller has too few workers, from 0 to 1, and the reason for that weight.
+
+    The weight is 0.8 for one worker or an unknown number, 0.4 for five workers, and 0.2 for thirteen. But if no backlog
+    is seen and the workers are less than 70% busy, the weight is SLIGHT (0.2) for any number of workers.
+    """
+    workers = None if controller is None else controller.max_concurrent_reconciles.value
+    further_workers = max(0.0, (workers or 1.0) - 1.0)
+    weight = LIKELY * (_HALVING_WORKERS / (_HALVING_WORKERS + further_workers))
+    if case.backlogged:
+        return weight, "objects wait for a reconcile worker"
+    if controller is not None and controller.utilisation.below(case.thresholds.target_utilisation):
+        return SLIGHT, "reconcile workers are idle on average, but may be short at times"
+    if workers is None:
+        return weight, "the number of reconcile workers is not known"
+    if workers <= 1.0:
+        return weight, "a single reconcile worker serves all objects, one after the other"
+    return weight, f"{workers:.0f} reconcile workers may be too few"
 
 
-def _knows_load_or_limits(case: Case) -> bool:
-    """Whether more is known than the workers. One worker is the default, and by itself points to nothing."""
-    demand, settings = case.signals.demand, case.signals.settings
-    return settings.qps.known or settings.cpu_limit_cores.known or bool(demand.objects) or demand.items_in_burst.known
+def _has_enough_workers(case: Case, controller: ControllerSignals) -> bool:
+    """Whether more workers were measured to gain nothing, or the operator has too few objects for any queue to form."""
+    has_too_few_objects = not case.backlogged and all(map(case.cannot_queue, case.served))
+    return causes.levelled_off(controller, case.thresholds) or has_too_few_objects
+
+
+def _is_load_or_limit_known(case: Case) -> bool:
+    """Whether the input gives QPS, the CPU limit, a number of objects or the size of a burst.
+
+    Without any of these, a low number of workers is no sign of a problem: one worker is simply the default.
+    """
+    settings = case.signals.settings
+    demand = case.signals.demand
+    is_limit_known = settings.qps.known or settings.cpu_limit_cores.known
+    is_load_known = bool(demand.objects) or demand.items_in_burst.known
+    return is_limit_known or is_load_known
 
 
 RULE = Rule(
