@@ -1,4 +1,19 @@
-"""Clusters wait, but not for the operator."""
+"""Finds RayClusters that wait for something other than the operator, such as the scheduler, a node or an image.
+
+The operator creates a RayCluster's Pods, and can then do nothing to make them start. Users still see a cluster that is
+not ready, and may blame the operator. This finding tells them what the cluster really waits for.
+
+The start of a RayCluster is divided into phases, such as scheduling and the image pull, and each phase has a usual
+duration (`advisor.model.start`). The finding is made if the reconcile workers are idle, and a RayCluster is stuck in a
+phase for longer than usual. It is also made for a finished start of which one unusually slow phase took at least half.
+
+Suppose that the image of a RayCluster cannot be pulled, and that the cluster has waited for 300 s. A failed pull counts
+as stuck after 60 s, so the finding is a warning that names the cluster and tells the user to check the image's name.
+Five such clusters have waited 1,500 s together, which makes the finding critical.
+
+A facts file, in which a user has written down figures, has no phases. There the finding is made if Pods or clusters
+have been pending for at least 60 s, and nothing suggests that they wait for the operator.
+"""
 
 import shlex
 from typing import NamedTuple
@@ -44,12 +59,12 @@ _PAGE = Page(
     thresholds=("elsewhere_seconds", "elsewhere_share", "idle_workers", "error_ratio", "fewest_errors"),
 )
 
-
-_STEPS = (
+_GENERAL_INSTRUCTIONS = (
     "kubectl get pods --all-namespaces --field-selector=status.phase=Pending",
     "read the events of a pending Pod, and check node capacity and the node autoscaler",
 )
-_STEPS_BY_PHASE = {
+"""What the user should do if Pods are slow to start, and the data does not show a more specific reason."""
+_INSTRUCTIONS_BY_PHASE = {
     StartPhase.SCHEDULING: (
         "read the scheduler's reason in a Pod's events; if it has none, check that its scheduler runs",
         "only if no node has room: provide more nodes, or let the node autoscaler begin earlier",
@@ -67,14 +82,19 @@ _STEPS_BY_PHASE = {
     StartPhase.CONTAINER_START: ("look at the log of the Ray containers and at their readiness probes",),
     StartPhase.CONTAINER_RESTARTS: ("read why the container ended: its last state, and kubectl logs --previous",),
 }
-"""What shortens each phase of a start."""
-_MAX_GROUPS = 4
+"""What the user should do if a RayCluster spends too long in a phase of its start. Not every phase has an entry."""
+_MAX_NAMED_GROUPS = 4
+"""RayClusters that wait for the same thing form a group. The finding names the clusters of this many groups, and only
+counts the clusters of further groups."""
 
 
 class _Explanation(NamedTuple):
+    """The texts of the finding. They differ between RayClusters that are still stuck and starts that have finished."""
+
     summary: str
-    shown: tuple[Evidence, ...]
-    next_steps: tuple[str, ...]
+    figures: tuple[Evidence, ...]
+    instructions: tuple[str, ...]
+    subject: str
 
 
 def _examine(case: Case) -> Finding | None:
@@ -82,14 +102,20 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _examine_facts(case: Case) -> Finding | None:
-    """Objects are pending by the facts, and keys do not wait, or Pods do, which the operator cannot start."""
+    """Return the finding if a facts file says that Pods or clusters have been pending for at least 60 s; else None.
+
+    A pending Pod already exists, so the operator has done its part. For pending Pods it is therefore enough that no
+    figure shows a delay in the operator. A pending cluster may still wait for the operator to create its Pods. So for
+    pending clusters, the wait in the operator's work queue must be known, and short.
+    """
     demand = case.signals.demand
     if not demand.pending_seconds.at_least(case.thresholds.elsewhere_seconds):
         return None
-    if demand.pods_pending.at_least(1.0) and (case.waiting_is_short or not case.shows_delay):
+
+    does_operator_seem_quick = case.waiting_is_short or not case.shows_delay
+    if demand.pods_pending.at_least(1.0) and does_operator_seem_quick:
         summary = "Pods exist and have been pending for long: the operator has created them, and cannot start them."
     elif demand.clusters_pending.at_least(1.0) and case.waiting_is_short:
-        # A pending cluster may wait for the operator too, so the queue has to be known.
         summary = "Clusters have been pending for long, although objects do not wait in the operator's queue."
     else:
         return None
@@ -103,134 +129,207 @@ def _examine_facts(case: Case) -> Finding | None:
             evidence("Pods pending", demand.pods_pending),
             evidence("pending for", demand.pending_seconds),
         ),
-        checks=_checks(case),
-        next_steps=_STEPS,
+        checks=(_check_queue_wait(case), _check_failures(case)),
+        next_steps=_GENERAL_INSTRUCTIONS,
         lost_seconds=demand.pending_seconds.or_else(0.0),
     )
 
 
 def _examine_timeline(case: Case) -> Finding | None:
-    limits, demand = case.thresholds, case.signals.demand
-    if case.busy_workers >= limits.idle_workers or causes.errors_dominate(case) or not case.signals.controllers:
-        return None
-    stuck = [group for group in demand.unready.groups if _is_stuck_elsewhere(case, group)]
-    slow = [start for start in demand.slow_starts if _was_slow_elsewhere(case, start)]
-    if not stuck and not slow:
+    """Return the finding if the observed RayClusters are stuck, or started slowly, for a reason outside the operator.
+
+    If there are both stuck clusters and slow starts that have finished, the text describes the stuck clusters. The
+    result is None if there are neither. It is also None if the operator may be to blame: half a reconcile worker or
+    more is busy on average, many reconciles fail, or there is no figure of any controller.
+    """
+    demand = case.signals.demand
+    window = case.signals.window
+    are_workers_busy = case.busy_workers >= case.thresholds.idle_workers
+    if are_workers_busy or causes.errors_dominate(case) or not case.signals.controllers:
         return None
 
-    if stuck:
-        groups = [group for group in demand.unready.groups if not group.is_suspended]
-        summary, shown, steps = _explain_unready(case, groups)
+    stuck_groups = [group for group in demand.unready.groups if _is_stuck_elsewhere(case, group)]
+    slow_starts = [start for start in demand.slow_starts if _was_slow_elsewhere(case, start)]
+    if stuck_groups:
+        explanation = _explain_unready_clusters(case)
+    elif slow_starts:
+        explanation = _explain_slow_starts(slow_starts)
     else:
-        groups = []
-        summary, shown, steps = _explain_starts(slow)
-    window_seconds = case.signals.window.seconds
-    lost_seconds = sum(group.sum_seconds_within(window_seconds) for group in stuck)
-    lost_seconds += sum(min(start.seconds, window_seconds) for start in slow)
-    oldest_seconds = max((group.seconds for group in stuck), default=0.0)
+        return None
+
+    waited_seconds = sum(group.sum_seconds_within(window.seconds) for group in stuck_groups)
+    waited_seconds += sum(min(start.seconds, window.seconds) for start in slow_starts)
+    stuck_count = sum(group.count for group in stuck_groups)
+    longest_stuck_seconds = max((group.seconds for group in stuck_groups), default=0.0)
+    unready_peak = evidence("clusters not ready at the same time, peak", demand.unready_clusters_peak)
     return finding(
         case,
         _PAGE,
-        severity=rate_blocked(sum(group.count for group in stuck), oldest_seconds),
-        summary=f"{summary} The operator was idle." if case.idle else summary,
-        shown=(*shown, evidence("clusters not ready at the same time, peak", demand.unready_clusters_peak)),
-        checks=_checks(case),
-        next_steps=steps,
-        subject=" ".join(name for group in groups[:_MAX_GROUPS] for name in group.names),
-        lost_seconds=max(0.0, lost_seconds - case.operator_seconds),
-        since=case.signals.window.end - oldest_seconds if stuck else None,
+        severity=rate_blocked(stuck_count, longest_stuck_seconds),
+        summary=f"{explanation.summary} The operator was idle." if case.idle else explanation.summary,
+        shown=(*explanation.figures, unready_peak),
+        checks=(_check_queue_wait(case), _check_failures(case)),
+        next_steps=explanation.instructions,
+        subject=explanation.subject,
+        lost_seconds=max(0.0, waited_seconds - case.operator_seconds),
+        since=window.end - longest_stuck_seconds if stuck_groups else None,
     )
 
 
 def _is_stuck_elsewhere(case: Case, group: UnreadyGroup) -> bool:
-    """Whether RayClusters are stuck at a Pod, or have none although the operator has nothing to do."""
-    if not group.is_stuck or group.is_refused or group.seconds < case.thresholds.elsewhere_seconds:
+    """Whether a group of RayClusters that wait for the same thing is stuck for a reason outside the operator.
+
+    The clusters must have been in their present phase of the start for longer than usual, and not ready for at least
+    60 s. They must also wait for a Pod that exists, or have no Pod at all although the operator is idle. Clusters whose
+    status says that the operator failed to create a Pod never count.
+    """
+    if not group.is_stuck or group.is_refused:
         return False
-    return bool(group.pod_seconds) or (case.idle and not group.has_pods)
+    if group.seconds < case.thresholds.elsewhere_seconds:
+        return False
+    is_waiting_for_existing_pod = bool(group.pod_seconds)
+    if is_waiting_for_existing_pod:
+        return True
+    return case.idle and not group.has_pods
 
 
 def _was_slow_elsewhere(case: Case, start: ClusterStart) -> bool:
-    """Whether the slow phase of a finished start was long, and most of that start."""
-    limits = case.thresholds
-    return _get_slow_seconds(start) >= max(limits.elsewhere_seconds, limits.elsewhere_share * start.seconds)
+    """Whether one unusually slow phase outside the operator took at least 60 s, and at least half of a finished start.
+
+    An image pull of 700 s counts in a start of 1,000 s, but not in a start of 2,000 s.
+    """
+    thresholds = case.thresholds
+    min_seconds = max(thresholds.elsewhere_seconds, thresholds.elsewhere_share * start.seconds)
+    return _get_slow_phase_seconds(start) >= min_seconds
 
 
-def _get_slow_seconds(start: ClusterStart) -> float:
+def _get_slow_phase_seconds(start: ClusterStart) -> float:
+    """Return the duration of a start's longest unusually slow phase outside the operator; 0 if it has no such phase."""
     return 0.0 if start.slow_phase is None else start.phases[start.slow_phase]
 
 
-def _explain_unready(case: Case, groups: list[UnreadyGroup]) -> _Explanation:
-    """Say which RayClusters do not get ready, and what each is seen to wait for."""
-    unready = UnreadyClusters(total=case.signals.demand.unready.total, groups=tuple(groups))
-    if case.signals.window.end >= case.whole.window.end:
-        state = f"{'is' if unready.count == 1 else 'are'} not ready at the end"
+def _explain_unready_clusters(case: Case) -> _Explanation:
+    """Say which RayClusters are not ready, and what they wait for. At least one of them is stuck.
+
+    Clusters that are not ready but not stuck yet are listed too. Suspended clusters are left out, because they wait on
+    purpose.
+    """
+    demand = case.signals.demand
+    groups = [group for group in demand.unready.groups if not group.is_suspended]
+    named_groups = groups[:_MAX_NAMED_GROUPS]
+    unready = UnreadyClusters(total=demand.unready.total, groups=tuple(groups))
+
+    is_last_episode = case.signals.window.end >= case.whole.window.end
+    if is_last_episode:
+        verb = "is" if unready.count == 1 else "are"
+        state = f"{verb} not ready at the end"
     else:
         state = "did not get ready"
-    shown = groups[:_MAX_GROUPS]
-    waits = [f"{group.describe_names()}: {group.describe_wait()}." for group in shown]
-    if rest := sum(group.count for group in groups[_MAX_GROUPS:]):
-        waits.append(f"Other waits: {rest:,}.")
-    namespace, _, name = shown[0].names[0].partition("/")
-    what = ("pods", f"--selector=ray.io/cluster={name}") if shown[0].pod_seconds else (f"raycluster/{name}",)
-    command = shlex.join(("kubectl", "describe", *what, f"--namespace={namespace}"))
-    steps = (step for group in shown for step in _STEPS_BY_PHASE.get(group.phase, ()))
+    waits = [f"{group.describe_names()}: {group.describe_wait()}." for group in named_groups]
+    unnamed_count = sum(group.count for group in groups[_MAX_NAMED_GROUPS:])
+    if unnamed_count:
+        waits.append(f"Other waits: {unnamed_count:,}.")
+
+    instructions = [_make_describe_command(named_groups[0])]
+    for group in named_groups:
+        instructions += _INSTRUCTIONS_BY_PHASE.get(group.phase, ())
+    distinct_instructions = tuple(dict.fromkeys(instructions))
     return _Explanation(
-        f"{unready.describe_count()} {state}. {' '.join(waits)}",
-        (evidence("clusters not ready for longer than a usual start", case.signals.demand.stuck_clusters),),
-        tuple(dict.fromkeys((command, *steps))),
+        summary=f"{unready.describe_count()} {state}. {' '.join(waits)}",
+        figures=(evidence("clusters not ready for longer than a usual start", demand.stuck_clusters),),
+        instructions=distinct_instructions,
+        subject=" ".join(name for group in named_groups for name in group.names),
     )
 
 
-def _explain_starts(starts: list[ClusterStart]) -> _Explanation:
-    """Name the slowest of the finished starts that took unusually long, and the phase that held it."""
-    worst = max(starts, key=_get_slow_seconds)
-    phase, seconds = worst.slow_phase or StartPhase.POD_PENDING, _get_slow_seconds(worst)
-    others = f" Further RayClusters with an unusually slow start: {len(starts) - 1:,}." if starts[1:] else ""
+def _make_describe_command(group: UnreadyGroup) -> str:
+    """Return a `kubectl describe` command for the RayCluster of a group that has waited longest.
+
+    If the cluster waits for a Pod that exists, the command describes the cluster's Pods. Otherwise it describes the
+    RayCluster itself.
+    """
+    namespace, _, name = group.names[0].partition("/")
+    target = ("pods", f"--selector=ray.io/cluster={name}") if group.pod_seconds else (f"raycluster/{name}",)
+    return shlex.join(("kubectl", "describe", *target, f"--namespace={namespace}"))
+
+
+def _explain_slow_starts(starts: list[ClusterStart]) -> _Explanation:
+    """Describe RayClusters that got ready, but spent unusually long in one phase outside the operator.
+
+    The text names the cluster whose slow phase was the longest, and that phase. The other clusters are only counted.
+    """
+    slowest = max(starts, key=_get_slow_phase_seconds)
+    phase = slowest.slow_phase or StartPhase.POD_PENDING
+    phase_seconds = _get_slow_phase_seconds(slowest)
+    start_time = format_value(slowest.seconds, Unit.SECONDS)
+    summary = (
+        f"RayCluster {slowest.namespace}/{slowest.name} took {start_time} to get ready; "
+        f"the longest phase outside of the operator: {START_PHASES[phase]}."
+    )
+    if len(starts) > 1:
+        summary += f" Further RayClusters with an unusually slow start: {len(starts) - 1:,}."
+    phase_figure = Evidence(
+        text=f"until it was ready: {START_PHASES[phase]}: {format_value(phase_seconds, Unit.SECONDS)}",
+        value=phase_seconds,
+        unit=Unit.SECONDS.value,
+        origin="object timeline",
+    )
     return _Explanation(
-        f"RayCluster {worst.namespace}/{worst.name} took {format_value(worst.seconds, Unit.SECONDS)} to get ready; "
-        f"the longest phase outside of the operator: {START_PHASES[phase]}.{others}",
-        (
-            Evidence(
-                text=f"until it was ready: {START_PHASES[phase]}: {format_value(seconds, Unit.SECONDS)}",
-                value=seconds,
-                unit=Unit.SECONDS.value,
-                origin="object timeline",
-            ),
-        ),
-        _STEPS_BY_PHASE.get(phase, _STEPS),
+        summary=summary,
+        figures=(phase_figure,),
+        instructions=_INSTRUCTIONS_BY_PHASE.get(phase, _GENERAL_INSTRUCTIONS),
+        subject="",
     )
 
 
-def _checks(case: Case) -> tuple[Check, ...]:
-    may_be_refused = bool(case.true_errors) and any(not group.has_pods for group in case.signals.demand.unready.groups)
-    is_known = case.scrapes is not None or case.waiting_is_known
-    if case.scrapes is not None:
-        waited = f"they waited {case.backlog_key_seconds:.1f} s in all, {case.busy_workers:.2g} reconcile workers busy"
-    elif is_known:
-        waited = "their wait is short"
-    else:
-        waited = "their wait is not known"
-    return (
-        check("Do objects wait for the operator?", waited, refuted=False if is_known else None),
-        check(
-            "Do many reconciles fail?",
-            case.failures,
-            refuted=None if may_be_refused or case.failed_ratio is None else False,
-            cause=FindingCode.ERROR_RETRIES,
-        ),
+def _check_queue_wait(case: Case) -> Check:
+    """Return the check that objects do not wait in the operator's work queue instead.
+
+    The check never refutes the finding. It is left unanswered for a facts file that does not give the queue wait.
+    """
+    question = "Do objects wait for the operator?"
+    has_samples = case.scrapes is not None
+    if has_samples:
+        answer = f"they waited {case.backlog_key_seconds:.1f} s in all, {case.busy_workers:.2g} reconcile workers busy"
+        return check(question, answer)
+    if case.waiting_is_known:
+        return check(question, "their wait is short")
+    return check(question, "their wait is not known", refuted=None)
+
+
+def _check_failures(case: Case) -> Check:
+    """Return the check that failing reconciles are not the reason why RayClusters are not ready.
+
+    The check never refutes the finding. It is left unanswered if the share of failed reconciles is unknown. It is also
+    left unanswered if some reconciles fail and a RayCluster has no Pod at all, because those few failures may be the
+    refusals of that cluster's Pods.
+    """
+    has_cluster_without_pods = any(not group.has_pods for group in case.signals.demand.unready.groups)
+    may_pods_be_refused = bool(case.true_errors) and has_cluster_without_pods
+    is_unanswered = may_pods_be_refused or case.failed_ratio is None
+    return check(
+        "Do many reconciles fail?",
+        case.failures,
+        refuted=None if is_unanswered else False,
+        cause=FindingCode.ERROR_RETRIES,
     )
 
 
 def _suspect(case: Case) -> Candidate | None:
+    """Return a bottleneck outside the operator as a likely cause if Pods or clusters are pending; otherwise None.
+
+    The result is also None if objects are known to wait long in the operator's work queue. And it is None if both that
+    wait and the time for which objects have been pending are known, because `_examine` can then decide.
+    """
     demand = case.signals.demand
-    waiting = max(demand.clusters_pending.or_else(0.0), demand.pods_pending.or_else(0.0))
-    waits_for_operator = case.waiting_is_known and not case.waiting_is_short
-    is_decided = case.waiting_is_known and demand.pending_seconds.known
-    if not waiting or waits_for_operator or is_decided:
+    pending_count = max(demand.clusters_pending.or_else(0.0), demand.pods_pending.or_else(0.0))
+    is_queue_wait_long = case.waiting_is_known and not case.waiting_is_short
+    can_figures_decide = case.waiting_is_known and demand.pending_seconds.known
+    if not pending_count or is_queue_wait_long or can_figures_decide:
         return None
-    reason = f"objects exist and are pending ({waiting:.0f}), which the operator cannot change"
-    figures = ("demand.pending_seconds", *name_figures(case, "queue_wait_seconds_mean"))
-    return Candidate(_PAGE.code, LIKELY, reason, figures)
+    reason = f"objects exist and are pending ({pending_count:.0f}), which the operator cannot change"
+    deciding_figures = ("demand.pending_seconds", *name_figures(case, "queue_wait_seconds_mean"))
+    return Candidate(_PAGE.code, LIKELY, reason, deciding_figures)
 
 
 RULE = Rule(

@@ -1,4 +1,17 @@
-"""The cache lags behind, so worker groups are skipped without an error."""
+"""Finds an operator that acts on an outdated cache: it skips worker groups, or creates objects twice.
+
+After KubeRay has created or deleted a Pod, it skips that Pod's worker group until its cache shows the change. It waits
+at most 30 s for a created Pod, but waits for a deleted Pod without a limit. A skipped group causes no error and no
+retry. So the sign is a RayCluster that lacks Pods while the operator is idle.
+
+Suppose that a Pod stays Terminating, and its RayCluster therefore lacks a Pod for 300 s. In that time, reconciles and
+their waits in the queue take 10 s in all. Five other clusters are created, and 2 s are allowed for each of them. That
+leaves 300 - 10 - 5 x 2 = 280 s without an explanation, and 60 s are enough for the finding. The confidence is high if
+the operator's log shows a group that was skipped for 30 s or more, and medium otherwise.
+
+An operator that does not wait for its cache has the opposite problem. It does not see an object that it has just
+created, and creates the object again. `_find_surplus_creations` finds that case.
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
@@ -43,107 +56,46 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    return _skipped_groups(case) or _surplus(case)
+    return _find_skipped_groups(case) or _find_surplus_creations(case)
 
 
-def _surplus(case: Case) -> Finding | None:
-    """Find objects that were created twice because a stale cache did not show them.
+def _find_skipped_groups(case: Case) -> Finding | None:
+    """Return the finding if an idle operator leaves RayClusters without their Pods; otherwise None.
 
-    Needs the number of creations for each item, since events are created as well.
+    If half a reconcile worker or more is busy on average, the result is None, because the operator may simply not have
+    reached the clusters yet. If the RayClusters and their Pods were observed, they decide, even against the log. If
+    they were not observed, the log decides: it must show a worker group that was skipped for at least 30 s.
     """
-    demand, client = case.signals.demand, case.signals.client
-    items, seconds = demand.items_in_burst.value, demand.drain_seconds.value
-    rate = client.requests_per_second_by_code.get("201")
-    calls = demand.api_calls_per_item.value
-    if not items or not seconds or not calls or rate is None or case.backlogged:
-        return None
-    wanted = items * calls
-    created = rate.or_else(0.0) * seconds
-    if created <= (1.0 + case.thresholds.surplus_ratio) * wanted:
-        return None
-
-    if case.signals.profile.is_kuberay:
-        next_step = "upgrade: from KubeRay 1.3 on scale expectations wait for the cache"
-    else:
-        next_step = "look whether the operator waits until its cache shows what it has just created"
-    return finding(
-        case,
-        _PAGE,
-        title="More objects were created than requested",
-        confidence=Confidence.MEDIUM,
-        summary=(
-            f"{created:.0f} objects were created where {wanted:.0f} were requested: the operator's cache did not show "
-            "yet what it had just created."
-        ),
-        shown=(
-            evidence("creations", rate),
-            evidence("items requested", demand.items_in_burst),
-            evidence("time they took", demand.drain_seconds),
-        ),
-        checks=(check("Are these events or retries?", "conflicts and errors are not what is counted", refuted=None),),
-        next_steps=(next_step,),
-        lost_seconds=case.lost_seconds,
-    )
-
-
-def _estimate_unexplained_seconds(case: Case, *, is_in_log: bool) -> float:
-    """Return the time for which clusters lacked Pods, less what the operator's work and other waits explain."""
     demand = case.signals.demand
-    settling_seconds = RAYCLUSTER_SETTLE_SECONDS * demand.clusters_created.or_else(0.0)
-    # Where the log names the cache, no other explanation is looked for.
-    other_waits = () if is_in_log else filter(_lacks_pods_for_another_reason, demand.unready.groups)
-    other_seconds = sum(group.sum_seconds_within(case.signals.window.seconds) for group in other_waits)
-    lacking_seconds = demand.missing_pod_cluster_seconds.or_else(0.0)
-    return max(0.0, lacking_seconds - case.operator_seconds - settling_seconds - other_seconds)
-
-
-def _lacks_pods_for_another_reason(group: UnreadyGroup) -> bool:
-    """Whether RayClusters have no Pod that the cache could lack, or a quota refuses their Pods."""
-    is_counted_as_lacking = not group.is_suspended and not group.pod_seconds
-    return is_counted_as_lacking and (not group.has_pods or group.phase is StartPhase.ADMISSION)
-
-
-def _skipped_groups(case: Case) -> Finding | None:
-    limits, demand, log = case.thresholds, case.signals.demand, case.signals.log
-    if case.busy_workers >= limits.idle_workers:
+    are_workers_busy = case.busy_workers >= case.thresholds.idle_workers
+    if are_workers_busy:
         return None
-    lacking = demand.missing_pod_cluster_seconds
-    is_in_log = log.blocked_seconds_peak.at_least(limits.blocked_group_seconds)
-    lost_seconds = _estimate_unexplained_seconds(case, is_in_log=is_in_log)
-    failing = causes.errors_dominate(case)
 
-    if lacking.known:
-        # Each start and each scale-up lacks Pods for a moment, which adds up on a busy platform.
-        is_each_short = demand.missing_pod_seconds_max.below(limits.blocked_group_seconds)
-        is_long = lost_seconds >= limits.elsewhere_seconds and not is_each_short
-        is_found = is_long and not failing and bool(case.signals.controllers)
-    else:
-        is_found = is_in_log
-    if not is_found:
+    is_skip_logged = case.signals.log.blocked_seconds_peak.at_least(case.thresholds.blocked_group_seconds)
+    unexplained_seconds = _estimate_unexplained_seconds(case, is_skip_logged=is_skip_logged)
+    were_pods_observed = demand.missing_pod_cluster_seconds.known
+    are_groups_skipped = (
+        _do_missing_pods_show_skips(case, unexplained_seconds) if were_pods_observed else is_skip_logged
+    )
+    if not are_groups_skipped:
         return None
-    named = Evidence(text=f"group that was skipped longest: {log.longest_blocked_group}", origin="operator log")
+
+    are_failures_excluded = causes.errors_dominate(case) is False
     return finding(
         case,
         _PAGE,
-        confidence=Confidence.HIGH if is_in_log else Confidence.MEDIUM,
+        confidence=Confidence.HIGH if is_skip_logged else Confidence.MEDIUM,
         summary=(
             "Clusters lack Pods although the operator is idle and free of errors: it waits until its cache shows Pods "
             "that it created or deleted, and skips their groups until then."
         ),
-        shown=(
-            evidence("groups skipped for longer than a create can take to be seen", log.blocked_groups),
-            evidence("longest time a group was skipped", log.blocked_seconds_peak),
-            evidence("time of clusters that differ from their spec without a pending Pod, summed", lacking),
-            evidence("longest time that one cluster lacked a Pod", demand.missing_pod_seconds_max),
-            evidence("clusters that differ from their spec at the same time, peak", demand.unready_clusters_peak),
-            *((named,) if is_in_log and log.longest_blocked_group else ()),
-        ),
+        shown=_list_evidence_of_skips(case, is_skip_logged=is_skip_logged),
         checks=(
             check("Do pending Pods explain the wait?", evidence("Pods pending", demand.pending_pod_seconds)),
             check(
                 "Do many reconciles fail?",
                 case.failures,
-                refuted=False if failing is False else None,
+                refuted=False if are_failures_excluded else None,
                 cause=FindingCode.ERROR_RETRIES,
             ),
         ),
@@ -151,7 +103,122 @@ def _skipped_groups(case: Case) -> Finding | None:
             "look for Terminating Pods, then at their finalizers and nodes",
             "kubectl get pods --all-namespaces",
         ),
-        lost_seconds=lost_seconds,
+        lost_seconds=unexplained_seconds,
+    )
+
+
+def _do_missing_pods_show_skips(case: Case, unexplained_seconds: float) -> bool:
+    """Whether RayClusters lacked Pods for so long that the operator must have skipped their worker groups.
+
+    The time without an explanation must add up to at least 60 s. But every start and every scale-up lacks Pods for a
+    moment, and on a busy platform these moments add up too. So the answer is False if no single cluster lacked a Pod
+    for 30 s. It is also False if many reconciles fail, or if there is no figure of any controller.
+    """
+    thresholds = case.thresholds
+    is_total_long = unexplained_seconds >= thresholds.elsewhere_seconds
+    is_each_lack_short = case.signals.demand.missing_pod_seconds_max.below(thresholds.blocked_group_seconds)
+    if not is_total_long or is_each_lack_short:
+        return False
+    if causes.errors_dominate(case):
+        return False
+    return bool(case.signals.controllers)
+
+
+def _estimate_unexplained_seconds(case: Case, *, is_skip_logged: bool) -> float:
+    """Return the total time for which RayClusters lacked Pods, less the time that has another explanation; at least 0.
+
+    Three things are subtracted: the time of all reconciles and of their waits in the queue, 2 s for each new cluster,
+    and the waits of clusters that have no Pod at all or whose Pods a quota refuses. If the log shows a skipped worker
+    group (`is_skip_logged`), the cache is known to be a cause, and the waits of those clusters are not subtracted.
+    """
+    demand = case.signals.demand
+    lacking_seconds = demand.missing_pod_cluster_seconds.or_else(0.0)
+    settling_seconds = RAYCLUSTER_SETTLE_SECONDS * demand.clusters_created.or_else(0.0)
+    other_wait_seconds = 0.0
+    if not is_skip_logged:
+        other_groups = filter(_lacks_pods_for_another_reason, demand.unready.groups)
+        other_wait_seconds = sum(group.sum_seconds_within(case.signals.window.seconds) for group in other_groups)
+    return max(0.0, lacking_seconds - case.operator_seconds - settling_seconds - other_wait_seconds)
+
+
+def _lacks_pods_for_another_reason(group: UnreadyGroup) -> bool:
+    """Whether a group of RayClusters lacks Pods for a reason other than the operator's cache.
+
+    That is True if a quota refuses their Pods. It is also True if they have no Pod at all, because there is then no Pod
+    that the cache could be missing. It is False for clusters that are suspended or wait for a pending Pod, because such
+    clusters are not counted as lacking Pods in the first place.
+    """
+    is_counted_as_lacking = not group.is_suspended and not group.pod_seconds
+    if not is_counted_as_lacking:
+        return False
+    return not group.has_pods or group.phase is StartPhase.ADMISSION
+
+
+def _list_evidence_of_skips(case: Case, *, is_skip_logged: bool) -> tuple[Evidence, ...]:
+    demand = case.signals.demand
+    log = case.signals.log
+    figures = [
+        evidence("groups skipped for longer than a create can take to be seen", log.blocked_groups),
+        evidence("longest time a group was skipped", log.blocked_seconds_peak),
+        evidence(
+            "time of clusters that differ from their spec without a pending Pod, summed",
+            demand.missing_pod_cluster_seconds,
+        ),
+        evidence("longest time that one cluster lacked a Pod", demand.missing_pod_seconds_max),
+        evidence("clusters that differ from their spec at the same time, peak", demand.unready_clusters_peak),
+    ]
+    if is_skip_logged and log.longest_blocked_group:
+        text = f"group that was skipped longest: {log.longest_blocked_group}"
+        figures.append(Evidence(text=text, origin="operator log"))
+    return tuple(figures)
+
+
+def _find_surplus_creations(case: Case) -> Finding | None:
+    """Return the finding if the operator created over 5% more objects than a batch needs; otherwise None.
+
+    Suppose that a batch of 100 items needs one creation for each item, and is done after 20 s. If the API server
+    answered "201 Created" ten times a second, then 200 objects were created, where 100 were needed.
+
+    The result is None if any of these four figures is unknown. In particular, one creation for each item is not
+    assumed, because an operator also creates Events. The result is None as well if objects waited for a reconcile
+    worker.
+    """
+    demand = case.signals.demand
+    item_count = demand.items_in_burst.value
+    calls_per_item = demand.api_calls_per_item.value
+    batch_seconds = demand.drain_seconds.value
+    creations_per_second = case.signals.client.requests_per_second_by_code.get("201")
+    if not item_count or not calls_per_item or not batch_seconds:
+        return None
+    if creations_per_second is None or case.backlogged:
+        return None
+
+    needed_count = item_count * calls_per_item
+    created_count = creations_per_second.or_else(0.0) * batch_seconds
+    if created_count <= (1.0 + case.thresholds.surplus_ratio) * needed_count:
+        return None
+
+    if case.signals.profile.is_kuberay:
+        instruction = "upgrade: from KubeRay 1.3 on scale expectations wait for the cache"
+    else:
+        instruction = "look whether the operator waits until its cache shows what it has just created"
+    return finding(
+        case,
+        _PAGE,
+        title="More objects were created than requested",
+        confidence=Confidence.MEDIUM,
+        summary=(
+            f"{created_count:.0f} objects were created where {needed_count:.0f} were requested: "
+            "the operator's cache did not show yet what it had just created."
+        ),
+        shown=(
+            evidence("creations", creations_per_second),
+            evidence("items requested", demand.items_in_burst),
+            evidence("time they took", demand.drain_seconds),
+        ),
+        checks=(check("Are these events or retries?", "conflicts and errors are not what is counted", refuted=None),),
+        next_steps=(instruction,),
+        lost_seconds=case.lost_seconds,
     )
 
 

@@ -1,4 +1,16 @@
-"""Reconciles fail and are retried."""
+"""Finds controllers whose reconciles fail and are retried.
+
+After a failed reconcile, the operator pauses before it retries the object. This pause, the back-off, doubles with each
+failure, from 5 ms up to 1,000 s. An object in back-off is in no queue and holds no worker, so the operator looks idle
+although nothing moves.
+
+Not every error is a real failure. A conflict (409) usually succeeds at the next try. KubeRay also returns some errors
+only to be called again; these are "control flow", and only the log can tell them from failures. Both kinds are
+subtracted, and the finding is made if at least 20% of the reconciles still fail, in one controller or in all together.
+
+Suppose that 100 of a controller's 200 reconciles return an error. The log shows that 10 of the errors are control flow
+and 30 are conflicts. That leaves 60 failures, or 30%, so the finding is a warning. From 50% on it would be critical.
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, get_support, name_figures
@@ -35,32 +47,190 @@ _PAGE = Page(
     ),
     thresholds=("error_ratio", "fewest_errors"),
 )
-_CRITICAL_RATIO = 0.5
-"""Share of failed reconciles from which a retry more often fails than succeeds, so that the delays keep growing."""
-_ALL_FAIL_RATIO = 0.95
-"""Share of failed reconciles that means all of them, as rates and rounded figures show it. Assumed."""
-_MAX_NAMED = 3
+
+_MIN_CRITICAL_RATIO = 0.5
+"""From this share of failed reconciles, the finding can be critical. A retry then fails at least as often as it
+succeeds, so the pauses between the retries keep growing."""
+_MIN_ALL_FAIL_RATIO = 0.95
+"""From this share of failed reconciles, all reconciles are taken to fail. Assumed: rates and rounded figures can show
+slightly less than 100% even then."""
+_MAX_NAMED_CONTROLLERS = 3
 ERROR_LABEL = "most frequent error: "
-"""Begins the evidence whose rest is text of the operator's log."""
+"""The start of a line of evidence, which an error message from the operator's log follows. That message is untrusted
+text, and the MCP server finds it by this label in order to quote it."""
 FAILING_WRITES = "The API server answered many of the operator's writes with 5xx, or not at all."
 
 
-def describe_failing_writes(case: Case) -> Finding:
-    """Return the finding for requests that waited for failed writes, however many other reconciles succeeded."""
+def _examine(case: Case) -> Finding | None:
+    """Return the finding if many reconciles fail, in one controller or in all controllers together; otherwise None.
+
+    The finding is about the failing controller with the most errors, and is critical if at least half of its reconciles
+    fail. But suppose that only a small controller fails, while objects wait in a work queue. The finding is then only a
+    warning, so that it does not outrank the cause of that wait.
+    """
     signals = case.signals
-    errors = [
+    are_failures_widespread = bool(causes.errors_dominate(case))
+    failing_controllers = [controller for controller in signals.controllers if _is_failing(case, controller)]
+    has_many_failures = bool(failing_controllers) or are_failures_widespread
+    if not signals.controllers or not has_many_failures:
+        return None
+
+    worst = max(failing_controllers or signals.controllers, key=lambda controller: _measure_errors(case, controller))
+    overall_ratio = case.failed_ratio or 0.0
+    failed_ratio = _estimate_failed_ratio(case, worst) if failing_controllers else overall_ratio
+    do_most_fail = failed_ratio >= _MIN_CRITICAL_RATIO
+    may_outrank_waits = are_failures_widespread or case.harm is Severity.INFO
+    is_critical = do_most_fail and may_outrank_waits
+    has_log = signals.log.control_flow_errors.known
+
+    # If only the sum over several controllers has too many failures, the texts do not blame any one of them.
+    is_about_one_controller = bool(failing_controllers) or len(signals.controllers) == 1
+    of_controller = f" of {worst.controller}" if is_about_one_controller else ""
+    summary = f"{failed_ratio:.0%} of the reconciles{of_controller} fail and are retried with a growing delay."
+    other_names = [controller.controller for controller in failing_controllers if controller is not worst]
+    if other_names:
+        summary += f" Those of {format_names(other_names, _MAX_NAMED_CONTROLLERS)} fail as well."
+    if signals.log.commonest_error:
+        instruction = "fix the cause of the most frequent error; the operator then recovers by itself"
+    else:
+        instruction = (
+            f'read the errors{of_controller} in the operator\'s log ("Reconciler error"), or give that log to analyze'
+        )
+
+    return finding(
+        case,
+        _PAGE,
+        title=f"Reconciles{of_controller} fail and are retried",
+        severity=Severity.CRITICAL if is_critical else Severity.WARNING,
+        confidence=Confidence.HIGH if has_log or do_most_fail else Confidence.MEDIUM,
+        summary=summary,
+        shown=_list_evidence(case, worst, failed_ratio, is_about_one_controller=is_about_one_controller),
+        checks=(_check_harmless_errors(case),),
+        next_steps=(instruction,),
+        subject=worst.controller,
+        lost_seconds=overall_ratio * case.lost_seconds,
+    )
+
+
+def _is_failing(case: Case, controller: ControllerSignals) -> bool:
+    """Whether at least 20% of a controller's reconciles fail, and the failures are too many to be chance.
+
+    Five failures are enough, and so is an unknown number. If at least 95% of the reconciles fail, even one failure is
+    enough: the pauses between retries keep growing, so an object that always fails is seldom reconciled.
+
+    If many updates end in a conflict and the conflicts cannot be counted, 50% of the reconciles must fail instead of
+    20%. Conflicts alone can explain up to that share.
+    """
+    failed_ratio = _estimate_failed_ratio(case, controller)
+    min_ratio = causes.MAX_CONFLICT_RATIO if case.has_uncounted_conflicts else case.thresholds.error_ratio
+    if failed_ratio < min_ratio:
+        return False
+    if failed_ratio >= _MIN_ALL_FAIL_RATIO:
+        return True
+
+    reconcile_count = case.count_reconciles(controller)
+    if reconcile_count is None:
+        reconcile_count = controller.reconciles.value
+    if reconcile_count is None:
+        return True
+    return round(failed_ratio * reconcile_count) >= case.thresholds.fewest_errors
+
+
+def _estimate_failed_ratio(case: Case, controller: ControllerSignals) -> float:
+    """Return the share of a controller's reconciles that really failed; 0 if its errors are unknown.
+
+    Errors that only ask for another reconcile are left out, and so are conflicts (409). Conflicts are counted only for
+    the whole operator, so all of them are subtracted from this controller's errors. For example, 100 errors in 200
+    reconciles with 30 conflicts give 35%. If the number of reconciles is unknown, no conflict is subtracted.
+
+    A retry after a conflict usually succeeds. So if at least 95% of this controller's reconciles fail, the conflicts
+    probably belong to other controllers. Only the conflicts that exceed the other controllers' errors are subtracted
+    then.
+    """
+    error_ratio = controller.error_ratio_net.or_else(controller.error_ratio.or_else(0.0))
+    reconcile_count = controller.reconciles.value
+    if not reconcile_count:
+        return error_ratio
+
+    conflict_count = case.conflicts
+    if error_ratio >= _MIN_ALL_FAIL_RATIO:
+        all_errors = case.errors or 0.0
+        errors_of_others = max(0.0, all_errors - error_ratio * reconcile_count)
+        conflict_count -= errors_of_others
+    conflict_ratio = max(0.0, conflict_count) / reconcile_count
+    return max(0.0, error_ratio - conflict_ratio)
+
+
+def _measure_errors(case: Case, controller: ControllerSignals) -> tuple[float, float]:
+    """Return a sort key that is largest for the controller with the most errors.
+
+    The errors per second decide. If they are equal or unknown, as in a single saved scrape, the number of errors
+    decides. If the number of reconciles is unknown too, the share of errors takes the place of their number.
+    """
+    reconcile_count = case.count_reconciles(controller) or 1.0
+    error_count = controller.error_ratio.or_else(0.0) * reconcile_count
+    return controller.errors_per_second.or_else(0.0), error_count
+
+
+def _list_evidence(
+    case: Case, worst: ControllerSignals, failed_ratio: float, *, is_about_one_controller: bool
+) -> tuple[Evidence, ...]:
+    signals = case.signals
+    of_controller = f" of {worst.controller}" if is_about_one_controller else ""
+    text = f"reconciles{of_controller} that failed, apart from conflicts and requeues: {failed_ratio:.0%}"
+    reconcile_count = case.count_reconciles(worst)
+    if is_about_one_controller and reconcile_count:
+        text += f" of {reconcile_count:.0f}"
+    conflicts_origin = "operator log" if signals.log.control_flow_errors.known else "client series"
+    return (
+        Evidence(text=text, value=failed_ratio, unit="ratio", origin=f"{worst.error_ratio.origin}, {conflicts_origin}"),
+        evidence(f"errors of {worst.controller}", worst.errors_per_second),
+        evidence("writes refused (403, 422)", signals.client.refused_ratio),
+        evidence("answers 5xx", signals.client.server_error_ratio),
+        *_quote_commonest_error(case),
+    )
+
+
+def _quote_commonest_error(case: Case) -> tuple[Evidence, ...]:
+    """Return one line of evidence with the most frequent error in the operator's log; empty if no error is known."""
+    message = case.signals.log.commonest_error
+    if not message:
+        return ()
+    return (Evidence(text=f"{ERROR_LABEL}{message}", origin="operator log"),)
+
+
+def _check_harmless_errors(case: Case) -> Check:
+    """Return the check that the errors are not merely conflicts, or errors that only ask for another reconcile.
+
+    Only the operator's log shows the second kind. So the check is left unanswered without a log, and passes with one.
+    """
+    question = "Are the errors only conflicts or requeues?"
+    control_flow_errors = case.signals.log.control_flow_errors.value
+    if control_flow_errors is None:
+        answer = f"{case.conflicts_text}, requeues are not known without the log"
+        return check(question, answer, refuted=None, cause=FindingCode.WRITE_CONFLICTS)
+    answer = f"{case.conflicts_text}, {control_flow_errors:.0f} requeues"
+    return check(question, answer, cause=FindingCode.WRITE_CONFLICTS)
+
+
+def describe_failing_writes(case: Case) -> Finding:
+    """Return the finding for a time in which jobs or clusters were late because the operator's writes failed.
+
+    The caller has already decided that this is the cause. So the finding is returned even if most reconciles succeeded,
+    and the usual limit of 20% failed reconciles is not reached.
+    """
+    signals = case.signals
+    error_rates = [
         evidence(f"errors of {controller.controller}", controller.errors_per_second)
         for controller in signals.controllers
         if controller.errors_per_second.value
     ]
-    if signals.log.commonest_error:
-        errors.append(Evidence(text=f"{ERROR_LABEL}{signals.log.commonest_error}", origin="operator log"))
     return finding(
         case,
         _PAGE,
         confidence=Confidence.MEDIUM,
         summary="Objects wait for the retry of a failed write, and not for a reconcile worker.",
-        shown=(evidence("answers 5xx", signals.client.server_error_ratio), *errors),
+        shown=(evidence("answers 5xx", signals.client.server_error_ratio), *error_rates, *_quote_commonest_error(case)),
         next_steps=(
             'read the errors in the operator\'s log ("Reconciler error"); if an admission webhook fails, they name it',
             "kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations",
@@ -68,134 +238,43 @@ def describe_failing_writes(case: Case) -> Finding:
     )
 
 
-def _examine(case: Case) -> Finding | None:
-    signals = case.signals
-    do_errors_dominate = bool(causes.errors_dominate(case))
-    failing = [controller for controller in signals.controllers if _fails(case, controller)]
-    if not signals.controllers or not (failing or do_errors_dominate):
-        return None
-
-    worst = max(failing or signals.controllers, key=lambda controller: _rank_failures(case, controller))
-    overall_ratio = case.failed_ratio or 0.0
-    ratio = _get_failed_ratio(case, worst) if failing else overall_ratio
-    most_fail = ratio >= _CRITICAL_RATIO
-    # A small controller's failures do not outrank the keys that wait for another one.
-    is_critical = most_fail and (do_errors_dominate or case.harm is Severity.INFO)
-    has_log = signals.log.control_flow_errors.known
-
-    whose = f" of {worst.controller}" if failing or len(signals.controllers) == 1 else ""
-    summary = f"{ratio:.0%} of the reconciles{whose} fail and are retried with a growing delay."
-    if others := [controller.controller for controller in failing if controller is not worst]:
-        summary += f" Those of {format_names(others, _MAX_NAMED)} fail as well."
-    if signals.log.commonest_error:
-        next_step = "fix the cause of the most frequent error; the operator then recovers by itself"
-    else:
-        next_step = f'read the errors{whose} in the operator\'s log ("Reconciler error"), or give that log to analyze'
-
-    return finding(
-        case,
-        _PAGE,
-        title=f"Reconciles{whose} fail and are retried",
-        severity=Severity.CRITICAL if is_critical else Severity.WARNING,
-        confidence=Confidence.HIGH if has_log or most_fail else Confidence.MEDIUM,
-        summary=summary,
-        shown=_list_evidence(case, worst, ratio, whose),
-        checks=(_check_harmless_errors(case),),
-        next_steps=(next_step,),
-        subject=worst.controller,
-        lost_seconds=overall_ratio * case.lost_seconds,
-    )
-
-
-def _check_harmless_errors(case: Case) -> Check:
-    question, cause = "Are the errors only conflicts or requeues?", FindingCode.WRITE_CONFLICTS
-    control_flow_errors = case.signals.log.control_flow_errors.value
-    if control_flow_errors is None:
-        answer = f"{case.conflicts_text}, requeues are not known without the log"
-        return check(question, answer, refuted=None, cause=cause)
-    return check(question, f"{case.conflicts_text}, {control_flow_errors:.0f} requeues", cause=cause)
-
-
-def _get_failed_ratio(case: Case, controller: ControllerSignals) -> float:
-    """Return the share of a controller's reconciles that failed, without control flow and conflicts.
-
-    Conflicts are counted for the whole process. They are taken as this controller's, unless nothing of it succeeds:
-    a retry after a conflict usually does.
-    """
-    ratio = controller.error_ratio_net.or_else(controller.error_ratio.or_else(0.0))
-    reconciles, conflicts = controller.reconciles.value, case.conflicts
-    if not reconciles:
-        return ratio
-    if ratio >= _ALL_FAIL_RATIO:
-        errors_of_others = max(0.0, (case.errors or 0.0) - ratio * reconciles)
-        conflicts -= errors_of_others
-    return max(0.0, ratio - max(0.0, conflicts) / reconciles)
-
-
-def _fails(case: Case, controller: ControllerSignals) -> bool:
-    """Whether many of a controller's reconciles fail, or all of however few: backoff makes them few."""
-    ratio = _get_failed_ratio(case, controller)
-    min_ratio = causes.MAX_CONFLICT_RATIO if case.has_uncounted_conflicts else case.thresholds.error_ratio
-    if ratio < min_ratio:
-        return False
-    if ratio >= _ALL_FAIL_RATIO:
-        return True
-
-    count = case.count_reconciles(controller)
-    if count is None:
-        count = controller.reconciles.value
-    return count is None or round(ratio * count) >= case.thresholds.fewest_errors
-
-
-def _rank_failures(case: Case, controller: ControllerSignals) -> tuple[float, float]:
-    ratio = controller.error_ratio.or_else(0.0)
-    return controller.errors_per_second.or_else(0.0), ratio * (case.count_reconciles(controller) or 1.0)
-
-
-def _list_evidence(case: Case, worst: ControllerSignals, ratio: float, whose: str) -> tuple[Evidence, ...]:
-    signals = case.signals
-    count = case.count_reconciles(worst) if whose else None
-    total = f" of {count:.0f}" if count else ""
-    source = "operator log" if signals.log.control_flow_errors.known else "client series"
-    shown = [
-        Evidence(
-            text=f"reconciles{whose} that failed, apart from conflicts and requeues: {ratio:.0%}{total}",
-            value=ratio,
-            unit="ratio",
-            origin=f"{worst.error_ratio.origin}, {source}",
-        ),
-        evidence(f"errors of {worst.controller}", worst.errors_per_second),
-        evidence("writes refused (403, 422)", signals.client.refused_ratio),
-        evidence("answers 5xx", signals.client.server_error_ratio),
-    ]
-    if signals.log.commonest_error:
-        shown.append(Evidence(text=f"{ERROR_LABEL}{signals.log.commonest_error}", origin="operator log"))
-    return tuple(shown)
-
-
 def _suspect(case: Case) -> Candidate | None:
+    """Return failing reconciles as a possible cause; None if the figures already prove it or rule it out.
+
+    The weight is LIKELY if another figure shows many failures, and EVEN if calls to other services time out. Without
+    such a sign, the weight is SLIGHT, or only REMOTE if objects wait for a worker. A failed object waits for its retry
+    outside the work queue, so a backlog speaks against failures.
+    """
     if causes.errors_dominate(case) is not None:
         return None
-    # Keys in back-off are in no queue, so a backlog speaks against failures.
-    weight = REMOTE if case.backlogged else SLIGHT
-    reason = "how many reconciles fail is not known"
-    if failures := _describe_failures_of_unknown_share(case):
-        weight, reason = LIKELY, failures
+    sign_of_failures = _describe_sign_of_failures(case)
+    if sign_of_failures:
+        weight = LIKELY
+        reason = sign_of_failures
     elif case.has_external_timeouts:
-        weight, reason = EVEN, "calls to other services fail"
+        weight = EVEN
+        reason = "calls to other services fail"
+    else:
+        weight = REMOTE if case.backlogged else SLIGHT
+        reason = "how many reconciles fail is not known"
     return Candidate(_PAGE.code, weight, reason, name_figures(case, "error_ratio"), get_support(weight))
 
 
-def _describe_failures_of_unknown_share(case: Case) -> str:
-    """Say what has failed, where the share of failed reconciles is unknown; "" if no figure shows failures."""
+def _describe_sign_of_failures(case: Case) -> str:
+    """Say what suggests that many reconciles fail, although their share is unknown.
+
+    The signs are at least five errors in a saved scrape that lacks the total of reconciles, or at least 20% of API
+    requests that were refused or failed. The result is "" without such a sign, and also if the share is known.
+    """
     if case.failed_ratio is not None:
         return ""
-    client, saved = case.signals.client, case.signals.saved_metrics
-    if saved is not None and saved.error_count >= case.thresholds.fewest_errors:
-        return f"{saved.error_count:,.0f} reconciles have failed, out of an unknown number"
-    failed_ratio = client.refused_ratio.or_else(0.0) + client.server_error_ratio.or_else(0.0)
-    if failed_ratio >= case.thresholds.error_ratio:
-        return f"{failed_ratio:.0%} of the API requests were refused or have failed"
+    saved_metrics = case.signals.saved_metrics
+    if saved_metrics is not None and saved_metrics.error_count >= case.thresholds.fewest_errors:
+        return f"{saved_metrics.error_count:,.0f} reconciles have failed, out of an unknown number"
+    client = case.signals.client
+    failed_request_ratio = client.refused_ratio.or_else(0.0) + client.server_error_ratio.or_else(0.0)
+    if failed_request_ratio >= case.thresholds.error_ratio:
+        return f"{failed_request_ratio:.0%} of the API requests were refused or have failed"
     return ""
 
 
@@ -209,6 +288,8 @@ RULE = Rule(
     causal_order=70,
     has_unrelated_waits=True,
     is_about_stuck_objects=True,
-    dated_by=ReasonKind.OTHER,  # the errors may have begun late in an episode that they did not dominate
+    # The errors may have begun late in the previous episode, where their share was too small for a finding. If an error
+    # that still occurs was first seen before this episode, the report gives that earlier time as the problem's start.
+    dated_by=ReasonKind.OTHER,
     keep_workers="reconciles fail; more reconcile workers would only fail faster",
 )

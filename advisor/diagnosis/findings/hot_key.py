@@ -1,4 +1,18 @@
-"""One key takes most of the busy time, and workers cannot share it."""
+"""Finds a hot object: one object that takes most of a controller's time, or is reconciled without pause.
+
+The work queue knows an object by its key, `namespace/name`, and gives a key to only one reconcile worker at a time. So
+more workers cannot speed up one object. An object usually gets hot because another client keeps writing to it, or
+because it is a large RayCluster whose Pods are created one after the other.
+
+Suppose that a client writes to the RayCluster team/big all the time. The log shows 2,000 reconciles of this object in
+100 s, which take 90% of the controller's busy time. Half of the busy time makes an object hot. Its 20 reconciles a
+second are also far more than the one a second that timers can explain, so the finding is a warning that names team/big.
+If other objects waited noticeably for a worker, there would be no such finding: the workers would then be too few.
+
+Metrics name no object, but they can show two similar situations. In the first, a key stays in the queue although
+workers are idle, so it waits for its own long reconcile. In the second, a controller's rate of reconciles is too high
+for the number of its objects, such as 30 reconciles a second for 10 objects.
+"""
 
 import math
 import shlex
@@ -9,7 +23,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate, get_support, name_figures
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
-from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
+from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import capitalise, format_value
 from advisor.model.signals import ControllerSignals, KeyLoad
 
@@ -53,109 +67,228 @@ _PAGE = Page(
         "wait_target_seconds",
     ),
 )
-_CHAIN_RECONCILES = 2.0
-"""A reconcile that writes causes another one."""
-_MANY_PODS = 10.0
-"""Pods of one object from which their events alone can reconcile it every second. Assumed."""
-_BUSY_CORES = 2.0
-"""CPU that an operator which mostly waits for the API server does not use. Assumed."""
-_MAX_CREATING_SHARE = 0.1
-"""Creations for each reconcile from which the reconciles are real work. Assumed."""
 
-_MAX_NAMED = 2
-_SHOW_WRITERS = ("--output=yaml", "--show-managed-fields")
+_RECONCILES_PER_TIMER = 2.0
+"""The number of reconciles that one timer can explain. The timer causes the first reconcile. If that reconcile writes
+to the object, the write causes a second one."""
+_MIN_PODS_OF_LARGE_OBJECT = 10.0
+"""If objects have this many Pods each, the events of the Pods alone can cause a reconcile of each object every second.
+Such objects need a higher rate of reconciles to count as hot. The number is assumed."""
+_MIN_SUSPICIOUS_CORES = 2.0
+"""An operator mostly waits for the API server, so it is assumed to use fewer CPU cores than this. If it uses this many
+without any sign of a load, an object is probably reconciled in a loop."""
+_MIN_CREATIONS_PER_RECONCILE = 0.1
+"""If the operator sends this many POST requests for each reconcile, it is creating objects. Frequent reconciles are
+then real work, and are not reported as a loop. The number is assumed."""
+_MAX_NAMED_OBJECTS = 2
+_SHOW_WRITERS_FLAGS = ("--output=yaml", "--show-managed-fields")
+_ADD_LOG = "add the operator's log (--log), which names the object"
 
 
-def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
-    """Warning for a key that waits for itself or comes more often than any timer; None if harmless.
+def _examine(case: Case) -> Finding | None:
+    return _find_one_hot_object(case) or _find_looping_controller(case)
 
-    No other key waits for it, so it is critical only if its own Pods do.
+
+def _find_one_hot_object(case: Case) -> Finding | None:
+    """Return the finding if a single object keeps the operator busy; None if no object does, or if it is harmless.
+
+    The finding names the object if the log shows which object it is. If only metrics show that some object waits for
+    its own reconcile, the finding names no object and has medium confidence. If the object's load ended more than 60 s
+    before the end of the episode, the finding is marked as over at the time at which that load ended.
     """
+    if not case.signals.controllers or not causes.one_key_decides(case):
+        return None
+    key = causes.find_hot_key(case)
     if key is None:
-        return Severity.WARNING
-    waits_for_itself = case.blocked_key_seconds > 0 and case.harm is not Severity.INFO
-    if waits_for_itself:
+        return _describe_unidentified_object(case)
+    severity = _rate_severity(case, key)
+    if severity is None:
+        return None
+
+    controller = case.longest_waiting or case.signals.controller(key.controller) or case.signals.controllers[0]
+    hot_object_finding = finding(
+        case,
+        _PAGE,
+        severity=severity,
+        summary=_summarise(case, key),
+        shown=(_describe_load(case, key), *_list_queue_figures(controller)),
+        checks=(_check_other_objects(case, controller),),
+        next_steps=_list_instructions(key),
+        subject=_name_object(key),
+        lost_seconds=case.blocked_key_seconds + key.busy_share * case.busy_seconds,
+        since=key.since,
+    )
+    has_load_ended = key.last is not None and case.signals.window.end - key.last > causes.MIN_LOOP_SECONDS
+    if has_load_ended:
+        return replace(hot_object_finding, until=key.last)
+    return hot_object_finding
+
+
+def _describe_unidentified_object(case: Case) -> Finding:
+    """Return the warning for metrics that show an object waiting for its own reconcile, but not which object it is."""
+    controller = case.longest_waiting or case.signals.controllers[0]
+    return finding(
+        case,
+        _PAGE,
+        confidence=Confidence.MEDIUM,
+        summary="Objects wait although reconcile workers are idle, so they wait for their own running reconcile.",
+        shown=_list_queue_figures(controller),
+        checks=(_check_other_objects(case, controller),),
+        next_steps=(_ADD_LOG,),
+        lost_seconds=case.blocked_key_seconds + case.busy_seconds,
+    )
+
+
+def _rate_severity(case: Case, key: KeyLoad) -> Severity | None:
+    """Return the severity of a hot object; None if it is not worth a finding. The first rule that applies decides.
+
+    1. The object waits noticeably for its own running reconcile: a warning. No other object waits for it, so this can
+       be critical only if the object is scaling up, and its own Pods are therefore late.
+    2. The object was reconciled at least 20 times, and more often than timers explain: a warning.
+    3. Its load lasted for at least 60 s, or kept half a worker busy on average: information.
+    4. Otherwise: None.
+    """
+    is_waiting_for_itself = case.blocked_key_seconds > 0 and case.harm is not Severity.INFO
+    if is_waiting_for_itself:
         return case.harm if causes.is_scaling_up(key) else Severity.WARNING
 
-    is_too_frequent = causes.get_key_rate(case, key) >= _get_suspicious_rate(case, key)
-    if is_too_frequent and key.reconciles >= case.thresholds.fewest_reconciles:
+    is_too_frequent = causes.get_key_rate(case, key) >= _choose_min_hot_rate(case, key)
+    has_enough_reconciles = key.reconciles >= case.thresholds.fewest_reconciles
+    if is_too_frequent and has_enough_reconciles:
         return Severity.WARNING
-    is_lasting = case.signals.window.overlap(key.since or 0.0, key.last or 0.0) >= causes.MIN_LOOP_SECONDS
-    return Severity.INFO if is_lasting or _keeps_worker_busy(case, key) else None
+
+    load_seconds = case.signals.window.overlap(key.since or 0.0, key.last or 0.0)
+    if load_seconds >= causes.MIN_LOOP_SECONDS or _is_keeping_worker_busy(case, key):
+        return Severity.INFO
+    return None
 
 
-def _keeps_worker_busy(case: Case, key: KeyLoad) -> bool:
+def _is_keeping_worker_busy(case: Case, key: KeyLoad) -> bool:
+    """Whether one object alone keeps at least half a reconcile worker busy on average."""
     return key.busy_share * case.busy_workers >= case.thresholds.idle_workers
 
 
-def _get_suspicious_rate(case: Case, key: KeyLoad) -> float:
-    """Return the reconciles a second from which a key is hot; more where they may be real work or not all its own."""
+def _choose_min_hot_rate(case: Case, key: KeyLoad) -> float:
+    """Return the reconciles per second from which one object is reconciled too often.
+
+    The usual limit is one a second, which is more than any timer of KubeRay causes. In two cases the limit is five a
+    second. The controller's reconciles make at least one API request each, so they may be real work. Or the input
+    neither names the object nor states its share of the load, so some of the reconciles may belong to other objects.
+    """
     controller = case.signals.controller(key.controller)
     if controller is None:
         return case.thresholds.hot_key_per_second
     is_share_a_guess = not key.name and not controller.hottest_key_share.known
-    makes_requests = controller.api_calls_per_reconcile.at_least(1.0)
-    if is_share_a_guess or makes_requests:
+    may_be_real_work = controller.api_calls_per_reconcile.at_least(1.0)
+    if is_share_a_guess or may_be_real_work:
         return case.thresholds.hot_key_loop_per_second
     return case.thresholds.hot_key_per_second
 
 
-def _examine(case: Case) -> Finding | None:
-    return _examine_one_key(case) or _examine_loop(case)
+def _name_object(key: KeyLoad) -> str:
+    """Return "namespace/name", or words such as "the busiest object of raycluster" if a facts file gives no name."""
+    return key.full_name if key.name else f"the busiest object of {key.controller}"
 
 
-def _count_keys(case: Case, controller: ControllerSignals) -> float | None:
-    return controller.distinct_keys.value or case.count_objects(controller)
+def _summarise(case: Case, key: KeyLoad) -> str:
+    """Say how often a hot object is reconciled or, below one reconcile a second, that it takes most of the time."""
+    subject = _name_object(key)
+    if not key.name:
+        subject = capitalise(subject)  # A real name, such as team/big, keeps its case at the start of a sentence.
+    rate = causes.get_key_rate(case, key)
+    if rate >= case.thresholds.hot_key_per_second:
+        return f"{subject} is reconciled {format_value(rate, 'per_second')}, far more often than any timer causes."
+    return f"{subject} takes most of the time by itself, and its reconciles cannot run in parallel."
 
 
-def _is_looping(case: Case, controller: ControllerSignals) -> bool:
-    """Whether keys are reconciled more often on average than any timer, failure or new object explains."""
-    demand = case.signals.demand
-    keys, rate = _count_keys(case, controller), controller.reconciles_per_second.or_else(0.0)
-    if not keys or case.signals.window.seconds < causes.MIN_LOOP_SECONDS or case.has_backlog(controller):
-        return False
+def _describe_load(case: Case, key: KeyLoad) -> Evidence:
+    """Return one line of evidence about the load of an object.
 
-    posts_often = case.signals.client.post_requests_per_second.at_least(_MAX_CREATING_SHARE * rate)
-    creates_objects = posts_often or demand.items_in_burst.known or demand.pods_created.at_least(1.0)
-    retries_failures = controller.error_ratio.at_least(case.thresholds.error_ratio)
-    if creates_objects or retries_failures:
-        return False
-    resync_rate = _CHAIN_RECONCILES / demand.resync_seconds.or_else(math.inf)
-    return rate / keys >= max(_estimate_usual_rate(case, controller, keys), resync_rate)
-
-
-def _estimate_usual_rate(case: Case, controller: ControllerSignals, keys: float) -> float:
-    """Return the most reconciles a second that timers and their consequences cause for one key."""
-    timer_rate = case.thresholds.hot_key_per_second
-    if controller.api_calls_per_reconcile.below(1.0):
-        return timer_rate  # without a write, no reconcile causes another
-    pods = case.signals.demand.objects.get("pod")
-    if pods is not None and pods.at_least(_MANY_PODS * keys):
-        return case.thresholds.hot_key_loop_per_second  # each Pod has events of its own
-    return _CHAIN_RECONCILES * timer_rate
+    An object without a name comes from a facts file, and the line gives only its share of the busy time. For an object
+    from the log, the line gives the number of its reconciles. If that object is hot, the line also gives its share of
+    its controller's busy time and, for KubeRay, the number of Pods that were created for it.
+    """
+    name = _name_object(key)
+    if not key.name:
+        text = f"{name}: {key.busy_share:.0%} of the busy time"
+        return Evidence(text=text, value=key.busy_share, unit="ratio", origin="facts file")
+    if key.hot_share is None:
+        text = f"{key.controller} {name}: {key.reconciles} reconciles"
+        return Evidence(text=text, value=key.reconciles, unit="count", origin="operator log")
+    text = f"{key.controller} {name}: {key.hot_share:.0%} of its controller's busy time, {key.reconciles} reconciles"
+    if case.signals.profile.is_kuberay:
+        text += f", {key.pods_created} Pods created"
+    return Evidence(text=text, value=key.hot_share, unit="ratio", origin="operator log")
 
 
-def _examine_loop(case: Case) -> Finding | None:
-    """Find a few objects that are reconciled without pause, although none of them has most of the time."""
-    looping = [controller for controller in case.signals.controllers if _is_looping(case, controller)]
-    if not looping:
+def _list_queue_figures(controller: ControllerSignals) -> tuple[Evidence, ...]:
+    return (
+        evidence("objects in the backlog, peak", controller.backlog_peak),
+        evidence("scrapes with objects waiting while reconcile workers were idle", controller.blocked_ratio),
+        evidence("longest reconcile", controller.longest_running_seconds),
+        evidence("queue wait, mean", controller.queue_wait_seconds_mean),
+    )
+
+
+def _check_other_objects(case: Case, controller: ControllerSignals) -> Check:
+    """Return the check that no other objects wait for a worker. It is left unanswered if the backlog is unknown."""
+    return check(
+        "Do other objects wait for a reconcile worker?",
+        evidence("true backlog, peak", controller.backlog_peak),
+        refuted=causes.others_wait(case) if controller.backlog_peak.known else None,
+        cause=FindingCode.WORKERS_SATURATED,
+    )
+
+
+def _list_instructions(key: KeyLoad) -> tuple[str, ...]:
+    """Return what the user should do about a hot object.
+
+    If the object has no name, the user is asked for the operator's log. If the object got more Pods than reconciles, it
+    is a large scale-up, and the user should split it. Otherwise some client keeps writing to the object, and the user
+    gets a kubectl command that shows its writers.
+    """
+    if not key.name:
+        return (_ADD_LOG,)
+    if causes.is_scaling_up(key):
+        reason = f"{key.namespace}/{key.name} gets its Pods one after another ({key.pods_created} here)"
+        return (f"split the worker group over several clusters, or make the API server faster: {reason}",)
+
+    # A controller is usually named after the kind of its objects, as "raycluster" is. A name such as "pod-gc" is no
+    # kind, so the command then has a placeholder that the user must fill in.
+    kind = key.controller if key.controller.isalnum() else "KIND"
+    command = ["kubectl", "get", f"{kind}/{key.name}"]
+    if key.namespace:
+        command.append(f"--namespace={key.namespace}")
+    command += _SHOW_WRITERS_FLAGS
+    return ("find the client that keeps writing to it, and make it write less", shlex.join(command))
+
+
+def _find_looping_controller(case: Case) -> Finding | None:
+    """Return a warning if a controller's objects are reconciled without pause on average; otherwise None.
+
+    No single object needs to take most of the time, and nothing needs to wait: the loop still costs CPU and API
+    requests. If several controllers loop, the finding is about the controller with the most reconciles per second.
+    """
+    looping_controllers = [controller for controller in case.signals.controllers if _is_looping(case, controller)]
+    if not looping_controllers:
         return None
-    worst = max(looping, key=lambda controller: controller.reconciles_per_second.or_else(0.0))
-    keys = _count_keys(case, worst) or 1.0
-    cost = "Nothing waits, but this" if case.waiting_is_known else "This"
-    named = [key for key in case.signals.keys if key.name and key.controller == worst.controller]
-    each = format_value(worst.reconciles_per_second.or_else(0.0) / keys, "per_second")
+    worst = max(looping_controllers, key=lambda controller: controller.reconciles_per_second.or_else(0.0))
+    object_count = _count_objects(case, worst) or 1.0
+    rate_of_each = format_value(worst.reconciles_per_second.or_else(0.0) / object_count, "per_second")
+    opening = "Nothing waits, but this" if case.waiting_is_known else "This"
+    named_keys = [key for key in case.signals.keys if key.name and key.controller == worst.controller]
+    loads = [_describe_load(case, key) for key in named_keys[:_MAX_NAMED_OBJECTS]]
     return finding(
         case,
         _PAGE,
         title="Objects are reconciled without pause",
         confidence=Confidence.MEDIUM,
         summary=(
-            f"The objects of {worst.controller} ({keys:.0f}) are reconciled {each} each on average, more often than a "
-            f"timer causes. {cost} costs CPU and API requests."
+            f"The objects of {worst.controller} ({object_count:.0f}) are reconciled {rate_of_each} each on average, "
+            f"more often than a timer causes. {opening} costs CPU and API requests."
         ),
         shown=(
-            *(_describe_key(case, key) for key in named[:_MAX_NAMED]),
+            *loads,
             evidence(f"reconciles of {worst.controller}", worst.reconciles_per_second),
             evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
             evidence("API requests", case.signals.client.requests_per_second),
@@ -167,131 +300,112 @@ def _examine_loop(case: Case) -> Finding | None:
     )
 
 
-def _examine_one_key(case: Case) -> Finding | None:
-    if not case.signals.controllers or not causes.one_key_decides(case):
-        return None
-    key = causes.find_hot_key(case)
-    severity = _severity(case, key)
-    if severity is None:
-        return None
-    own = None if key is None else case.signals.controller(key.controller)
-    worst = case.longest_waiting or own or case.signals.controllers[0]
-    busy_share = 1.0 if key is None else key.busy_share
-    name = "" if key is None else _name(key)
-    shown = [] if key is None else [_describe_key(case, key)]
-    shown += [
-        evidence("objects in the backlog, peak", worst.backlog_peak),
-        evidence("scrapes with objects waiting while reconcile workers were idle", worst.blocked_ratio),
-        evidence("longest reconcile", worst.longest_running_seconds),
-        evidence("queue wait, mean", worst.queue_wait_seconds_mean),
-    ]
-    found = finding(
-        case,
-        _PAGE,
-        severity=severity,
-        confidence=Confidence.HIGH if key is not None else Confidence.MEDIUM,
-        summary=_summary(case, key, name),
-        shown=tuple(shown),
-        checks=(
-            check(
-                "Do other objects wait for a reconcile worker?",
-                evidence("true backlog, peak", worst.backlog_peak),
-                refuted=causes.others_wait(case) if worst.backlog_peak.known else None,
-                cause=FindingCode.WORKERS_SATURATED,
-            ),
-        ),
-        next_steps=_list_steps(key),
-        subject=name,
-        lost_seconds=case.blocked_key_seconds + busy_share * case.busy_seconds,
-        since=None if key is None else key.since,
-    )
-    last = None if key is None else key.last
-    has_ended = last is not None and case.signals.window.end - last > causes.MIN_LOOP_SECONDS
-    return replace(found, until=last) if has_ended else found
+def _count_objects(case: Case, controller: ControllerSignals) -> float | None:
+    """Return how many different objects a controller reconciled, or else how many exist; None if both are unknown."""
+    return controller.distinct_keys.value or case.count_objects(controller)
 
 
-def _describe_key(case: Case, key: KeyLoad) -> Evidence:
-    """Return a key's share of the time, with its counts where the log gives them."""
-    if not key.name:
-        text = f"{_name(key)}: {key.busy_share:.0%} of the busy time"
-        return Evidence(text=text, value=key.busy_share, unit="ratio", origin="facts file")
-    if key.hot_share is None:
-        text = f"{key.controller} {_name(key)}: {key.reconciles} reconciles"
-        return Evidence(text=text, value=key.reconciles, unit="count", origin="operator log")
-    text = (
-        f"{key.controller} {_name(key)}: {key.hot_share:.0%} of its controller's busy time, {key.reconciles} reconciles"
-    )
-    if case.signals.profile.is_kuberay:
-        text += f", {key.pods_created} Pods created"
-    return Evidence(text=text, value=key.hot_share, unit="ratio", origin="operator log")
+def _is_looping(case: Case, controller: ControllerSignals) -> bool:
+    """Whether a controller's objects are reconciled more often on average than their timers explain.
+
+    Timers usually explain up to two reconciles a second for each object. So 30 reconciles a second are a loop for 10
+    objects, but not for 100 objects.
+
+    The answer is False if the number of objects is unknown, or if the episode is shorter than 60 s. It is also False if
+    something else explains frequent reconciles: objects wait for a worker, the operator is creating objects, or at
+    least 20% of the reconciles fail and are retried.
+    """
+    demand = case.signals.demand
+    object_count = _count_objects(case, controller)
+    is_episode_short = case.signals.window.seconds < causes.MIN_LOOP_SECONDS
+    if not object_count or is_episode_short or case.has_backlog(controller):
+        return False
+
+    rate = controller.reconciles_per_second.or_else(0.0)
+    is_posting_often = case.signals.client.post_requests_per_second.at_least(_MIN_CREATIONS_PER_RECONCILE * rate)
+    is_creating_objects = is_posting_often or demand.items_in_burst.known or demand.pods_created.at_least(1.0)
+    is_retrying_failures = controller.error_ratio.at_least(case.thresholds.error_ratio)
+    if is_creating_objects or is_retrying_failures:
+        return False
+
+    # A very short resync period is a timer too: a period of 0.5 s explains four reconciles a second for each object.
+    # An unknown period explains none.
+    resync_rate = _RECONCILES_PER_TIMER / demand.resync_seconds.or_else(math.inf)
+    explained_rate = max(_estimate_usual_rate(case, controller, object_count), resync_rate)
+    return rate / object_count >= explained_rate
 
 
-def _name(key: KeyLoad) -> str:
-    """Namespace and name; a facts file may give the controller's hottest key without a name."""
-    return key.full_name if key.name else f"the busiest object of {key.controller}"
+def _estimate_usual_rate(case: Case, controller: ControllerSignals, object_count: float) -> float:
+    """Return the most reconciles per second that one object gets without a loop.
 
-
-def _list_steps(key: KeyLoad | None) -> tuple[str, ...]:
-    if key is None or not key.name:
-        return ("add the operator's log (--log), which names the object",)
-    if causes.is_scaling_up(key):
-        why = f"{key.namespace}/{key.name} gets its Pods one after another ({key.pods_created} here)"
-        return (f"split the worker group over several clusters, or make the API server faster: {why}",)
-    # A controller is named after its kind, unless its author has chosen a name such as "pod-gc".
-    kind = key.controller if key.controller.isalnum() else "KIND"
-    namespace = (f"--namespace={key.namespace}",) if key.namespace else ()
-    words = ("kubectl", "get", f"{kind}/{key.name}", *namespace, *_SHOW_WRITERS)
-    return ("find the client that keeps writing to it, and make it write less", shlex.join(words))
-
-
-def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
-    if key is None:
-        return "Objects wait although reconcile workers are idle, so they wait for their own running reconcile."
-    rate = causes.get_key_rate(case, key)
-    if not key.name:  # a description begins the sentence, and not an object's name
-        name = capitalise(name)
-    if rate >= case.thresholds.hot_key_per_second:
-        return f"{name} is reconciled {format_value(rate, 'per_second')}, far more often than any timer causes."
-    return f"{name} takes most of the time by itself, and its reconciles cannot run in parallel."
+    That is one a second if reconciles are known to make less than one API request each, because only timers then cause
+    reconciles. Otherwise it is five a second if the objects have at least ten Pods each, because every Pod has events
+    of its own. In all other cases it is two a second: one for a timer, and one for the write that follows the timer.
+    """
+    timer_rate = case.thresholds.hot_key_per_second
+    if controller.api_calls_per_reconcile.below(1.0):
+        return timer_rate
+    pod_count = case.signals.demand.objects.get("pod")
+    if pod_count is not None and pod_count.at_least(_MIN_PODS_OF_LARGE_OBJECT * object_count):
+        return case.thresholds.hot_key_loop_per_second
+    return _RECONCILES_PER_TIMER * timer_rate
 
 
 def _suspect(case: Case) -> Candidate | None:
+    """Return a hot object as a possible cause; None if objects wait for a worker, or no controller has any figure.
+
+    If the load of the busiest object is known, `_suspect_busiest_object` decides. Otherwise the weight is LIKELY if
+    there are many reconciles that neither timers nor the operator's own writes explain, or if the operator uses two CPU
+    cores without any sign of a load. Without such a sign, the weight is REMOTE.
+    """
     if case.backlogged or not case.signals.controllers:
         return None
     if case.hottest is not None:
-        return _suspect_known_key(case, case.hottest)
+        return _suspect_busiest_object(case, case.hottest)
 
-    shows_load = case.shows_delay or case.all_objects > 0.0
-    computes_without_load = case.signals.process.cpu_cores.at_least(_BUSY_CORES) and not shows_load
-    weight, reason = REMOTE, "the load of single objects is not known"
+    has_sign_of_load = case.shows_delay or case.all_objects > 0.0
+    is_computing_much = case.signals.process.cpu_cores.at_least(_MIN_SUSPICIOUS_CORES)
     if _has_many_events(case) and causes.foreign_writer(case):
-        weight, reason = LIKELY, "reconciles come far more often than the operator writes"
-    elif computes_without_load:
-        weight, reason = LIKELY, "the operator computes all the time, as it does when an object is reconciled in a loop"
-    figures = name_figures(case, "hottest_key_share", "reconciles_per_second", "distinct_keys")
-    return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
+        weight = LIKELY
+        reason = "reconciles come far more often than the operator writes"
+    elif is_computing_much and not has_sign_of_load:
+        weight = LIKELY
+        reason = "the operator computes all the time, as it does when an object is reconciled in a loop"
+    else:
+        weight = REMOTE
+        reason = "the load of single objects is not known"
+    deciding_figures = name_figures(case, "hottest_key_share", "reconciles_per_second", "distinct_keys")
+    return Candidate(_PAGE.code, weight, reason, deciding_figures, get_support(weight))
 
 
 def _has_many_events(case: Case) -> bool:
-    """Whether the reconciles that no known timer causes are enough to make a key hot."""
-    by_timers = sum(
+    """Whether so many reconciles are caused by events, and not by known timers, that an object may be hot.
+
+    That takes one such reconcile a second for each object, or five a second in all if the number of objects is unknown.
+    """
+    known_controllers = [controller for controller in case.signals.controllers if case.is_known_controller(controller)]
+    timer_reconciles = sum(
         controller.reconciles.or_else(0.0) * controller.requeue_after_ratio.or_else(0.0)
-        for controller in case.signals.controllers
-        if case.is_known_controller(controller)
+        for controller in known_controllers
     )
+    event_reconciles = case.reconciles - timer_reconciles
     if case.all_objects:
         min_rate = case.all_objects * case.thresholds.hot_key_per_second
     else:
         min_rate = case.thresholds.hot_key_loop_per_second
-    return case.reconciles - by_timers >= min_rate * case.signals.window.seconds
+    return event_reconciles >= min_rate * case.signals.window.seconds
 
 
-def _suspect_known_key(case: Case, key: KeyLoad) -> Candidate | None:
-    """Likely if one key keeps a worker busy, and only its rate is missing to tell a loop from one long job."""
+def _suspect_busiest_object(case: Case, key: KeyLoad) -> Candidate | None:
+    """Return the busiest object as a likely cause if it takes half of the busy time and keeps half a worker busy.
+
+    Otherwise the result is None. Only the rate of reconciles can tell whether such an object is in a loop, or has one
+    long piece of work. So the result is also None if that rate is known, because `_examine` can then decide.
+    """
     controller = case.signals.controller(key.controller)
     if controller is None or controller.reconciles_per_second.known:
         return None
-    if key.busy_share < case.thresholds.hot_key_share or not _keeps_worker_busy(case, key):
+    if key.busy_share < case.thresholds.hot_key_share or not _is_keeping_worker_busy(case, key):
         return None
     reason = f"one object of {key.controller} keeps a reconcile worker busy, and may be reconciled in a loop"
     return Candidate(_PAGE.code, LIKELY, reason, (f"controllers.{key.controller}.reconciles_per_second",))

@@ -1,4 +1,13 @@
-"""The classic queue's retry bucket limits a controller to ten a second."""
+"""Finds a controller whose retries are held back by the work queue's own rate limit of ten a second.
+
+Up to KubeRay 1.6, every retry of a controller passes one token bucket, the retry bucket. It holds 100 tokens, and gets
+ten new tokens a second. This is not the client's rate limiter, and no flag of KubeRay changes it. An object that waits
+for a token is in no metric, and the reconcile workers are idle.
+
+Suppose that 1,000 objects fail together. The first 100 are retried immediately, and the last after 900 / 10 = 90 s. In
+that time, ten objects a second are added to the queue. So the finding is made if the rate of adds is between 8.5 and
+11.5 a second, the adds are retries, and the workers are less than half busy (`causes.retry_bucket_bound`).
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, Candidate
@@ -35,17 +44,25 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    controller = next(
-        (controller for controller in case.signals.controllers if causes.retry_bucket_bound(case, controller)), None
+    """Return a warning for the first controller that is proven to be held to ten retries a second; otherwise None.
+
+    Only the classic work queue has this limit. So the confidence is medium if the kind of queue is unknown.
+    """
+    limited_controllers = (
+        controller for controller in case.signals.controllers if causes.retry_bucket_bound(case, controller)
     )
+    controller = next(limited_controllers, None)
     if controller is None:
         return None
-    classic = case.signals.queue == "classic"
-    newer = "KubeRay 1.7" if case.signals.profile.is_kuberay else "a release with controller-runtime's priority queue"
+    is_classic_queue = case.signals.queue == "classic"
+    if case.signals.profile.is_kuberay:
+        newer_release = "KubeRay 1.7"
+    else:
+        newer_release = "a release with controller-runtime's priority queue"
     return finding(
         case,
         _PAGE,
-        confidence=Confidence.HIGH if classic else Confidence.MEDIUM,
+        confidence=Confidence.HIGH if is_classic_queue else Confidence.MEDIUM,
         summary=(
             f"Adds of {controller.controller} come at ten a second, the most that the queue's retry bucket allows."
         ),
@@ -62,26 +79,30 @@ def _examine(case: Case) -> Finding | None:
                 evidence("results that ask for a timer", controller.requeue_after_ratio),
             ),
         ),
-        next_steps=(f"fix the failures that fill the bucket, or upgrade to {newer}",),
+        next_steps=(f"fix the failures that fill the bucket, or upgrade to {newer_release}",),
         subject=controller.controller,
         lost_seconds=case.lost_seconds,
     )
 
 
 def _suspect(case: Case) -> Candidate | None:
-    name = next(
-        (
-            controller.controller
-            for controller in case.signals.controllers
-            if causes.retry_bucket_bound(case, controller) is None
-        ),
-        None,
-    )
-    if name is None:
-        return None
-    reason = f"{name} reconciles at the rate of the queue's retry bucket while reconcile workers are idle"
-    figures = (f"controllers.{name}.retries_per_second", f"demand.objects.{name}", "demand.resync_seconds")
-    return Candidate(_PAGE.code, EVEN, reason, figures)
+    """Return the work queue's limit of ten retries a second as a possible cause, if the figures leave it open.
+
+    That happens if a controller has just this rate and idle workers, but it is unknown whether retries or timers cause
+    its reconciles. The result is None if the limit is proven or ruled out for every controller.
+    """
+    for controller in case.signals.controllers:
+        is_left_open = causes.retry_bucket_bound(case, controller) is None
+        if is_left_open:
+            name = controller.controller
+            reason = f"{name} reconciles at the rate of the queue's retry bucket while reconcile workers are idle"
+            deciding_figures = (
+                f"controllers.{name}.retries_per_second",
+                f"demand.objects.{name}",
+                "demand.resync_seconds",
+            )
+            return Candidate(_PAGE.code, EVEN, reason, deciding_figures)
+    return None
 
 
 RULE = Rule(

@@ -1,4 +1,13 @@
-"""Keys are in a queue from which no worker takes any."""
+"""Finds a work queue that holds objects, but from which no reconcile worker ever takes one.
+
+A controller starts to fill its queue before it starts its workers, and starts the workers only when its caches are
+filled. If a missing CRD or permission keeps a cache from filling, the workers never start. The queue then looks like a
+backlog, but more workers would not help.
+
+Suppose that 12 RayJobs are in the queue, that no reconcile of a RayJob is running, and that none has ended in the whole
+observation. The finding is then a warning with the title "Nothing serves the queue of rayjob". A single reconcile at
+any time would show that the workers have started, and there would be no finding. `Case.unserved` has the condition.
+"""
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
@@ -26,13 +35,15 @@ _PAGE = Page(
         "(kubernetes-sigs/controller-runtime, `pkg/internal/controller/controller.go`)."
     ),
 )
-_MAX_NAMED = 3
+
+_MAX_NAMED_CONTROLLERS = 3
 
 
 def _examine(case: Case) -> Finding | None:
+    """Return one warning for all controllers that have queued objects and never reconcile; None if there is none."""
     if not case.unserved:
         return None
-    names = format_names([controller.controller for controller in case.unserved], _MAX_NAMED)
+    names = format_names([controller.controller for controller in case.unserved], _MAX_NAMED_CONTROLLERS)
     return finding(
         case,
         _PAGE,
@@ -44,7 +55,7 @@ def _examine(case: Case) -> Finding | None:
         ),
         shown=tuple(
             evidence(f"objects of {controller.controller} waiting", controller.depth_mean)
-            for controller in case.unserved[:_MAX_NAMED]
+            for controller in case.unserved[:_MAX_NAMED_CONTROLLERS]
         ),
         checks=(check("Are its reconcile workers busy instead?", "no reconcile runs, and none has ended"),),
         next_steps=(

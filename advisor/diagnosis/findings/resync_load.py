@@ -1,4 +1,14 @@
-"""Load without changes: the initial list after a start, and periodic resyncs."""
+"""Finds a load of objects that have not changed: the initial list after a start, and periodic resyncs.
+
+When the operator starts, it reconciles every existing object once; these objects are the initial list. It also
+reconciles each object again after a fixed period, which is 300 s for RayClusters; that is the resync. Either can fill
+the work queue, so that the operator looks as if it had too few workers. But such a queue drains by itself.
+
+Suppose that an operator with one worker and 1,000 RayClusters restarts, and that a reconcile takes 0.1 s. All 1,000
+objects are queued immediately, and the last of them waits 100 s. A queue with 80% of all objects after a restart is
+enough for the finding. The objects that were reconciled together also come back together. So every 300 s, the worker is
+busy for 100 s and then idle for 200 s, which gives the finding "A backlog returns with each periodic resync".
+"""
 
 import msgspec
 
@@ -10,7 +20,7 @@ from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, findin
 from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
 from advisor.model.finding import Check, Confidence, Finding, FindingCode
 from advisor.model.formatting import format_age, format_value
-from advisor.model.signals import ControllerSignals, EpisodeKind
+from advisor.model.signals import ControllerSignals, EpisodeKind, PriorityDepth
 
 _PAGE = Page(
     code=FindingCode.RESYNC_LOAD,
@@ -52,21 +62,218 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    started = _at_start(case) or _after_restart(case)
-    if started is None:
-        return _with_each_period(case) or _late_period(case)
-    if not case.episode.is_rollout or case.signals.process.restarts.at_least(1.0):
-        return started
+    """Return the finding for the initial list after a start or, failing that, for a periodic resync; otherwise None.
+
+    If the operator started because its settings were changed, and did not restart otherwise, nothing went wrong. The
+    finding then has the title "New settings were rolled out", and no instructions.
+    """
+    initial_list = _find_initial_list_by_priority(case) or _find_initial_list_by_size(case)
+    if initial_list is None:
+        return _find_periodic_backlog(case) or _find_late_resyncs(case)
+
+    has_restarted = case.signals.process.restarts.at_least(1.0)
+    if has_restarted or not case.episode.is_rollout:
+        return initial_list
     return msgspec.structs.replace(
-        started,
+        initial_list,
         title="New settings were rolled out",
         summary="The operator started with changed settings and reconciles every object once, as after every start.",
         next_steps=(),
     )
 
 
+def _find_initial_list_by_priority(case: Case) -> Finding | None:
+    """Return the finding if at least ten objects waited at priority -100 during the operator's start-up; else None.
+
+    Only objects that are queued without a change get that priority. The queue of KubeRay before 1.7 has no priorities,
+    so it always gives None. If several controllers qualify, the finding is about the one with the most such objects.
+    """
+    if case.episode.kind is not EpisodeKind.STARTUP:
+        return None
+    initial_lists: list[tuple[ControllerSignals, PriorityDepth]] = []
+    for controller in case.signals.controllers:
+        depth = controller.depth_at(PRIORITY_INITIAL_LIST)
+        if depth is not None and depth.peak.at_least(case.thresholds.initial_list_keys):
+            initial_lists.append((controller, depth))
+    if not initial_lists:
+        return None
+
+    deepest, depth = max(initial_lists, key=lambda pair: pair[1].peak.or_else(0.0))
+    return finding(
+        case,
+        _PAGE,
+        severity=case.harm,
+        summary="The operator had just started: every object entered the queue immediately and was processed.",
+        shown=(
+            evidence(f"objects of {deepest.controller} waiting at priority -100, peak", depth.peak),
+            evidence("queue wait, mean", deepest.queue_wait_seconds_mean),
+            evidence("time since the process start", case.signals.process.uptime_seconds),
+            evidence("time of one reconcile, mean", deepest.work_seconds_mean),
+        ),
+        checks=(
+            check(
+                "Is it a load of real changes?",
+                "the objects waited at priority -100, which only the initial list and resyncs get",
+            ),
+        ),
+        next_steps=("find out why the operator restarted: kubectl describe pod, and kubectl logs --previous",),
+        subject=deepest.controller,
+        lost_seconds=case.backlog_key_seconds,
+    )
+
+
+def _find_initial_list_by_size(case: Case) -> Finding | None:
+    """Return the finding if a controller reconciles about all its objects just after a start; otherwise None.
+
+    This needs no priorities in the work queue. But real changes could give a similar queue, so the confidence is only
+    medium. If several controllers qualify, the finding is about the one with the deepest queue.
+    """
+    controllers = [controller for controller in case.signals.controllers if _has_initial_list(case, controller)]
+    if not controllers:
+        return None
+    deepest = max(controllers, key=lambda controller: controller.depth_peak.or_else(0.0))
+    object_count = case.count_objects(deepest) or 0.0
+    return finding(
+        case,
+        _PAGE,
+        severity=case.harm,
+        confidence=Confidence.MEDIUM,
+        summary="The operator restarted and every object entered its queue, as after every start.",
+        shown=(
+            evidence("restarts", case.signals.process.restarts),
+            evidence(f"objects of {deepest.controller} waiting, peak", deepest.depth_peak),
+            evidence("queue wait, mean", deepest.queue_wait_seconds_mean),
+        ),
+        checks=(_check_real_changes(case, deepest, default_answer=f"{object_count:.0f} objects exist"),),
+        next_steps=(READ_PREVIOUS_LOG,),
+        subject=deepest.controller,
+        lost_seconds=max(case.backlog_key_seconds, deepest.waiting_key_seconds.or_else(0.0)),
+    )
+
+
+def _has_initial_list(case: Case, controller: ControllerSignals) -> bool:
+    """Whether a controller is reconciling all its existing objects because the operator has started.
+
+    Either of two signs is enough. The first is that the process has just started, and objects wait while many
+    reconciles make hardly a write. The second is that the operator was restarted or rolled out, and its queue held at
+    least 80% of the objects, and at least ten. The second sign needs the number of objects to be known.
+    """
+    if causes.has_just_started(case) and causes.is_wave_without_writes(case, controller):
+        return True
+    has_new_process = case.episode.is_rollout or case.signals.process.restarts.at_least(1.0)
+    object_count = case.count_objects(controller)
+    if not has_new_process or not object_count:
+        return False
+    min_keys = max(case.thresholds.initial_list_keys, case.thresholds.initial_list_ratio * object_count)
+    return controller.depth_peak.at_least(min_keys)
+
+
+def _check_real_changes(case: Case, controller: ControllerSignals, *, default_answer: str) -> Check:
+    """Return the check that a controller's load does not come from real changes of its objects. It always passes.
+
+    If samples show that the reconciles made hardly a write, the answer says so. Otherwise it is `default_answer`.
+    """
+    question = "Is it a load of real changes?"
+    if causes.is_wave_without_writes(case, controller):
+        return check(question, f"{controller.reconciles.or_else(0.0):.0f} reconciles made hardly a write")
+    return check(question, default_answer)
+
+
+def _find_periodic_backlog(case: Case) -> Finding | None:
+    """Return the finding if each periodic resync causes a backlog that is gone before the next resync; else None.
+
+    The result is also None if the figures leave this open. If several controllers have such a backlog, the finding is
+    about the controller whose objects waited longest in total.
+    """
+    controllers = [
+        controller for controller in case.signals.controllers if causes.is_periodic_backlog(case, controller)
+    ]
+    if not controllers:
+        return None
+    worst = max(controllers, key=lambda controller: controller.waiting_key_seconds.or_else(0.0))
+
+    period = format_value(causes.get_period_seconds(case, worst) or 0.0, "seconds")
+    if not case.signals.demand.resync_seconds.known:
+        period += " (KubeRay's default)"
+    object_count = case.count_objects(worst)
+    all_objects = f"all {object_count:.0f} objects" if object_count else "all objects"
+    return finding(
+        case,
+        _PAGE,
+        title="A backlog returns with each periodic resync",
+        severity=case.harm_of(worst),
+        confidence=Confidence.MEDIUM,
+        summary=(
+            f"Every {period} {all_objects} of {worst.controller} enter the queue without "
+            "a change, and real changes wait behind them. In between the reconcile workers are idle."
+        ),
+        shown=(
+            evidence(f"objects of {worst.controller} waiting, peak", worst.depth_peak),
+            evidence(f"queue wait of {worst.controller}, mean", worst.queue_wait_seconds_mean),
+            evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
+            evidence(f"reconciles of {worst.controller}", worst.reconciles_per_second),
+        ),
+        checks=(_check_real_changes(case, worst, default_answer="objects / period explains the load"),),
+        next_steps=(
+            "set a longer resync period, or, if your release has no priority queue, upgrade to one that has",
+            "if the period has to stay, more reconcile workers shorten each backlog",
+        ),
+        subject=worst.controller,
+        lost_seconds=worst.waiting_key_seconds.or_else(0.0),
+    )
+
+
+def _find_late_resyncs(case: Case) -> Finding | None:
+    """Return a warning if objects are reconciled less often than their resync period demands, despite free workers.
+
+    For example, 6,000 objects with a period of 60 s need 100 reconciles a second. The finding is made if the needed
+    rate is more than 20% above the real rate, as with 80 reconciles a second. Otherwise the result is None.
+
+    The result is also None if the period is not stated, or if objects wait for a worker. A controller is passed over if
+    its workers are at least 70% busy, if it reconciles nothing, or if its objects or reconciles are not counted.
+    """
+    period_seconds = case.signals.demand.resync_seconds.value
+    if not period_seconds or case.backlogged:
+        return None
+    for controller in case.signals.controllers:
+        object_count = case.signals.demand.objects.get(controller.controller)
+        real_rate = controller.reconciles_per_second.value
+        are_workers_mostly_busy = controller.utilisation.at_least(case.thresholds.target_utilisation)
+        if object_count is None or not real_rate or are_workers_mostly_busy:
+            continue
+        needed_rate = object_count.or_else(0.0) / period_seconds
+        is_keeping_up = needed_rate <= (1.0 + case.thresholds.late_periods_ratio) * real_rate
+        if is_keeping_up:
+            continue
+        return finding(
+            case,
+            _PAGE,
+            title="Periodic reconciles come late",
+            confidence=Confidence.MEDIUM,
+            summary=(
+                f"Each object of {controller.controller} should be reconciled every {period_seconds:g} s, which is "
+                f"{needed_rate:.3g} a second; only {real_rate:.3g} a second are, and the queue does not show the rest."
+            ),
+            shown=(
+                evidence("objects", object_count),
+                evidence("reconciles", controller.reconciles_per_second),
+                evidence("reconcile workers busy", controller.utilisation),
+                evidence("results that ask for a timer", controller.requeue_after_ratio),
+            ),
+            checks=(check("Do objects wait for a reconcile worker?", "no true backlog was seen"),),
+            next_steps=("set a longer period, or look for a rate limit in the operator's own queue",),
+            subject=controller.controller,
+            lost_seconds=case.lost_seconds,
+        )
+    return None
+
+
 def describe_idle_start(case: Case, seconds: float) -> Finding:
-    """Return the finding for requests that were late only because a new process had not begun to reconcile."""
+    """Return the warning for jobs or clusters that were late because a restarted operator had not begun to reconcile.
+
+    `seconds` is the time for which the new process reconciled nothing. The caller has already decided that this is the
+    cause, so nothing is checked here.
+    """
     return finding(
         case,
         _PAGE,
@@ -82,190 +289,62 @@ def describe_idle_start(case: Case, seconds: float) -> Finding:
     )
 
 
-def _after_restart(case: Case) -> Finding | None:
-    """Find restarts together with a queue that contains nearly every object."""
-    deep = [controller for controller in case.signals.controllers if _works_off_initial_list(case, controller)]
-    if not deep:
-        return None
-    controller = max(deep, key=lambda controller: controller.depth_peak.or_else(0.0))
-    return finding(
-        case,
-        _PAGE,
-        severity=case.harm,
-        confidence=Confidence.MEDIUM,
-        summary="The operator restarted and every object entered its queue, as after every start.",
-        shown=(
-            evidence("restarts", case.signals.process.restarts),
-            evidence(f"objects of {controller.controller} waiting, peak", controller.depth_peak),
-            evidence("queue wait, mean", controller.queue_wait_seconds_mean),
-        ),
-        checks=(_check_changes(case, controller, f"{case.count_objects(controller) or 0.0:.0f} objects exist"),),
-        next_steps=(READ_PREVIOUS_LOG,),
-        subject=controller.controller,
-        lost_seconds=max(case.backlog_key_seconds, controller.waiting_key_seconds.or_else(0.0)),
-    )
-
-
-def _works_off_initial_list(case: Case, controller: ControllerSignals) -> bool:
-    """Whether nearly every object is queued after a restart, or samples show such a wave just after a start."""
-    if causes.has_just_started(case) and causes.is_wave_without_writes(case, controller):
-        return True
-    has_restarted = case.episode.is_rollout or case.signals.process.restarts.at_least(1.0)
-    objects = case.count_objects(controller)
-    if not has_restarted or not objects:
-        return False
-    min_keys = max(case.thresholds.initial_list_keys, case.thresholds.initial_list_ratio * objects)
-    return controller.depth_peak.at_least(min_keys)
-
-
-def _check_changes(case: Case, controller: ControllerSignals, otherwise: str) -> Check:
-    count = controller.reconciles.or_else(0.0)
-    is_shown = causes.is_wave_without_writes(case, controller)
-    answer = f"{count:.0f} reconciles made hardly a write" if is_shown else otherwise
-    return check("Is it a load of real changes?", answer)
-
-
-def _with_each_period(case: Case) -> Finding | None:
-    """Find a backlog that returns with each resync."""
-    found = [controller for controller in case.signals.controllers if causes.is_periodic_backlog(case, controller)]
-    if not found:
-        return None
-    worst = max(found, key=lambda controller: controller.waiting_key_seconds.or_else(0.0))
-    period = format_value(causes.get_period_seconds(case, worst) or 0.0, "seconds")
-    default = "" if case.signals.demand.resync_seconds.known else " (KubeRay's default)"
-    count = f"{objects:.0f} " if (objects := case.count_objects(worst)) else ""
-    return finding(
-        case,
-        _PAGE,
-        title="A backlog returns with each periodic resync",
-        severity=case.harm_of(worst),
-        confidence=Confidence.MEDIUM,
-        summary=(
-            f"Every {period}{default} all {count}objects of {worst.controller} enter the queue without "
-            "a change, and real changes wait behind them. In between the reconcile workers are idle."
-        ),
-        shown=(
-            evidence(f"objects of {worst.controller} waiting, peak", worst.depth_peak),
-            evidence(f"queue wait of {worst.controller}, mean", worst.queue_wait_seconds_mean),
-            evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
-            evidence(f"reconciles of {worst.controller}", worst.reconciles_per_second),
-        ),
-        checks=(_check_changes(case, worst, "objects / period explains the load"),),
-        next_steps=(
-            "set a longer resync period, or, if your release has no priority queue, upgrade to one that has",
-            "if the period has to stay, more reconcile workers shorten each backlog",
-        ),
-        subject=worst.controller,
-        lost_seconds=worst.waiting_key_seconds.or_else(0.0),
-    )
-
-
-def _late_period(case: Case) -> Finding | None:
-    """Find objects that are reconciled later than their period while no key waits for a worker."""
-    period, limits = case.signals.demand.resync_seconds.value, case.thresholds
-    if not period or case.backlogged:
-        return None
-    for controller in case.signals.controllers:
-        objects = case.signals.demand.objects.get(controller.controller)
-        done = controller.reconciles_per_second.value
-        if objects is None or not done or controller.utilisation.at_least(limits.target_utilisation):
-            continue
-        expected = objects.or_else(0.0) / period
-        if expected <= (1.0 + limits.late_periods_ratio) * done:
-            continue
-        return finding(
-            case,
-            _PAGE,
-            title="Periodic reconciles come late",
-            confidence=Confidence.MEDIUM,
-            summary=(
-                f"Each object of {controller.controller} should be reconciled every {period:g} s, which is "
-                f"{expected:.3g} a second; only {done:.3g} a second are, and the queue does not show the rest."
-            ),
-            shown=(
-                evidence("objects", objects),
-                evidence("reconciles", controller.reconciles_per_second),
-                evidence("reconcile workers busy", controller.utilisation),
-                evidence("results that ask for a timer", controller.requeue_after_ratio),
-            ),
-            checks=(check("Do objects wait for a reconcile worker?", "no true backlog was seen"),),
-            next_steps=("set a longer period, or look for a rate limit in the operator's own queue",),
-            subject=controller.controller,
-            lost_seconds=case.lost_seconds,
-        )
-    return None
-
-
-def _at_start(case: Case) -> Finding | None:
-    if case.episode.kind is not EpisodeKind.STARTUP:
-        return None
-    fewest = case.thresholds.initial_list_keys
-    found = [
-        (controller, depth)
-        for controller in case.signals.controllers
-        if (depth := controller.depth_at(PRIORITY_INITIAL_LIST)) is not None and depth.peak.at_least(fewest)
-    ]
-    if not found:
-        return None
-    controller, depth = max(found, key=lambda pair: pair[1].peak.or_else(0.0))
-    return finding(
-        case,
-        _PAGE,
-        severity=case.harm,
-        summary="The operator had just started: every object entered the queue immediately and was processed.",
-        shown=(
-            evidence(f"objects of {controller.controller} waiting at priority -100, peak", depth.peak),
-            evidence("queue wait, mean", controller.queue_wait_seconds_mean),
-            evidence("time since the process start", case.signals.process.uptime_seconds),
-            evidence("time of one reconcile, mean", controller.work_seconds_mean),
-        ),
-        checks=(
-            check(
-                "Is it a load of real changes?",
-                "the objects waited at priority -100, which only the initial list and resyncs get",
-            ),
-        ),
-        next_steps=("find out why the operator restarted: kubectl describe pod, and kubectl logs --previous",),
-        subject=controller.controller,
-        lost_seconds=case.backlog_key_seconds,
-    )
-
-
 def _suspect(case: Case) -> Candidate | None:
-    demand, main = case.signals.demand, get_main_controller(case)
-    period = demand.resync_seconds.value
+    """Return a resync or a restart as a possible cause. The first of these rules that applies decides.
+
+    1. A controller has a backlog, and the figures leave open whether a resync causes it: weight LIKELY.
+    2. A resync period and the number of objects are stated, but the rate of reconciles or the queue wait is unknown:
+       EVEN.
+    3. The operator has restarted and may have many objects, and the queue wait is not known to be short: LIKELY.
+    4. Otherwise: None.
+    """
     for controller in case.served:
-        if causes.is_periodic_backlog(case, controller) is None:
-            return _suspect_backlog(case, controller)
-    rate_is_known = main is not None and main.reconciles_per_second.known
-    if period and demand.objects and not (rate_is_known and case.waiting_is_known):
-        count = case.all_objects
+        is_left_open = causes.is_periodic_backlog(case, controller) is None
+        if is_left_open:
+            return _suspect_periodic_backlog(case, controller)
+
+    demand = case.signals.demand
+    period_seconds = demand.resync_seconds.value
+    main_controller = get_main_controller(case)
+    is_rate_known = main_controller is not None and main_controller.reconciles_per_second.known
+    can_figures_decide = is_rate_known and case.waiting_is_known
+    if period_seconds and demand.objects and not can_figures_decide:
+        resync_rate = case.all_objects / period_seconds
         reason = (
-            f"{count:.0f} objects every {period:g} s are {count / period:.3g} reconciles a second without any change"
+            f"{case.all_objects:.0f} objects every {period_seconds:g} s "
+            f"are {resync_rate:.3g} reconciles a second without any change"
         )
-        figures = name_figures(case, "reconciles_per_second", "utilisation")
-        return Candidate(_PAGE.code, EVEN, reason, figures, Support.SETTING)
-    if case.signals.process.restarts.at_least(1.0) and not case.waiting_is_short and case.may_be_loaded:
+        deciding_figures = name_figures(case, "reconciles_per_second", "utilisation")
+        return Candidate(_PAGE.code, EVEN, reason, deciding_figures, Support.SETTING)
+
+    has_restarted = case.signals.process.restarts.at_least(1.0)
+    if has_restarted and not case.waiting_is_short and case.may_be_loaded:
         reason = "after a restart every object enters the queue"
         return Candidate(_PAGE.code, LIKELY, reason, name_figures(case, "depth_max"))
     return None
 
 
-def _suspect_backlog(case: Case, controller: ControllerSignals) -> Candidate:
-    """Return the candidate for a backlog that may be a resync, with the figures that decide."""
-    name, period = controller.controller, causes.get_period_seconds(case, controller)
-    figures = []
-    if period:
+def _suspect_periodic_backlog(case: Case, controller: ControllerSignals) -> Candidate:
+    """Return a periodic resync as the likely cause of a controller's backlog, with the figures that would decide.
+
+    The resync period and the number of objects are the first of these figures, but each only if it is unknown.
+    """
+    name = controller.controller
+    period_seconds = causes.get_period_seconds(case, controller)
+    deciding_figures = []
+    if period_seconds:
         reason = (
-            f"objects of {name} are reconciled every {period:g} s without a change, and may all come at the same time"
+            f"objects of {name} are reconciled every {period_seconds:g} s without a change, "
+            "and may all come at the same time"
         )
     else:
         reason = f"the queue of {name} comes in waves, as when all objects are reconciled periodically without a change"
-        figures.append("demand.resync_seconds")
+        deciding_figures.append("demand.resync_seconds")
     if not case.count_objects(controller):
-        figures.append(f"demand.objects.{name}")
-    figures += [f"controllers.{name}.{figure}" for figure in ("utilisation", "reconciles_per_second", "depth_max")]
-    return Candidate(_PAGE.code, LIKELY, reason, tuple(figures))
+        deciding_figures.append(f"demand.objects.{name}")
+    for figure in ("utilisation", "reconciles_per_second", "depth_max"):
+        deciding_figures.append(f"controllers.{name}.{figure}")
+    return Candidate(_PAGE.code, LIKELY, reason, tuple(deciding_figures))
 
 
 RULE = Rule(

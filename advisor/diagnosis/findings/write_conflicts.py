@@ -1,4 +1,17 @@
-"""Writes are refused because the object has changed since it was read."""
+"""Finds updates that the API server refuses with 409, because the object has changed since the operator read it.
+
+Such a conflict fails the reconcile, and the work is done again. The finding is made if at least 10% of the PUT and
+PATCH requests end in a conflict, unless the conflicts are known to be fewer than five.
+
+There are two reasons for conflicts. The operator may have read its cache before its own last write arrived there. That
+is a normal cost of load, and then only information. Or another client writes to the same objects, which is a warning.
+The number of reconciles tells the two apart: each write of another client causes a reconcile, so there are far more
+reconciles than writes of the operator.
+
+Suppose that in 100 s the operator runs 200 reconciles and sends 50 updates, of which 20 end in a conflict. That is 40%
+of the updates. There are four reconciles for each write, and two are enough to blame another client. With 300 writes
+for the same reconciles, the operator's own cache would be blamed.
+"""
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, get_support
@@ -36,112 +49,156 @@ _PAGE = Page(
     ),
     thresholds=("conflict_ratio", "fewest_errors", "passive_reconciles_per_write", "wait_warning_seconds"),
 )
-_MAX_NAMED = 3
-_BY_OTHER_WRITER = (
+
+_MAX_NAMED_OBJECTS = 3
+_OTHER_WRITER_SUMMARY = (
     "Many of the operator's updates are refused because another client writes to the same objects, "
     "and the work is done again."
 )
-_BY_STALE_CACHE = (
+_STALE_CACHE_SUMMARY = (
     "Many of the operator's updates are refused: under load its next reconcile reads the cache "
     "before its own last write has arrived there."
 )
 
 
 def _examine(case: Case) -> Finding | None:
+    """Return the finding if at least 10% of the updates end in a conflict; None if fewer do, or fewer than five in all.
+
+    The finding is a warning if another client seems to write to the objects. Without another writer, it is information
+    if the conflicts are usual for the load, and a warning if nothing explains them.
+    """
     client = case.signals.client
-    if not client.conflict_ratio.at_least(case.thresholds.conflict_ratio) or _are_too_few(case):
+    if not client.conflict_ratio.at_least(case.thresholds.conflict_ratio) or _are_conflicts_too_few(case):
         return None
 
     checks = [check("Are these objects that exist already (409 on POST)?", "409 on POST is counted apart and left out")]
-    next_steps = ["look at managedFields of the named objects for a second writer"]
-    writes = client.write_requests_per_second.or_else(0.0) * case.signals.window.seconds
-    has_other_writer = _has_other_writer(case, writes)
+    instructions = ["look at managedFields of the named objects for a second writer"]
+    write_count = client.write_requests_per_second.or_else(0.0) * case.signals.window.seconds
+    has_other_writer = _has_other_writer(case, write_count)
     if has_other_writer:
-        checks.append(_check_own_writes(case, writes))
-        next_steps.append("check whether two operators watch the same namespaces")
+        checks.append(_check_own_writes(case, write_count))
+        instructions.append("check whether two operators watch the same namespaces")
 
-    is_harmless = not has_other_writer and _is_explained(case)
+    is_harmless = not has_other_writer and _are_conflicts_usual(case)
     return finding(
         case,
         _PAGE,
         severity=Severity.INFO if is_harmless else Severity.WARNING,
         confidence=Confidence.HIGH if has_other_writer else Confidence.MEDIUM,
-        summary=_BY_OTHER_WRITER if has_other_writer else _BY_STALE_CACHE,
+        summary=_OTHER_WRITER_SUMMARY if has_other_writer else _STALE_CACHE_SUMMARY,
         shown=_list_evidence(case),
         checks=tuple(checks),
-        next_steps=tuple(next_steps),
-        lost_seconds=_count_lost_seconds(case),
+        next_steps=tuple(instructions),
+        lost_seconds=_estimate_lost_seconds(case),
     )
 
 
-def _count_lost_seconds(case: Case) -> float:
-    """Return the time of the reconciles that ended in a conflict."""
-    return case.conflicts * (case.busy_seconds / case.reconciles) if case.reconciles else 0.0
+def _are_conflicts_too_few(case: Case) -> bool:
+    """Whether there are known to be fewer than five conflicts, so that their share of the updates means nothing.
 
-
-def _are_too_few(case: Case) -> bool:
-    """Whether the conflicts are known to be so few that their share means nothing."""
-    fewest = case.thresholds.fewest_errors
-    if case.are_conflicts_counted and case.conflicts < fewest:
+    A saved scrape may not count the conflicts. But each conflict fails a reconcile, so fewer than five failed
+    reconciles in such a scrape also give True. If nothing bounds the number of conflicts, the answer is False.
+    """
+    min_conflicts = case.thresholds.fewest_errors
+    if case.are_conflicts_counted and case.conflicts < min_conflicts:
         return True
-    # Each conflict fails a reconcile, and saved scrapes count those.
-    return case.is_excerpt and _count_failures(case) < fewest
+    return case.is_excerpt and _count_possible_failures(case) < min_conflicts
 
 
-def _list_evidence(case: Case) -> tuple[Evidence, ...]:
-    client = case.signals.client
-    shown = [
-        evidence("PUT and PATCH refused with 409", client.conflict_ratio),
-        evidence("conflicts", client.conflicts_per_second),
-        evidence("reconciles that ended in a conflict", case.signals.log.conflicts),
-    ]
-    keys = sorted(case.signals.keys, key=lambda key: -key.conflicts)[:_MAX_NAMED]
-    if named := ", ".join(f"{key.namespace}/{key.name} ({key.conflicts})" for key in keys if key.conflicts):
-        shown.append(Evidence(text=f"most conflicts: {named}", origin="operator log"))
-    return tuple(shown)
+def _count_possible_failures(case: Case) -> float:
+    """Return how many of the reconciles in a saved scrape or log can have failed.
 
-
-def _check_own_writes(case: Case, writes: float) -> Check:
-    answer = f"{case.reconciles / max(writes, 1.0):.3g} reconciles for each write of its own"
-    return check("Does the operator conflict with itself?", answer)
-
-
-def _has_other_writer(case: Case, writes: float) -> bool:
-    """Whether there are far more reconciles than own writes, without the polls of running jobs and services.
-
-    A poll writes nothing, so it would make any busy platform look as if another client wrote.
+    If a controller's share of errors is unknown, all its reconciles are counted.
     """
-    polls = sum(
-        controller.reconciles.or_else(0.0) * controller.requeue_after_ratio.or_else(0.0)
-        for controller in case.signals.controllers
-        if controller.controller in case.signals.profile.external_callers
-    )
-    passive = case.reconciles - polls
-    return causes.foreign_writer(case) and passive >= case.thresholds.passive_reconciles_per_write * max(writes, 1.0)
-
-
-def _is_explained(case: Case) -> bool:
-    """Whether the operator's own stale cache explains the conflicts: under load, or in few of its reconciles.
-
-    A key that changed during a reconcile runs again immediately, so any steady creation of clusters has some.
-    So has a burst that is too small for a backlog, as when the Pods of a few clusters become ready together.
-    """
-    is_rare = 0.0 < case.conflicts < case.thresholds.conflict_ratio * case.reconciles
-    is_passing = case.signals.window.seconds < case.whole.window.seconds
-    is_small_burst = is_passing and 0.0 < _count_lost_seconds(case) < case.thresholds.wait_warning_seconds
-    return is_rare or is_small_burst or case.backlogged or bool(causes.is_congested(case))
-
-
-def _count_failures(case: Case) -> float:
-    """Return the most reconciles that can have failed."""
     return sum(
         controller.counted_reconciles.or_else(0.0) * controller.error_ratio.or_else(1.0)
         for controller in case.signals.controllers
     )
 
 
+def _has_other_writer(case: Case, write_count: float) -> bool:
+    """Whether another client seems to write to the objects: there are at least two reconciles for each own write.
+
+    Polls are not counted. A poll is a reconcile in which the operator, on a timer, asks a running RayJob or RayService
+    for its state. A poll writes nothing, so any platform with many running jobs would otherwise seem to have another
+    writer. If the number of the operator's writes is unknown, the answer is False.
+    """
+    if not causes.foreign_writer(case):
+        return False
+    polling_controllers = [
+        controller
+        for controller in case.signals.controllers
+        if controller.controller in case.signals.profile.external_callers
+    ]
+    poll_count = sum(
+        controller.reconciles.or_else(0.0) * controller.requeue_after_ratio.or_else(0.0)
+        for controller in polling_controllers
+    )
+    reconciles_without_polls = case.reconciles - poll_count
+    return reconciles_without_polls >= case.thresholds.passive_reconciles_per_write * max(write_count, 1.0)
+
+
+def _are_conflicts_usual(case: Case) -> bool:
+    """Whether the conflicts are the normal result of an operator that reads its own outdated cache.
+
+    If an object changes during its reconcile, it is reconciled again immediately, and the cache may not have the last
+    write yet. Any of these is enough for True:
+
+    - Fewer than 10% of the reconciles end in a conflict. Any steady creation of clusters has some conflicts.
+    - The episode is only a part of the observation, and its conflicts cost less than 1 s in all. That happens when the
+      Pods of a few clusters become ready together.
+    - The operator is under load: objects wait for a worker, or API requests queue at the API server.
+    """
+    are_rare = 0.0 < case.conflicts < case.thresholds.conflict_ratio * case.reconciles
+    is_part_of_observation = case.signals.window.seconds < case.whole.window.seconds
+    are_cheap = 0.0 < _estimate_lost_seconds(case) < case.thresholds.wait_warning_seconds
+    is_small_burst = is_part_of_observation and are_cheap
+    if are_rare or is_small_burst:
+        return True
+    return case.backlogged or bool(causes.is_congested(case))
+
+
+def _estimate_lost_seconds(case: Case) -> float:
+    """Return the number of conflicts times the mean duration of a reconcile; 0 if no reconcile is known."""
+    if not case.reconciles:
+        return 0.0
+    seconds_per_reconcile = case.busy_seconds / case.reconciles
+    return case.conflicts * seconds_per_reconcile
+
+
+def _list_evidence(case: Case) -> tuple[Evidence, ...]:
+    """Return the figures of the conflicts. If the log shows their objects, a last line names the worst three."""
+    client = case.signals.client
+    figures = [
+        evidence("PUT and PATCH refused with 409", client.conflict_ratio),
+        evidence("conflicts", client.conflicts_per_second),
+        evidence("reconciles that ended in a conflict", case.signals.log.conflicts),
+    ]
+    worst_keys = sorted(case.signals.keys, key=lambda key: -key.conflicts)[:_MAX_NAMED_OBJECTS]
+    names = [f"{key.namespace}/{key.name} ({key.conflicts})" for key in worst_keys if key.conflicts]
+    if names:
+        figures.append(Evidence(text=f"most conflicts: {', '.join(names)}", origin="operator log"))
+    return tuple(figures)
+
+
+def _check_own_writes(case: Case, write_count: float) -> Check:
+    reconciles_per_write = case.reconciles / max(write_count, 1.0)
+    answer = f"{reconciles_per_write:.3g} reconciles for each write of its own"
+    return check("Does the operator conflict with itself?", answer)
+
+
 def _suspect(case: Case) -> Candidate | None:
-    """Likely if a moderate part of the reconciles fails: a retry after a conflict usually succeeds."""
+    """Return write conflicts as a possible cause; None if the log counts them or their share of the updates is decided.
+
+    If the metrics count at least one conflict for every 20 reconciles, the weight is LIKELY. Otherwise the share of
+    failed reconciles decides, because each conflict fails a reconcile:
+
+    - No reconcile fails: the result is None.
+    - From 5% to below 50% fail: EVEN.
+    - Fewer than 5% fail: REMOTE, because so few conflicts would not matter.
+    - At least 50% fail: REMOTE, because the retry after a conflict usually succeeds.
+    - The share is unknown: SLIGHT, or REMOTE if objects wait for a worker.
+    """
     is_ratio_decided = case.ranges["client.conflict_ratio"].at_least(case.thresholds.conflict_ratio) is not None
     if is_ratio_decided or case.signals.log.conflicts.known:
         return None
@@ -152,14 +209,15 @@ def _suspect(case: Case) -> Candidate | None:
 
     failed_ratio = case.failed_ratio
     if failed_ratio == 0.0:
-        return None  # each conflict fails a reconcile
+        return None
     reason = "how many writes are refused with 409 is not known"
     if failed_ratio is None:
         weight = REMOTE if case.backlogged else SLIGHT
     elif min_share <= failed_ratio < causes.MAX_CONFLICT_RATIO:
-        weight, reason = EVEN, "reconciles fail, and conflicts may be why"
+        weight = EVEN
+        reason = "reconciles fail, and conflicts may be why"
     else:
-        weight = REMOTE  # too few reconciles fail for conflicts to matter, or too many for conflicts to be why
+        weight = REMOTE
     return Candidate(_PAGE.code, weight, reason, ("client.conflict_ratio",), get_support(weight))
 
 
