@@ -1,4 +1,15 @@
-"""Nothing holds the operator back; kept only without any other problem."""
+"""Gives the all-clear: objects are known not to wait noticeably in any work queue.
+
+This rule looks only at the queue wait. The engine drops the all-clear if another rule finds a problem, and withholds it
+while causes that it depends on are too likely.
+
+Suppose that RayClusters wait 0.01 s in the queue on average, and that no object has waited for 5 s. The mean is below
+the 1 s from which a wait is a warning, so the finding is made. Its confidence is high if at least 20 reconciles were
+seen, and medium otherwise. If the queue wait is unknown, there is no all-clear, however idle the workers are.
+
+The text claims no more than was seen. For example, a saved scrape with only the queue metrics of RayClusters gets the
+title "No queue holds raycluster back" instead of "Nothing holds the operator back".
+"""
 
 from advisor.diagnosis.candidates import EVEN, Candidate, get_main_controller, name_figures
 from advisor.diagnosis.case import Case
@@ -25,108 +36,162 @@ _PAGE = Page(
     ),
     thresholds=("wait_warning_seconds", "wait_target_seconds", "fewest_reconciles"),
 )
+
 _KUBERAY_CONTROLLERS = ("raycluster", "rayjob", "rayservice")
-_SELDOM_PER_SECOND = 0.05
-"""Reconciles so seldom that they would have to take 20 s each to keep one worker busy. Assumed to be rare."""
-_NOTICEABLE_ERROR_RATIO = 0.01
-"""Errors that a reader would wonder about beside an all-clear. It decides only whether they get a sentence."""
+_MAX_SELDOM_PER_SECOND = 0.05
+"""Below this rate of reconciles, a controller is probably not overloaded, even if the time of a reconcile is unknown.
+Each reconcile would have to take 20 s to keep one worker busy, which is assumed to be rare."""
+_MIN_MENTIONED_ERROR_RATIO = 0.01
+"""From this share of reconciles with an error, the all-clear has a sentence that says why the errors do no harm. A
+reader would otherwise wonder about them. The limit has no effect on whether the all-clear is given."""
+_UNKNOWN_RANK = -1.0
+"""Stands for an unknown wait or error ratio where the controller with the highest value is chosen. It is below 0, so a
+controller whose value is known to be 0 is chosen before a controller whose value is unknown."""
 
 
 def _examine(case: Case) -> Finding | None:
+    """Return the all-clear if objects are known to wait only briefly in every work queue; otherwise None.
+
+    Each figure in the evidence is that of the controller for which the figure is worst.
+    """
     if not case.waiting_is_short:
         return None
     controllers = case.signals.controllers
-    busiest = max(controllers, key=lambda controller: _get_work(case, controller))
-    # A known 0 comes before an unknown figure.
-    slowest = max(controllers, key=lambda controller: controller.queue_wait_seconds_mean.or_else(-1.0))
-    failing = max(controllers, key=lambda controller: (controller.error_ratio.or_else(-1.0), controller is busiest))
-    title, summary = _describe(case, slowest, failing)
-    is_enough = _count_reconciles(case) >= case.thresholds.fewest_reconciles
+    busiest = max(controllers, key=lambda controller: _measure_work(case, controller))
+    slowest = max(controllers, key=lambda controller: controller.queue_wait_seconds_mean.or_else(_UNKNOWN_RANK))
+    # If several controllers have the same error ratio, such as 0, the busiest controller's ratio is shown.
+    most_failing = max(
+        controllers, key=lambda controller: (controller.error_ratio.or_else(_UNKNOWN_RANK), controller is busiest)
+    )
+    title, summary = _make_title_and_summary(case, slowest, most_failing)
+    has_enough_reconciles = _count_reconciles(case) >= case.thresholds.fewest_reconciles
     return finding(
         case,
         _PAGE,
         title=title,
         severity=Severity.INFO,
-        confidence=Confidence.HIGH if is_enough else Confidence.MEDIUM,
+        confidence=Confidence.HIGH if has_enough_reconciles else Confidence.MEDIUM,
         summary=summary,
         shown=(
             evidence(f"queue wait of {slowest.controller}, mean", slowest.queue_wait_seconds_mean),
             evidence(f"reconcile workers of {busiest.controller} busy", busiest.utilisation),
-            evidence(f"failed reconciles of {failing.controller}", failing.error_ratio),
+            evidence(f"failed reconciles of {most_failing.controller}", most_failing.error_ratio),
             evidence(f"time of one {busiest.controller} reconcile, mean", busiest.work_seconds_mean),
         ),
     )
 
 
+def _measure_work(case: Case, controller: ControllerSignals) -> tuple[float, float]:
+    """Return a sort key that is largest for the busiest controller.
+
+    The busy seconds of the workers decide. If they are equal or unknown, as in a single saved scrape, the number of
+    reconciles times their mean duration decides.
+    """
+    reconcile_count = case.count_reconciles(controller) or 0.0
+    reconciling_seconds = reconcile_count * controller.work_seconds_mean.or_else(0.0)
+    return controller.busy_worker_seconds.or_else(0.0), reconciling_seconds
+
+
 def _count_reconciles(case: Case) -> float:
+    """Return the reconciles of all controllers; for saved scrapes or a log, the number that was counted in them."""
     if case.is_excerpt:
         return sum(case.count_reconciles(controller) or 0.0 for controller in case.signals.controllers)
     return case.reconciles
 
 
-def _describe(case: Case, slowest: ControllerSignals, failing: ControllerSignals) -> tuple[str, str]:
-    """Return a title and a summary that claim no more than was seen."""
-    unseen = _list_unseen_controllers(case)
-    obstacle, subject = "Nothing", "the operator"
+def _make_title_and_summary(case: Case, slowest: ControllerSignals, most_failing: ControllerSignals) -> tuple[str, str]:
+    """Return the title and the summary of the all-clear, which claim no more than was seen.
+
+    The usual title is "Nothing holds the operator back". If it is unknown whether reconciles fail, the title begins
+    with "No queue" instead. If the input lacks some of KubeRay's controllers, the title names the controllers that were
+    seen, as in "Nothing holds raycluster back". The summary explains figures that look alarming but do no harm.
+    """
+    unseen_names = _list_unseen_controllers(case)
+    obstacle = "Nothing"
     sentences = ["Objects are reconciled without delay."]
 
     is_wait_long = slowest.queue_wait_seconds_mean.at_least(case.thresholds.wait_warning_seconds)
     if is_wait_long and case.waited_for_start(slowest):
         sentences.append(f"Those of {slowest.controller} waited only for that controller to start.")
 
-    if case.is_excerpt and _count_reconciles(case) == 0.0:
-        nobody = "no controller in the input" if unseen else "no controller"
+    had_nothing_to_do = case.is_excerpt and _count_reconciles(case) == 0.0
+    are_failures_unknown = not most_failing.error_ratio.known and case.failed_ratio is None
+    if had_nothing_to_do:
+        nobody = "no controller in the input" if unseen_names else "no controller"
         sentences = [f"No object waits, and {nobody} has had anything to do."]
-    elif not failing.error_ratio.known and case.failed_ratio is None:
+    elif are_failures_unknown:
         obstacle = "No queue"
         sentences.append("Whether reconciles fail is not known.")
-    elif failing.error_ratio.at_least(_NOTICEABLE_ERROR_RATIO):
-        sentences.append(_explain_errors(case, failing))
+    elif most_failing.error_ratio.at_least(_MIN_MENTIONED_ERROR_RATIO):
+        sentences.append(_explain_errors(case, most_failing))
 
-    if unseen:
+    subject = "the operator"
+    if unseen_names:
         subject = " or ".join(controller.controller for controller in case.signals.controllers)
-        sentences.append(f"The input has no figure of {' or '.join(unseen)}.")
+        sentences.append(f"The input has no figure of {' or '.join(unseen_names)}.")
     return f"{obstacle} holds {subject} back", " ".join(sentences)
 
 
 def _list_unseen_controllers(case: Case) -> list[str]:
-    """Return the controllers that every KubeRay runs, and that a filtered scrape lacks."""
+    """Return which of raycluster, rayjob and rayservice are missing from a saved scrape or log of KubeRay.
+
+    Every KubeRay runs these controllers, but people often filter a scrape before they share it. The list is empty for
+    any other kind of input, and for other operators.
+    """
     signals = case.signals
-    if not (case.is_excerpt and signals.profile.is_kuberay):
+    if not case.is_excerpt or not signals.profile.is_kuberay:
         return []
     return [name for name in _KUBERAY_CONTROLLERS if signals.controller(name) is None]
 
 
 def _explain_errors(case: Case, controller: ControllerSignals) -> str:
-    """Say why the errors of a controller are no finding."""
-    errors, real = case.errors or 0.0, case.true_errors or 0.0
-    why = "mostly conflicts or requeues" if real < errors / 2.0 else "too few to hold it back"
+    """Say why a controller's errors do not prevent the all-clear.
+
+    If more than half of all errors are conflicts or only ask for another reconcile, the sentence says so. Otherwise it
+    says that the errors are too few to matter.
+    """
+    error_count = case.errors or 0.0
+    failure_count = case.true_errors or 0.0
+    are_most_harmless = failure_count < error_count / 2.0
+    explanation = "mostly conflicts or requeues" if are_most_harmless else "too few to hold it back"
     share = format_signal(controller.error_ratio)
-    return f"The errors of {controller.controller} ({share} of its reconciles) are {why}."
-
-
-def _get_work(case: Case, controller: ControllerSignals) -> tuple[float, float]:
-    """Return a controller's busy seconds, also those by its count of reconciles if no rate is known."""
-    counted = (case.count_reconciles(controller) or 0.0) * controller.work_seconds_mean.or_else(0.0)
-    return controller.busy_worker_seconds.or_else(0.0), counted
+    return f"The errors of {controller.controller} ({share} of its reconciles) are {explanation}."
 
 
 def _suspect(case: Case) -> Candidate | None:
-    """Likely if workers are mostly idle or have hardly any keys; a known short wait makes it a finding."""
-    main = get_main_controller(case)
-    if main is None or case.waiting_is_known or any(map(case.has_unmeasured_queue, case.served)):
+    """Return a healthy operator as a possibility, if the queue wait is unknown but another figure suggests health.
+
+    The result is None if the queue wait is known, because `_examine` then decides. It is also None if objects are seen
+    in a queue and nothing says how long they wait, or if no figure suggests health.
+    """
+    main_controller = get_main_controller(case)
+    if main_controller is None or case.waiting_is_known:
         return None
-    if main.utilisation.below(case.thresholds.target_utilisation):
-        reason = f"reconcile workers of {main.controller} are idle for much of the time"
-    elif case.shows_delay or case.signals.process.restarts.at_least(1.0):
+    if any(case.has_unmeasured_queue(controller) for controller in case.served):
         return None
-    elif case.cannot_queue(main):
-        reason = f"{main.controller} has too few objects for one to wait for another"
-    elif 0.0 < main.reconciles_per_second.or_else(0.0) < _SELDOM_PER_SECOND and not main.work_seconds_mean.known:
-        reason = f"{main.controller} seldom has anything to do"
-    else:
+    reason = _describe_sign_of_health(case, main_controller)
+    if not reason:
         return None
     return Candidate(_PAGE.code, EVEN, reason, name_figures(case, "queue_wait_seconds_mean", "depth_mean"))
+
+
+def _describe_sign_of_health(case: Case, controller: ControllerSignals) -> str:
+    """Say what suggests that a controller keeps up, although its queue wait is unknown; "" if nothing does.
+
+    Workers that are less than 70% busy are always such a sign. Two weaker signs count only if no figure shows a delay
+    and the operator has not restarted: too few objects to form a queue, or less than one reconcile in 20 s while the
+    time of a reconcile is unknown.
+    """
+    if controller.utilisation.below(case.thresholds.target_utilisation):
+        return f"reconcile workers of {controller.controller} are idle for much of the time"
+    if case.shows_delay or case.signals.process.restarts.at_least(1.0):
+        return ""
+    if case.cannot_queue(controller):
+        return f"{controller.controller} has too few objects for one to wait for another"
+    is_seldom_used = 0.0 < controller.reconciles_per_second.or_else(0.0) < _MAX_SELDOM_PER_SECOND
+    if is_seldom_used and not controller.work_seconds_mean.known:
+        return f"{controller.controller} seldom has anything to do"
+    return ""
 
 
 RULE = Rule(

@@ -1,4 +1,15 @@
-"""Too little was observed, or several causes fit the figures."""
+"""Says that no diagnosis can be given, because too little was observed or because several causes fit the figures.
+
+Different causes can show the same figures and need opposite changes. So the advisor does not guess: every form of this
+finding refuses to recommend settings, and tells the user what is missing.
+
+The rule itself finds data that is too thin. For example, three scrapes are fewer than the four that rates need.
+
+`undecided` is for data that is sufficient but proves no cause. Suppose that a facts file says only that objects wait
+30 s in the queue of a single worker. Too few workers may be the cause, but so may the rate limiter or a slow API
+server. The finding then has the title "More than one cause is possible". It lists up to three possible causes, and asks
+for the figures that would best tell them apart.
+"""
 
 from collections.abc import Sequence
 
@@ -30,18 +41,23 @@ _PAGE = Page(
     thresholds=("fewest_scrapes",),
 )
 
-
-_MAX_SHOWN = 3
-_MAX_NAMED = 2
+_MAX_CAUSES_IN_EVIDENCE = 3
+_MAX_CAUSES_IN_SUMMARY = 2
 
 
 def _examine(case: Case) -> Finding | None:
+    """Return the finding if too little was observed for any diagnosis; otherwise None.
+
+    That is so if the operator itself cannot be seen, if there is no figure of any controller, or if there are fewer
+    than four scrapes. A standby replica has no controllers by design, so their absence does not count for a standby.
+    """
     if case.is_operator_hidden:
-        return _describe_hidden(case)
-    has_no_controller = not case.signals.controllers and not case.is_standby
-    if has_no_controller and case.scrapes is None:
+        return _describe_hidden_operator(case)
+    lacks_controllers = not case.signals.controllers and not case.is_standby
+    has_samples = case.scrapes is not None
+    if lacks_controllers and not has_samples:
         reason = "the input has no figure of any controller"
-    elif has_no_controller:
+    elif lacks_controllers:
         reason = "no controller and no work queue series was found"
     elif case.too_few_scrapes:
         reason = f"{case.scrapes} scrapes in all; rates need at least {case.thresholds.fewest_scrapes}"
@@ -61,7 +77,8 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-def _describe_hidden(case: Case) -> Finding:
+def _describe_hidden_operator(case: Case) -> Finding:
+    """Return the finding for a cluster whose Ray objects can be seen, but not the operator's Pod, metrics or log."""
     return finding(
         case,
         _PAGE,
@@ -80,44 +97,86 @@ def _describe_hidden(case: Case) -> Finding:
 
 
 def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
-    """Return the finding for figures that prove no cause; only those that a figure points to are ranked."""
-    questions = best_questions(supported, case) or best_questions(possible, case)
-    signs = [
-        candidate
-        for candidate in supported
-        if candidate.support is Support.FIGURE and candidate.code is not FindingCode.HEALTHY
-    ]
-    is_harmed = case.shows_delay or bool(signs)
-    shown = list(supported[:_MAX_SHOWN])
-    if is_harmed:
+    """Return the finding for figures that prove no cause. It asks the user for the figures that would decide.
+
+    `possible` holds all causes that are not ruled out, the likeliest first. `supported` holds those of them that a
+    figure, a setting or a delay points to. Only causes from `supported` are named.
+
+    If a figure shows a delay or points to a problem, the finding names the likeliest causes, and can be a warning.
+    Otherwise it is information with the title "No figure shows a problem", and names only causes that the operator's
+    settings point to.
+    """
+    signs_of_problems = [candidate for candidate in supported if _is_problem_with_figure(candidate)]
+    may_have_problem = case.shows_delay or bool(signs_of_problems)
+    listed_causes = list(supported[:_MAX_CAUSES_IN_EVIDENCE])
+    if may_have_problem:
         title = "More than one cause is possible" if len(supported) > 1 else "The cause is not proven"
-        summary = _describe_likeliest(shown)
+        summary = _describe_likeliest(listed_causes)
     else:
-        shown = [candidate for candidate in shown if candidate.support is Support.SETTING]
+        listed_causes = [candidate for candidate in listed_causes if candidate.support is Support.SETTING]
         title = "No figure shows a problem"
         summary = "No figure shows a delay or a failure, but too little is known to rule one out."
-        if shown:
-            summary += f" If the operator is slow, its settings point to {_name_likeliest(shown)}."
-    if not case.shows_delay and any(sign.code is FindingCode.OPERATOR_FAILS for sign in signs):
+        if listed_causes:
+            summary += f" If the operator is slow, its settings point to {_name_likeliest(listed_causes)}."
+
+    has_unexplained_restarts = any(sign.code is FindingCode.OPERATOR_FAILS for sign in signs_of_problems)
+    if has_unexplained_restarts and not case.shows_delay:
         title = "The operator restarts, and the data does not say why"
+
+    is_worth_a_warning = may_have_problem and _may_problem_do_harm(case, signs_of_problems)
+    questions = best_questions(supported, case) or best_questions(possible, case)
+    unknown_figures = "; ".join(question.text for question in questions) or "anything else"
+    cause_lines = [Evidence(text=f"{candidate.code.value}: {candidate.reason}") for candidate in listed_causes]
     return finding(
         case,
         _PAGE,
         title=title,
-        severity=warning_at_least(case.harm) if is_harmed and _shows_trouble(case, signs) else Severity.INFO,
+        severity=warning_at_least(case.harm) if is_worth_a_warning else Severity.INFO,
         refuses=True,
         summary=summary,
-        shown=(
-            *(Evidence(text=f"{candidate.code.value}: {candidate.reason}") for candidate in shown),
-            *_list_known(case),
-            Evidence(text=f"not known: {'; '.join(question.text for question in questions) or 'anything else'}"),
-        ),
+        shown=(*cause_lines, *_list_known_figures(case), Evidence(text=f"not known: {unknown_figures}")),
         next_steps=tuple(f"find out {question.text} ({question.figure}): {question.how}" for question in questions),
     )
 
 
+def leave_open(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
+    """Return the finding for a time in which jobs or clusters were late, but the figures prove no cause.
+
+    The arguments are those of `undecided`. The delay is a fact here, so the title is "The cause is not proven" even if
+    no figure of the operator shows a problem, and the summary never offers "healthy" as an explanation. If the operator
+    itself cannot be seen, the finding says that instead.
+    """
+    if case.is_operator_hidden:
+        return _describe_hidden_operator(case)
+    likeliest = supported[:_MAX_CAUSES_IN_SUMMARY]
+    problems = [candidate for candidate in likeliest if candidate.code is not FindingCode.HEALTHY]
+    return msgspec.structs.replace(
+        undecided(case, supported, possible), title="The cause is not proven", summary=_describe_likeliest(problems)
+    )
+
+
+def _is_problem_with_figure(candidate: Candidate) -> bool:
+    """Whether a measured figure, and not just a setting, points to a possible cause other than "healthy"."""
+    return candidate.support is Support.FIGURE and candidate.code is not FindingCode.HEALTHY
+
+
+def _may_problem_do_harm(case: Case, signs_of_problems: Sequence[Candidate]) -> bool:
+    """Whether a problem whose cause is not proven deserves a warning.
+
+    The answer is True unless samples of the metrics show that objects wait only briefly: a moment of backlog then does
+    no harm. But even with short waits, the answer is True if the operator keeps restarting or if a figure points to
+    failing reconciles, because the queue wait shows neither of these.
+    """
+    do_samples_show_short_waits = case.scrapes is not None and case.waiting_is_short
+    if not do_samples_show_short_waits:
+        return True
+    may_reconciles_fail = any(sign.code is FindingCode.ERROR_RETRIES for sign in signs_of_problems)
+    return case.keeps_restarting or may_reconciles_fail
+
+
 def _name_likeliest(candidates: Sequence[Candidate]) -> str:
-    return " or ".join(candidate.code.value for candidate in candidates[:_MAX_NAMED])
+    """Return the codes of the first two causes, as in "cpu-limited or hot-key"; "" if there is no cause."""
+    return " or ".join(candidate.code.value for candidate in candidates[:_MAX_CAUSES_IN_SUMMARY])
 
 
 def _describe_likeliest(candidates: Sequence[Candidate]) -> str:
@@ -125,36 +184,23 @@ def _describe_likeliest(candidates: Sequence[Candidate]) -> str:
     return f"The figures do not decide why. Most likely: {names}."
 
 
-def _shows_trouble(case: Case, signs: Sequence[Candidate]) -> bool:
-    """Whether there is more than a doubt. Samples show how long keys wait, and a moment of backlog is no trouble."""
-    if case.scrapes is None or not case.waiting_is_short:
-        return True
-    return case.keeps_restarting or any(sign.code is FindingCode.ERROR_RETRIES for sign in signs)
+def _list_known_figures(case: Case) -> tuple[Evidence, ...]:
+    """Return the basic figures of the controller that most probably has a problem, such as its queue wait.
 
-
-def leave_open(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
-    """Return the finding for an incident whose cause the figures do not prove."""
-    if case.is_operator_hidden:
-        return _describe_hidden(case)
-    problems = [candidate for candidate in supported[:_MAX_NAMED] if candidate.code is not FindingCode.HEALTHY]
-    return msgspec.structs.replace(
-        undecided(case, supported, possible), title="The cause is not proven", summary=_describe_likeliest(problems)
-    )
-
-
-def _list_known(case: Case) -> tuple[Evidence, ...]:
-    """Return what is known of the controller in question."""
-    main = get_main_controller(case)
-    if main is None:
+    Unknown figures are left out. The result is empty if there is no such controller.
+    """
+    controller = get_main_controller(case)
+    if controller is None:
         return ()
-    known = (
-        evidence(f"queue wait of {main.controller}, mean", main.queue_wait_seconds_mean),
-        evidence(f"objects of {main.controller} waiting, mean", main.depth_mean),
-        evidence(f"reconcile workers of {main.controller} busy", main.utilisation),
-        evidence(f"time of one {main.controller} reconcile, mean", main.work_seconds_mean),
-        evidence(f"failed reconciles of {main.controller}", main.error_ratio),
+    name = controller.controller
+    figures = (
+        evidence(f"queue wait of {name}, mean", controller.queue_wait_seconds_mean),
+        evidence(f"objects of {name} waiting, mean", controller.depth_mean),
+        evidence(f"reconcile workers of {name} busy", controller.utilisation),
+        evidence(f"time of one {name} reconcile, mean", controller.work_seconds_mean),
+        evidence(f"failed reconciles of {name}", controller.error_ratio),
     )
-    return tuple(figure for figure in known if figure.value is not None)
+    return tuple(figure for figure in figures if figure.value is not None)
 
 
 RULE = Rule(_PAGE, _examine, role=Role.ABOUT_DATA, needs_attention=False)

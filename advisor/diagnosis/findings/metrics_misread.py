@@ -1,12 +1,24 @@
-"""Figures that are easily misread."""
+"""Points out two figures that look alarming on a dashboard, but are no reason to change a setting.
 
-from collections.abc import Iterator
+The first is the wait in the operator's rate limiter. Its metric counts the API requests of all callers, such as the
+recorder of Events. If the reconcile workers are idle, the API requests that wait there delay no reconcile.
+
+The second is the 0.99 quantile of the queue wait. Each bucket of that histogram is ten times as wide as the one before.
+Suppose that 98 objects wait 0.01 s, and two objects wait 1.1 s. These two lie in the bucket from 1 s to 10 s, so
+interpolation gives a quantile of 5.5 s, although no object waited nearly that long. The mean of 0.03 s is exact. A
+quantile is pointed out if it is at least 1 s, and at least three times the mean.
+
+The finding is always only information.
+"""
+
+from typing import NamedTuple
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, evidence, finding
 from advisor.knowledge.metrics.controller import QUEUE_BUCKETS_SECONDS
 from advisor.model.finding import Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import capitalise
+from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
     code=FindingCode.METRICS_MISREAD,
@@ -33,35 +45,68 @@ _PAGE = Page(
 )
 
 
-def _misreadings(case: Case) -> Iterator[tuple[str, Evidence]]:
-    client, limits = case.signals.client, case.thresholds
-    idle = case.busy_workers < limits.idle_workers and not case.backlogged
-    if idle and client.limited_share.at_least(limits.limited_requests_share):
-        yield (
-            "API requests wait in the limiter, but reconcile workers are idle: other callers sent them",
-            evidence("API requests that waited", client.limited_share),
-        )
-    for controller in case.signals.controllers:
-        quantile, mean = controller.queue_wait_seconds_p99.value, controller.queue_wait_seconds_mean.value
-        if quantile is None or not mean or quantile < limits.misread_quantile_factor * mean:
-            continue
-        above = [bound for bound in QUEUE_BUCKETS_SECONDS if bound >= quantile]
-        if above and quantile >= limits.wait_warning_seconds:
-            reading = f"the 0.99 quantile of the queue wait is interpolated within a bucket up to {above[0]:g} s"
-            shown = evidence(f"queue wait of {controller.controller}, 0.99 quantile", controller.queue_wait_seconds_p99)
-            yield f"{reading}; the mean is exact", shown
+class _Misreading(NamedTuple):
+    """A figure that looks alarming, and the part of a sentence that says why the figure is harmless."""
+
+    explanation: str
+    figure: Evidence
 
 
 def _examine(case: Case) -> Finding | None:
-    found = list(_misreadings(case))
-    if not found:
+    """Return one finding that explains all figures that are easily misread; None if there is no such figure."""
+    results = [_find_harmless_limiter_waits(case)]
+    results += [_find_inflated_quantile(case, controller) for controller in case.signals.controllers]
+    misreadings = [misreading for misreading in results if misreading is not None]
+    if not misreadings:
         return None
+    explanations = "; ".join(misreading.explanation for misreading in misreadings)
     return finding(
         case,
         _PAGE,
         severity=Severity.INFO,
-        summary=capitalise(f"{'; '.join(text for text, _ in found)}."),
-        shown=tuple(figure for _, figure in found),
+        summary=capitalise(f"{explanations}."),
+        shown=tuple(misreading.figure for misreading in misreadings),
+    )
+
+
+def _find_harmless_limiter_waits(case: Case) -> _Misreading | None:
+    """Return a misreading if at least 25% of the API requests wait in the rate limiter while the workers are idle.
+
+    The workers are idle if less than half a worker is busy on average and no object waits for a worker. In any other
+    case the result is None.
+    """
+    limited_share = case.signals.client.limited_share
+    are_workers_idle = case.busy_workers < case.thresholds.idle_workers and not case.backlogged
+    if not are_workers_idle or not limited_share.at_least(case.thresholds.limited_requests_share):
+        return None
+    return _Misreading(
+        "API requests wait in the limiter, but reconcile workers are idle: other callers sent them",
+        evidence("API requests that waited", limited_share),
+    )
+
+
+def _find_inflated_quantile(case: Case, controller: ControllerSignals) -> _Misreading | None:
+    """Return a misreading if the 0.99 quantile of a controller's queue wait is at least 1 s and three times the mean.
+
+    Otherwise the result is None. It is also None if either figure is unknown, if the mean is 0, or if the quantile is
+    above the histogram's last bucket, which ends at 1,000 s.
+    """
+    quantile_seconds = controller.queue_wait_seconds_p99.value
+    mean_seconds = controller.queue_wait_seconds_mean.value
+    if quantile_seconds is None or not mean_seconds:
+        return None
+    is_far_above_mean = quantile_seconds >= case.thresholds.misread_quantile_factor * mean_seconds
+    is_alarming = quantile_seconds >= case.thresholds.wait_warning_seconds
+    if not is_far_above_mean or not is_alarming:
+        return None
+
+    bucket_end_seconds = next((bound for bound in QUEUE_BUCKETS_SECONDS if bound >= quantile_seconds), None)
+    if bucket_end_seconds is None:
+        return None
+    return _Misreading(
+        f"the 0.99 quantile of the queue wait is interpolated within a bucket up to {bucket_end_seconds:g} s; "
+        "the mean is exact",
+        evidence(f"queue wait of {controller.controller}, 0.99 quantile", controller.queue_wait_seconds_p99),
     )
 
 

@@ -1,4 +1,13 @@
-"""Series that this kind of operator exposes are missing."""
+"""Reports metrics that the diagnosis needs and the input lacks.
+
+Core series are the metrics that every operator built on controller-runtime has, such as `workqueue_depth`. If one is
+missing, something has probably dropped it on the way. The finding is then a warning, unless objects are known to wait
+only briefly anyway. The durations of API requests are not core series, and KubeRay exposes them only from 1.7 on. If
+only they are missing, the finding is information.
+
+Suppose that a Prometheus drops all `workqueue_*` series, and shows 500 reconciles. The operator works, but nothing says
+how long objects wait. The finding is a warning that lists the missing series, and it refuses any recommendation.
+"""
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Page, Role, Rule, evidence, finding
@@ -27,46 +36,55 @@ _PAGE = Page(
 )
 
 
-def _blind(case: Case) -> bool:
-    """Whether queue series are missing and a controller works whose queue wait is unknown."""
-    if not any(name.startswith("workqueue_") for name in case.signals.absent_series):
-        return False
-    return any(
-        controller.reconciles.or_else(0.0) > 0.0
-        and not (controller.waiting_key_seconds.known or controller.queue_wait_seconds_mean.known)
-        for controller in case.signals.controllers
-    )
-
-
 def _examine(case: Case) -> Finding | None:
+    """Return the finding if core series are missing, or if the operator makes API requests of unknown duration.
+
+    Otherwise the result is None. It is also None for a standby replica, which has no controller series by design. And
+    it is None if the operator cannot be seen at all, because the finding `insufficient-data` already says so.
+    """
     signals = case.signals
-    absent = signals.absent_series
     if case.is_standby and not signals.controllers:
-        return None  # a standby has no such series by design
-    if case.is_operator_hidden:
-        return None  # insufficient-data says so
-    makes_requests = signals.client.requests_per_second.or_else(0.0) > 0.0
-    lacks_request_times = makes_requests and not signals.client.request_seconds_mean.known
-    if not absent and not lacks_request_times:
         return None
-    shown = [Evidence(text=f"absent: {name}") for name in absent]
+    if case.is_operator_hidden:
+        return None
+    is_making_requests = signals.client.requests_per_second.or_else(0.0) > 0.0
+    lacks_request_times = is_making_requests and not signals.client.request_seconds_mean.known
+    lacks_core_series = bool(signals.absent_series)
+    if not lacks_core_series and not lacks_request_times:
+        return None
+
+    figures = [Evidence(text=f"absent: {name}") for name in signals.absent_series]
     if lacks_request_times:
-        shown.append(evidence("API request duration", signals.client.request_seconds_mean))
+        figures.append(evidence("API request duration", signals.client.request_seconds_mean))
         if not signals.settings.limiter_off:
-            shown.append(evidence("limiter wait", signals.client.limiter_wait_seconds_mean))
+            figures.append(evidence("limiter wait", signals.client.limiter_wait_seconds_mean))
+    if lacks_core_series:
+        summary = "Core series of the operator are missing, so part of the diagnosis is not possible."
+    else:
+        summary = "The data lacks this operator's API latency and limiter wait; both are inferred where possible."
+    may_hide_a_problem = lacks_core_series and not case.waiting_is_short
     return finding(
         case,
         _PAGE,
-        severity=Severity.WARNING if absent and not case.waiting_is_short else Severity.INFO,
-        summary=(
-            "Core series of the operator are missing, so part of the diagnosis is not possible."
-            if absent
-            else "The data lacks this operator's API latency and limiter wait; both are inferred where possible."
-        ),
-        shown=tuple(shown),
-        refuses=_blind(case),
-        next_steps=("scrape the operator's own metrics port without dropping series",) if absent else (),
+        severity=Severity.WARNING if may_hide_a_problem else Severity.INFO,
+        summary=summary,
+        shown=tuple(figures),
+        refuses=_is_queue_wait_hidden(case),
+        next_steps=("scrape the operator's own metrics port without dropping series",) if lacks_core_series else (),
     )
+
+
+def _is_queue_wait_hidden(case: Case) -> bool:
+    """Whether a `workqueue_*` series is missing, and a controller that does reconcile has an unknown queue wait."""
+    lacks_queue_series = any(name.startswith("workqueue_") for name in case.signals.absent_series)
+    if not lacks_queue_series:
+        return False
+    for controller in case.signals.controllers:
+        is_working = controller.reconciles.or_else(0.0) > 0.0
+        is_wait_known = controller.waiting_key_seconds.known or controller.queue_wait_seconds_mean.known
+        if is_working and not is_wait_known:
+            return True
+    return False
 
 
 RULE = Rule(

@@ -1,4 +1,13 @@
-"""The scraped replica is a standby."""
+"""Finds two problems of leader election: the observed replica is a standby, or the operator loses its lease.
+
+Of an operator's replicas, only the leader reconciles. The leader is the replica that holds the lease. A standby's
+metrics look perfectly quiet, and say nothing about the load. So if the observed replica led for less than half of the
+time and reconciled nothing, the finding refuses any recommendation, and tells the user to scrape the leader.
+
+A leader that cannot renew its lease in time exits and restarts. That is reported from one loss an hour. Suppose that
+the log covers three hours: three losses then give a warning, and two do not. In a log of half an hour, one loss is
+enough, unless another process has acquired the lease since.
+"""
 
 from advisor.diagnosis.candidates import EVEN, LIKELY, Candidate
 from advisor.diagnosis.case import Case
@@ -38,24 +47,35 @@ LOST_LEASE = "the operator lost its lease and exited"
 
 
 def _examine(case: Case) -> Finding | None:
+    """Return the finding for a standby replica, or for an operator that loses its lease at least once an hour.
+
+    Otherwise the result is None. A single loss in the log is not reported if a process has acquired the lease since,
+    because the handover has then worked.
+    """
     if case.is_standby:
-        return _standby(case)
-    min_per_hour = case.thresholds.lease_errors_per_hour
-    if case.signals.process.lease_errors_per_hour.at_least(min_per_hour):
+        return _describe_standby(case)
+    min_losses_per_hour = case.thresholds.lease_errors_per_hour
+    if case.signals.process.lease_errors_per_hour.at_least(min_losses_per_hour):
         return describe_loss(case)
 
-    min_losses = max(1.0, min_per_hour * case.signals.window.seconds / _HOUR_SECONDS)
-    # One loss after which another process took the lease is a handover that worked.
-    is_superseded = case.whole.log.has_later_leader and not case.whole.log.lease_losses.at_least(2.0)
-    if case.signals.log.lease_losses.at_least(min_losses) and not is_superseded:
+    min_losses = max(1.0, min_losses_per_hour * case.signals.window.seconds / _HOUR_SECONDS)
+    has_logged_enough_losses = case.signals.log.lease_losses.at_least(min_losses)
+    was_single_handover = case.whole.log.has_later_leader and not case.whole.log.lease_losses.at_least(2.0)
+    if has_logged_enough_losses and not was_single_handover:
         return describe_loss(case)
     return None
 
 
-def _standby(case: Case) -> Finding:
-    # In a rollout, the new process waits until the lease of the old one has expired.
-    follows_leader = case.episode.is_rollout or case.whole.process.leader.at_least(0.5)
-    is_handover = case.signals.window.seconds <= USUAL_HANDOVER_SECONDS and follows_leader
+def _describe_standby(case: Case) -> Finding:
+    """Return the finding for a replica that is not the leader. It refuses any recommendation, and is usually a warning.
+
+    After a rollout or a restart, the new process is a standby until the old process's lease has expired. So the finding
+    is only information if the episode lasts at most 60 s, and either is a rollout or belongs to an observation that
+    mostly shows a leader.
+    """
+    is_mostly_leader = case.whole.process.leader.at_least(0.5)
+    may_follow_a_leader = case.episode.is_rollout or is_mostly_leader
+    is_handover = may_follow_a_leader and case.signals.window.seconds <= USUAL_HANDOVER_SECONDS
     return finding(
         case,
         _PAGE,
@@ -72,9 +92,23 @@ def _standby(case: Case) -> Finding:
 
 
 def describe_loss(case: Case) -> Finding:
-    """Return the finding for an operator that has exited because it could not renew its lease."""
+    """Return the warning for an operator that has exited because it could not renew its leader lease.
+
+    The caller has already decided that this happened. The title says "keeps losing" if the log shows more than one
+    loss, or if there is more than one lease error an hour. Unless a log already shows the loss, the first instruction
+    asks for the log of the previous container.
+    """
     process = case.signals.process
-    is_repeated = max(process.lease_errors_per_hour.or_else(0.0), case.signals.log.lease_losses.or_else(0.0)) > 1.0
+    logged_losses = case.signals.log.lease_losses
+    is_repeated = process.lease_errors_per_hour.or_else(0.0) > 1.0 or logged_losses.or_else(0.0) > 1.0
+
+    instructions = []
+    if not case.whole.log.lease_losses.at_least(1.0):
+        instructions.append(READ_PREVIOUS_LOG)
+    instructions += [
+        "look at API server latency and CPU throttling at the times of the restarts",
+        "with one replica and the Deployment's strategy Recreate, leader election can be switched off",
+    ]
     return finding(
         case,
         _PAGE,
@@ -85,7 +119,7 @@ def describe_loss(case: Case) -> Finding:
         ),
         shown=(
             evidence("lease errors an hour", process.lease_errors_per_hour),
-            evidence("lease losses in the log", case.signals.log.lease_losses),
+            evidence("lease losses in the log", logged_losses),
             evidence("restarts", process.restarts),
             evidence("time of an API request, 0.99 quantile", case.signals.client.request_seconds_p99),
             evidence("out-of-memory kills", process.oom_kills),
@@ -98,27 +132,34 @@ def describe_loss(case: Case) -> Finding:
                 cause=FindingCode.MEMORY_LIMITED,
             ),
         ),
-        next_steps=(
-            *(() if case.whole.log.lease_losses.at_least(1.0) else (READ_PREVIOUS_LOG,)),
-            "look at API server latency and CPU throttling at the times of the restarts",
-            "with one replica and the Deployment's strategy Recreate, leader election can be switched off",
-        ),
+        next_steps=tuple(instructions),
         lost_seconds=case.lost_seconds,
     )
 
 
 def _suspect(case: Case) -> Candidate | None:
+    """Return a problem of leader election as a possible cause in two situations, and otherwise None.
+
+    In the first, the operator has lease errors, however few, and the queue wait is unknown. The weight is LIKELY.
+
+    In the second, the observed replica may be a standby: there are several replicas, it is unknown whether this replica
+    leads, and no reconcile is seen. The weight is LIKELY if a controller is known to have no reconciles, and EVEN if
+    their number is merely unknown.
+    """
     process = case.signals.process
-    if process.lease_errors_per_hour.or_else(0.0) > 0.0 and not case.waiting_is_known:
+    has_lease_errors = process.lease_errors_per_hour.or_else(0.0) > 0.0
+    if has_lease_errors and not case.waiting_is_known:
         reason = "the operator has lost its lease, though seldom, and restarts each time"
         return Candidate(_PAGE.code, LIKELY, reason, ("process.oom_kills", "client.request_seconds_mean"))
+
     may_be_standby = process.replicas.at_least(2.0) and not process.leader.known and case.reconciles <= 0
     if not may_be_standby:
         return None
-    weight, reason = EVEN, "only one of the replicas works"
-    if any(controller.reconciles.value == 0.0 for controller in case.signals.controllers):
-        weight, reason = LIKELY, "there are several replicas, and the observed one does nothing"
-    return Candidate(_PAGE.code, weight, reason, ("process.leader",))
+    is_known_to_do_nothing = any(controller.reconciles.value == 0.0 for controller in case.signals.controllers)
+    if is_known_to_do_nothing:
+        reason = "there are several replicas, and the observed one does nothing"
+        return Candidate(_PAGE.code, LIKELY, reason, ("process.leader",))
+    return Candidate(_PAGE.code, EVEN, "only one of the replicas works", ("process.leader",))
 
 
 RULE = Rule(

@@ -1,4 +1,13 @@
-"""The operator does not run, or cannot work."""
+"""Finds an operator that was down, or that keeps restarting.
+
+This module handles the cases that figures show. If the operator's Pod or log states why it fails, `advisor.reasons`
+finds that statement, and the report gives it the code of this finding too.
+
+An episode in which the operator was down throughout always gets the finding. Restarts get it if there were at least
+three in the last hour of the data, and the operator has not settled since. Suppose that the operator restarted 20, 16
+and 10 minutes ago. Its longest run between these restarts was 6 minutes, so it has to run for more than 12 minutes to
+count as settled. It has run for only 10 minutes, so the finding is made. Three minutes later there is no finding.
+"""
 
 from itertools import pairwise
 
@@ -32,58 +41,78 @@ _PAGE = Page(
     ),
 )
 
-_BELOW_MEMORY = 0.45
-"""A weight just below that of `memory-limited`. Assumed: under load, memory is the commoner reason for restarts."""
+_WEIGHT_UNDER_LOAD = 0.45
+"""The weight of unexplained restarts as a possible cause, if the operator may be under load. It is just below the 0.5
+that `memory-limited` gets for the same restarts. Assumed: under load, a kill for memory is the commoner reason."""
+_MIN_SETTLED_FACTOR = 2.0
+"""An operator has stopped restarting once it has run for more than this many times its longest run between restarts."""
 _HOUR_SECONDS = 3600.0
 READ_PREVIOUS_LOG = "read why its last container ended: kubectl logs --previous POD, and give that log to analyze"
 
 
 def _examine(case: Case) -> Finding | None:
-    return _describe_outage(case) if case.episode.is_outage else _find_restarts(case)
+    return _describe_outage(case) if case.episode.is_outage else _find_ongoing_restarts(case)
 
 
-def _find_restarts(case: Case) -> Finding | None:
-    """Find restarts that go on at the end of the data, and that neither memory nor the lease explains."""
-    end = case.whole.window.end
-    times = [time for time in case.whole.restart_times if time > end - _HOUR_SECONDS]
-    if (
-        len(times) < MANY_RESTARTS
-        or case.whole.process.oom_kills.at_least(1.0)
-        or case.whole.log.lease_losses.at_least(2.0)
-    ):
+def _find_ongoing_restarts(case: Case) -> Finding | None:
+    """Return a warning if the operator restarted at least three times in the last hour of the data; otherwise None.
+
+    Rollouts are not counted as restarts. The result is also None in these cases:
+
+    - A kill for memory or two lost leases explain the restarts. Other findings report those causes.
+    - The operator has settled: since its last restart, it has run over twice as long as between any two restarts.
+    - The episode that is being diagnosed had ended by the first of the restarts.
+    """
+    data_end = case.whole.window.end
+    restart_times = [time for time in case.whole.restart_times if time > data_end - _HOUR_SECONDS]
+    if len(restart_times) < MANY_RESTARTS:
         return None
-    has_settled = end - times[-1] > 2.0 * max(after - before for before, after in pairwise(times))
-    if has_settled or case.signals.window.end <= times[0]:
+    is_explained = case.whole.process.oom_kills.at_least(1.0) or case.whole.log.lease_losses.at_least(2.0)
+    if is_explained:
+        return None
+
+    first_restart = restart_times[0]
+    longest_run_seconds = max(later - earlier for earlier, later in pairwise(restart_times))
+    present_run_seconds = data_end - restart_times[-1]
+    has_settled = present_run_seconds > _MIN_SETTLED_FACTOR * longest_run_seconds
+    is_episode_before_restarts = case.signals.window.end <= first_restart
+    if has_settled or is_episode_before_restarts:
         return None
     return finding(
         case,
         _PAGE,
         title="The operator keeps restarting",
         summary=(
-            f"It restarted {len(times)} times in {format_age(end - times[0])}, and no change of settings was seen. "
-            "Each time, requests wait until it leads again."
+            f"It restarted {len(restart_times)} times in {format_age(data_end - first_restart)}, "
+            "and no change of settings was seen. Each time, requests wait until it leads again."
         ),
         shown=(evidence("time since its last start", case.whole.process.uptime_seconds),),
         next_steps=(READ_PREVIOUS_LOG,),
-        since=times[0],
+        since=first_restart,
     )
 
 
 def _describe_outage(case: Case) -> Finding:
-    demand, seconds = case.signals.demand, case.signals.window.seconds
-    sees_pods = demand.pods_created.known
-    no_pods = " and created none of the missing Pods" if sees_pods else ""
+    """Return the finding for an episode in which the operator was down throughout.
+
+    The finding is critical if the waits of RayClusters add up to 1,500 s, where each cluster counts for at most 300 s.
+    So it is critical for five clusters that wait five minutes, and a warning for one cluster that waits an hour.
+    """
+    demand = case.signals.demand
+    down_seconds = case.signals.window.seconds
+    were_pods_observed = demand.pods_created.known
+    about_pods = " and created none of the missing Pods" if were_pods_observed else ""
     return finding(
         case,
         _PAGE,
         title="The operator was down",
-        severity=rate_blocked(demand.unready_clusters_peak.or_else(0.0), seconds),
-        summary=f"For {format_age(seconds)} it answered no scrape{no_pods}.",
+        severity=rate_blocked(demand.unready_clusters_peak.or_else(0.0), down_seconds),
+        summary=f"For {format_age(down_seconds)} it answered no scrape{about_pods}.",
         shown=(
             evidence("RayClusters that waited, peak", demand.unready_clusters_peak),
             evidence("restarts", case.signals.process.restarts),
         ),
-        checks=(check("Did only the scrapes fail?", "no Pod was created either"),) if sees_pods else (),
+        checks=(check("Did only the scrapes fail?", "no Pod was created either"),) if were_pods_observed else (),
         next_steps=(
             "find out why it was stopped: read the Events of its Deployment, and kubectl logs --previous of its Pod",
         ),
@@ -92,7 +121,11 @@ def _describe_outage(case: Case) -> Finding:
 
 
 def describe_silence(case: Case, seconds: float) -> Finding:
-    """Return the finding for failed scrapes at the begin or end of the data, where they make no episode."""
+    """Return the warning for an operator that answered no scrape for `seconds` while jobs or clusters were late.
+
+    A downtime in the middle of the data becomes an episode of its own, which the rule reports as an outage. This
+    function is for a downtime that has no such episode, as at the start or the end of the data.
+    """
     return finding(
         case,
         _PAGE,
@@ -104,21 +137,34 @@ def describe_silence(case: Case, seconds: float) -> Finding:
 
 
 def _suspect(case: Case) -> Candidate | None:
-    """Likely after restarts that neither memory, the lease nor a load explains."""
+    """Return a failing operator as a possible cause if it has restarted for an unknown reason.
+
+    The result is None if there was no restart, or if a kill for memory or a lease error explains the restarts.
+    """
     process = case.signals.process
-    restarts = process.restarts.or_else(0.0)
+    restart_count = process.restarts.or_else(0.0)
     is_explained = process.oom_kills.at_least(1.0) or process.lease_errors_per_hour.or_else(0.0) > 0.0
-    if not restarts or is_explained:
+    if not restart_count or is_explained:
         return None
-    weight = _BELOW_MEMORY if case.may_be_loaded else LIKELY
-    is_seldom = restarts <= 1.0 or (case.scrapes is not None and not case.keeps_restarting)
-    is_seen_working = case.shows_delay or case.waiting_is_short
-    if is_seldom and is_seen_working:
-        weight = REMOTE  # a rollout, or one incident that is over
-    how_often = "once" if restarts <= 1.0 else f"{restarts:.0f} times"
+    how_often = "once" if restart_count <= 1.0 else f"{restart_count:.0f} times"
     reason = f"the operator restarted {how_often}, for an unknown reason"
-    figures = ("process.oom_kills", "process.lease_errors_per_hour")
-    return Candidate(_PAGE.code, weight, reason, figures)
+    deciding_figures = ("process.oom_kills", "process.lease_errors_per_hour")
+    return Candidate(_PAGE.code, _weigh_restarts(case, restart_count), reason, deciding_figures)
+
+
+def _weigh_restarts(case: Case, restart_count: float) -> float:
+    """Return how likely it is, from 0 to 1, that unexplained restarts mean a failing operator.
+
+    The weight is REMOTE (0.1) if the restarts are few and the operator is seen at work: they were probably a rollout,
+    or one failure that is over. Few means one restart, or fewer than three in samples of the metrics. Otherwise the
+    weight is LIKELY (0.8) if the operator has little to do, and 0.45 if it may be under load and so short of memory.
+    """
+    are_few_in_samples = case.scrapes is not None and not case.keeps_restarting
+    are_restarts_few = restart_count <= 1.0 or are_few_in_samples
+    is_seen_working = case.shows_delay or case.waiting_is_short
+    if are_restarts_few and is_seen_working:
+        return REMOTE
+    return _WEIGHT_UNDER_LOAD if case.may_be_loaded else LIKELY
 
 
 RULE = Rule(
