@@ -1,24 +1,42 @@
-"""What the advice says about the present backlog: the calculation behind its values, and whether to restart now."""
+"""Words the recommendation for the present backlog: the calculation behind its workers, and whether to restart now.
+
+A backlog is work that fills the operator's reconcile workers now. Suppose that 2 workers are busy, that work for 1.4
+workers keeps arriving, and that 600 worker-seconds wait. The arrivals need 1.4 / 0.7 = 2 workers, since workers are
+planned to be 70% busy. Serving what waits within two minutes needs 600 / 120 = 5 more. So the calculation reads:
+
+    Work for 1.4 reconcile workers keeps arriving, and 600 worker-seconds wait. Catching up in two minutes needs 7.
+
+New settings take a restart, in which nothing is served for about 30 s. Without a restart, this backlog is gone after
+600 / (2 - 1.4) = 1,000 s. A restart with 10 workers first adds 30 x 1.4 = 42 worker-seconds to the backlog, and ends it
+after 30 + 642 / (10 - 1.4) = 105 s. So the user is told that a restart is quicker than waiting, by about 15 min.
+"""
 
 from typing import Final
 
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.backlog import Backlog, Demand
+from advisor.advice.results.explanation import format_amount
 from advisor.advice.search import Sizing
 from advisor.model.formatting import format_age, format_clock, format_instant, format_kind
 
 _RESTART_SECONDS: Final = 30.0
-"""A new Pod starts, waits up to 17 s for the old one's lease, and fills its cache."""
-_STARVATION: Final = (
+"""How long the operator serves nothing during a restart. The new Pod starts, waits up to 17 s for the old Pod's lease,
+and fills its cache. A restart is called quicker than waiting only if it also saves at least this much time."""
+_STARVATION_WARNING: Final = (
     "The restart puts the waiting objects behind all new ones, where they get no turn while new ones keep coming."
 )
 
 
 def explain_needed_workers(backlog: Backlog, chosen: Sizing, inputs: AdviceInputs) -> str:
-    """Return the calculation for the workers that a backlog needs, and why the chosen number differs."""
+    """Return the calculation of the workers that a backlog needs, and a remark if the chosen number is far from that.
+
+    If 25 workers are needed and 10 are chosen, the remark says that this step goes only to 10. If more than twice the
+    needed workers are chosen, such as 10 for a need of 3, the remark says that idle workers cost almost nothing. In
+    between there is no remark.
+    """
     demand = backlog.find_largest_demand(inputs.policy)
     needed_workers = demand.count_needed_workers(inputs.policy)
-    text = _explain_demand(demand, _format_number(needed_workers), is_late=backlog.is_late)
+    text = _explain_demand(demand, format_amount(needed_workers), is_late=backlog.is_late)
     if round(needed_workers) > chosen.concurrency:
         return f"{text} This step goes only to {chosen.concurrency:g}."
     if 2.0 * needed_workers < chosen.concurrency:
@@ -26,24 +44,48 @@ def explain_needed_workers(backlog: Backlog, chosen: Sizing, inputs: AdviceInput
     return text
 
 
-def _explain_demand(demand: Demand, needed: str, *, is_late: bool) -> str:
-    work, share = demand.work, demand.working_share
+def _explain_demand(demand: Demand, needed_workers: str, *, is_late: bool) -> str:
+    """Say which work calls for the needed number of workers, which the caller has already formatted.
+
+    If the polls (the regular reconciles of running objects) need more workers than the new work does, the text names
+    only the polls. Otherwise it names the work that keeps arriving, and also the work that waits if requests are late.
+    """
+    work = demand.work
+    # The figures leave out the time in which workers only wait for the client limiter or the CPU quota.
+    share = demand.working_share
     if work.polling_workers > work.arriving_workers:
         polls = f"The polls of the running {format_kind(work.controller)}s"
-        return f"{polls} need {_format_number(share * work.polling_workers)} reconcile workers, and {needed} with room."
-    arriving = f"Work for {_format_number(share * work.arriving_workers)} reconcile workers keeps arriving"
+        polling_workers = format_amount(share * work.polling_workers)
+        return f"{polls} need {polling_workers} reconcile workers, and {needed_workers} with room."
+
+    arriving = f"Work for {format_amount(share * work.arriving_workers)} reconcile workers keeps arriving"
     if not is_late:
-        return f"{arriving}. With room, that needs {needed}."
-    waiting = _format_number(share * work.waiting_seconds)
-    if work.most_waiting_seconds is not None and (most := _format_number(share * work.most_waiting_seconds)) != waiting:
-        waiting = f"{waiting} to {most}"
+        return f"{arriving}. With room, that needs {needed_workers}."
+
+    waiting = _format_waiting_seconds(demand)
+    catching_up = f"Catching up in two minutes needs {needed_workers}"
     if not work.arriving_workers:
-        return f"So far {waiting} worker-seconds wait. Catching up in two minutes needs {needed} reconcile workers."
-    return f"{arriving}, and {waiting} worker-seconds wait. Catching up in two minutes needs {needed}."
+        return f"So far {waiting} worker-seconds wait. {catching_up} reconcile workers."
+    return f"{arriving}, and {waiting} worker-seconds wait. {catching_up}."
+
+
+def _format_waiting_seconds(demand: Demand) -> str:
+    """Format the worker-seconds that wait, as "600", or as "600 to 900" if metrics give only a range."""
+    work = demand.work
+    least = format_amount(demand.working_share * work.waiting_seconds)
+    if work.most_waiting_seconds is None:
+        return least
+    most = format_amount(demand.working_share * work.most_waiting_seconds)
+    return least if most == least else f"{least} to {most}"
 
 
 def explain_staying(backlog: Backlog) -> str:
-    """Say why the settings stay during a backlog that they have inherited; "" if they do not wait for their effect."""
+    """Return the reason to leave new settings alone while they work on a backlog that began before them.
+
+    In the first two busy minutes, the reason is that the settings need this time to show their effect. After that, the
+    reason is that the backlog will be gone before another rollout could help. The result is "" if neither is the case
+    (`backlog.awaits_effect` is false).
+    """
     if not backlog.awaits_effect:
         return ""
     if backlog.is_measured:
@@ -52,38 +94,61 @@ def explain_staying(backlog: Backlog) -> str:
 
 
 def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
-    """Say whether new settings end the present backlog sooner, although they take a restart; "" without a backlog."""
-    backlog, current = inputs.backlog, inputs.current
+    """Say whether to restart the operator with the chosen settings now, or to wait until the present backlog is gone.
+
+    The text is "Restart now" if the backlog would not end by itself. If the backlog drains, the text says whether a
+    restart is quicker than waiting. The result is "" if no late requests wait in a backlog, or if the settings stay.
+
+    Settings with fewer workers or a lower QPS are not compared with waiting. Their text is "", unless the restart would
+    leave the waiting objects without a turn: then it is a warning of that.
+    """
+    backlog = inputs.backlog
+    current = inputs.current
     if backlog is None or not backlog.is_late or chosen == current:
         return ""
     demand = backlog.find_largest_demand(inputs.policy)
-    work = demand.work
-    # A limit that makes the workers wait rises with them, so the new workers count in full.
+    # The measured work includes the time in which workers waited for the client limiter or the CPU quota. These limits
+    # are raised together with the workers. So if half of the time was such waiting, one new worker counts as two.
     new_workers = chosen.concurrency / demand.working_share
-    spare_workers = new_workers - work.arriving_workers
-    warning = _STARVATION if backlog.has_priorities and spare_workers <= 0.0 else ""
-    if not chosen.is_at_least(current.with_value("cpu_cores", 0.0)):
+    spare_workers = new_workers - demand.work.arriving_workers
+
+    # After a restart, a priority queue serves new objects first. The objects that wait now get only the spare workers.
+    would_starve_waiting_objects = backlog.has_priorities and spare_workers <= 0.0
+    warning = _STARVATION_WARNING if would_starve_waiting_objects else ""
+    lowers_workers_or_qps = not chosen.is_at_least(current.with_value("cpu_cores", 0.0))
+    if lowers_workers_or_qps:
         return warning
-    if work.is_filled_by_polls:
+    if demand.work.is_filled_by_polls:
         return "Restart now: the polls of running objects keep the reconcile workers full."
 
-    # Pages show the sentence until the next analysis, beside an outlook that changes with each reading.
-    end = inputs.findings.window.end
-    clock = format_clock(format_instant(end), end)
+    # Pages show this sentence until the next analysis, beside an estimate of the backlog's end that is updated more
+    # often. The sentence names its own time, so that the two do not seem to contradict each other.
+    now = inputs.findings.window.end
+    clock = format_clock(format_instant(now), now)
     if backlog.clearing_seconds is None:
         return f"Restart now: at {clock}, no end of this backlog was in sight. {warning}".strip()
+
+    saved_seconds = _estimate_saved_seconds(demand, backlog.clearing_seconds, spare_workers)
+    saves_little = saved_seconds < _RESTART_SECONDS
+    if saves_little and not backlog.is_measured:
+        # The backlog has been watched for less than two minutes. It may be the beginning of a lasting stream of work,
+        # which also has a short queue at first. Waiting would not end such a stream, so the text does not suggest it.
+        return ""
     lead = f"For the queue at {clock},"
-    left_seconds = backlog.clearing_seconds * max(0.0, demand.busy_workers - work.arriving_workers)
-    left_seconds += _RESTART_SECONDS * work.arriving_workers
-    saved_seconds = 0.0
-    if spare_workers > 0.0:
-        saved_seconds = backlog.clearing_seconds - _RESTART_SECONDS - left_seconds / spare_workers
-    if saved_seconds < _RESTART_SECONDS and not backlog.is_measured:
-        return ""  # a stream also begins with a short queue, and waiting would not end it
-    if saved_seconds < _RESTART_SECONDS:
+    if saves_little:
         return f"{lead} waiting is about as quick as a restart, unless more work arrives."
     return f"{lead} a restart is quicker than waiting, by about {format_age(saved_seconds)} if writes get no slower."
 
 
-def _format_number(number: float) -> str:
-    return f"{number:,.0f}" if number >= 10.0 else f"{number:.2g}"
+def _estimate_saved_seconds(demand: Demand, clearing_seconds: float, spare_workers: float) -> float:
+    """Return how much sooner a backlog is gone with a restart than without; negative if the restart makes it later.
+
+    `clearing_seconds` is the time that the backlog takes without a restart. `spare_workers` are the workers that the
+    new settings have beyond those that the arriving work occupies. If there are none, the result is 0.
+    """
+    arriving_workers = demand.work.arriving_workers
+    waiting_work_seconds = clearing_seconds * max(0.0, demand.busy_workers - arriving_workers)
+    waiting_work_seconds += _RESTART_SECONDS * arriving_workers  # work keeps arriving during the restart
+    if spare_workers > 0.0:
+        return clearing_seconds - _RESTART_SECONDS - waiting_work_seconds / spare_workers
+    return 0.0

@@ -1,23 +1,30 @@
-"""Gives chosen values their reasons, predictions and patches."""
+"""Gives chosen values their reasons, predictions and patches.
+
+`advisor.advice.choosing` chooses the values for the kept loads: the hardest work that the operator has had in the last
+14 days, such as a nightly burst of RayJobs. This module then works in two stages:
+
+1. `make_choice` predicts each load with these values, and takes the reasons from one of the loads, the *leading* load.
+   This can take simulations, so the resulting `Choice` is stored, and used again while its inputs stay the same.
+2. `make_advice` runs in every analysis. It adds to the `Choice` what may have changed in the meantime: the memory
+   limit, the instructions of the findings, the remark on restarting during a backlog, and the patches.
+
+Suppose that a burst was late with 2 workers, with a mean delay of 20.5 s, and that 8 workers are chosen. The burst
+leads, and its model predicts 5.5 s. If an earlier rollout of this operator took four times as long as predicted, the
+prediction is doubled to 11 s (see `advisor.advice.changes`). The forecast of the burst and the chart show 11 s too.
+"""
 
 import enum
 import math
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.changes import (
-    Ceiling,
-    find_ceilings,
-    find_factors,
-    scale_prediction,
-)
+from advisor.advice.changes import Ceiling, find_factors, scale_prediction
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import DELAY, QUEUE_WAIT, Effects, LoadModel
-from advisor.advice.loads.load import Load
-from advisor.advice.loads.rulings import Effect
+from advisor.advice.loads.capacity import Queue
 from advisor.advice.patches import Target, add_patches
 from advisor.advice.results.arithmetic import explain_step_back, explain_value
 from advisor.advice.results.backlog_wording import advise_timing, explain_needed_workers, explain_staying
@@ -28,52 +35,54 @@ from advisor.advice.results.explanation import (
     describe_next_limit,
     describe_risk,
     list_contributions,
-    make_knob,
 )
-from advisor.advice.results.resources import advise_burst, advise_memory, advise_memory_after_kill
+from advisor.advice.results.knobs import lower_excess_workers, make_knobs, make_memory_knob
 from advisor.advice.results.upgrade import upgrade_for_qps
 from advisor.advice.search import SETTINGS, Sizing
-from advisor.advice.values import (
-    list_moves,
-    lowers_workers,
-)
-from advisor.model.advice import (
-    Advice,
-    DelayCurve,
-    DelayForecast,
-    Direction,
-    KnobAdvice,
-    Prediction,
-    keep_setting,
-)
+from advisor.advice.values import list_moves, lowers_workers
+from advisor.model.advice import Advice, DelayCurve, DelayForecast, Direction, Prediction, keep_setting
 
-_HAS_SERVED: Final = "such a load has been in time with this value"
+_VALUE_HAS_SERVED: Final = "such a load has been in time with this value"
 
 
 class SizingMethod(enum.StrEnum):
-    """How values were chosen; `choosing.py` explains each."""
+    """How the recommended values were found."""
 
-    CAPACITY = "capacity"
-    MEASURED = "measured"
-    FIRST_STEP = "first-step"
-    WAIT = "wait"
-    SEARCH = "search"
-    TRY = "try"
+    CAPACITY = "capacity"  # they go back to the workers that just reach the API server's measured capacity
+    MEASURED = "measured"  # the late loads have been in time with these values before
+    FIRST_STEP = "first-step"  # they are for a backlog or a burst that no model has reproduced yet
+    WAIT = "wait"  # the present values stay, because the result of the last step is not known yet
+    SEARCH = "search"  # the search found them with the models of the loads
+    TRY = "try"  # a burst is late behind slow writes, and only a step can show whether more workers help
 
 
 class Choice(msgspec.Struct, frozen=True, kw_only=True):
-    """The values for the kept loads, and their forecast. It is stored as JSON, so new fields need a default."""
+    """The values that were chosen for the kept loads, with their reasons and forecasts.
 
-    basis: str = ""  # a digest of all that it follows from
+    It is stored as JSON for the next analysis, so a new field needs a default.
+    """
+
+    basis: str = ""  # a digest of the inputs; the choice is used again as long as the digest stays the same
     advice: Advice
-    predictions: tuple[Prediction, ...]  # for the load that leads the reasons; empty if nothing changes
-    delays: dict[str, DelayForecast]  # by the name of the load
-    headroom: float | None  # the factor by which the loads can grow until one misses the objective
-    calibration: dict[str, float] = {}
+    predictions: tuple[Prediction, ...]  # for the leading load; empty if the settings stay or workers are lowered
+    delays: dict[str, DelayForecast]  # the forecast of each kept load that has one, by `KeptLoad.name`
+    headroom: float | None  # the factor by which the loads can grow until one misses the objective; None if unknown
+    calibration: dict[str, float] = {}  # by quantity, the factor by which earlier rollouts corrected the predictions
     curve: DelayCurve | None = None
-    subject: str = ""  # as in `Load`
-    has_reasons: bool = False  # whether a load says why the settings stay; otherwise the findings do
+    subject: str = ""  # the controller that the leading load's finding is about; "" if it is about no single one
+    # Whether the reasons in `advice` come from a load that can say why the settings stay. If not, and if no setting
+    # changes, `make_advice` takes the reasons from the findings of the present analysis.
+    has_reasons: bool = False
     method: SizingMethod = SizingMethod.SEARCH
+
+
+class _Predicted(NamedTuple):
+    """What the models of the loads expect of the chosen settings."""
+
+    predictions: tuple[Prediction, ...]  # for the leading load
+    notes: tuple[str, ...]  # what the user has to know about these predictions
+    factors: dict[str, float]  # as `Choice.calibration`
+    forecasts: dict[LoadModel, DelayForecast]  # for each load that has a forecast
 
 
 def make_choice(
@@ -84,184 +93,306 @@ def make_choice(
     inputs: AdviceInputs,
     method: SizingMethod,
 ) -> Choice:
-    """Explain and predict the chosen settings; ``sized`` are the loads that they were chosen for."""
-    current, episode = inputs.current, LoadModel(inputs.findings.episode, inputs)
-    short = (model for model in (*sized, *models) if model.load.can_size or model.was_late)
-    late = (model for model in (*sized, *models) if model.is_late_now and (model in sized or inputs.capacity))
-    tried = (model for model in sized if method is SizingMethod.TRY and model.deserves_try)
-    leading = next(iter((*tried, *late, *short, *sized, *models)), episode)
+    """Return the chosen values with a reason for each, and with the delay that each load is expected to have then.
+
+    Args:
+        models: all kept loads, the hardest first. Each load gets a forecast if its model can make one.
+        sized: those of the loads for which the values were chosen.
+        chosen: the values. They may be the current ones.
+        ceilings: the highest value that may be recommended for some settings, with the reason for that bound.
+        inputs: the operator, its findings, and its earlier changes of settings.
+        method: how the values were found.
+    """
+    episode = LoadModel(inputs.findings.episode, inputs)
+    leading = _select_leading_load(models, sized, inputs, method) or episode
     has_forecast = leading in sized and not leading.is_unfinished
     if inputs.backlog is not None and method is SizingMethod.FIRST_STEP and not has_forecast:
+        # The values are for the present backlog, and no kept load has a forecast for them. So the backlog leads.
         leading = LoadModel(inputs.backlog.load, inputs)
-    advice = _make_knobs(leading.load, chosen, ceilings, inputs)
+
+    advice = make_knobs(leading.load, chosen, ceilings, inputs)
     if method is SizingMethod.MEASURED:
-        moved = ((name, knob) for name, knob in advice.knobs() if name in SETTINGS and knob.moves and knob.current)
-        advice = replace(advice, **{name: replace(knob, reason=_HAS_SERVED) for name, knob in moved})
+        advice = _give_trial_as_reason(advice)
     chosen = Sizing.after(advice)
-    effects = {model: model.predict(current, chosen) for model in models}
-    predictions, notes, forecast = effects.get(leading, Effects((), (), None))
-    is_raised = chosen != current and not lowers_workers(advice)
-    if not is_raised:
-        predictions, notes = (), ()
-    factors = find_factors(predictions, inputs.changes)
-    predictions = tuple(scale_prediction(made, factors.get(made.quantity)) for made in predictions)
-    forecasts = {model: made.forecast for model, made in effects.items() if made.forecast is not None}
-    if forecast is not None and DELAY in factors:
-        delay = next(made for made in predictions if made.quantity == DELAY)
-        forecast = forecasts[leading] = replace(
-            forecast, seconds=delay.then, low_seconds=delay.low, high_seconds=delay.high
-        )
-    advice = replace(_explain(advice, predictions, leading, inputs.target), actions=notes)
-    advice = upgrade_for_qps(_explain_values(advice, predictions, leading, inputs), inputs.target)
-    is_for_backlog = method is SizingMethod.FIRST_STEP or leading.measured != current
+    predicted = _predict(models, leading, advice, inputs)
+
+    advice = _add_goal(advice, predicted.predictions, leading, inputs.target)
+    advice = _add_next_limit(advice, leading, inputs.target)
+    advice = replace(advice, actions=predicted.notes)
+    advice = _add_capacity_limit(advice, leading, inputs)
+    advice = replace(advice, arithmetic=_explain_values(advice, predicted.predictions, leading, inputs))
+    advice = upgrade_for_qps(advice, inputs.target)
+    # If the leading load ran with other settings than the current ones, its calculation is about an earlier time.
+    is_for_backlog = method is SizingMethod.FIRST_STEP or leading.measured != inputs.current
     if inputs.backlog is not None and is_for_backlog and advice.concurrency.direction is Direction.RAISE:
         advice = replace(advice, arithmetic=explain_needed_workers(inputs.backlog, chosen, inputs))
-    # The usual work never uses many workers, which makes no forecast for a burst less sure.
-    is_unproven = any(made.condition for model, made in forecasts.items() if model.is_burst or not model.is_served_now)
-    headrooms = [made.headroom for made in forecasts.values() if made.headroom]
+
+    forecasts = predicted.forecasts
     return Choice(
-        advice=replace(advice, risk=describe_risk(advice, leading.load, predictions)),
-        predictions=predictions,
-        delays={model.kept.name: made for model, made in forecasts.items() if model.kept is not None},
-        headroom=None if is_unproven else min(headrooms, default=None),
-        calibration=factors,
-        curve=None if forecast is None else make_curve(leading, forecast, chosen, advice, inputs),
+        advice=replace(advice, risk=describe_risk(advice, leading.load, predicted.predictions)),
+        predictions=predicted.predictions,
+        delays={model.kept.name: forecast for model, forecast in forecasts.items() if model.kept is not None},
+        headroom=_find_headroom(forecasts),
+        calibration=predicted.factors,
+        curve=make_curve(leading, forecasts[leading], chosen, advice, inputs) if leading in forecasts else None,
         subject=leading.load.subject,
         has_reasons=leading is not episode and (leading in sized or leading.load.can_size),
         method=method,
     )
 
 
-def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
-    """Join the choice for the loads with what each analysis sees anew: memory, actions, and a load in progress."""
-    findings, advice, subject = inputs.findings, choice.advice, choice.subject
-    episode = findings.episode
-    if not list_moves(advice):
-        if not (choice.has_reasons and (episode.can_size or episode.queued_seconds)):
-            advice = _make_knobs(episode, inputs.current, _list_unfounded(inputs), inputs)
-            advice, subject = replace(advice, next_limit=choice.advice.next_limit), episode.subject
-        advice = replace(advice, concurrency=_lower_workers(advice.concurrency, inputs))
-        if inputs.backlog is not None and (reason := explain_staying(inputs.backlog)):
-            advice = replace(advice, concurrency=keep_setting(advice.concurrency.current, reason))
-    advice = replace(advice, timing=advise_timing(Sizing.after(advice), inputs))
-    # A new Pod shows no settings while it waits for the lease.
-    unseen = {name: replace(knob, current=None) for name, knob in advice.knobs() if name not in inputs.present}
-    advice = replace(advice, **unseen)
-    memory = _advise_memory(advice, inputs)
-    advice = replace(advice, memory_bytes=memory, actions=(*findings.actions, *advice.actions))
-    if advice.risk is not None and memory.moves and memory.current is not None:
-        advice = replace(
-            advice, risk=replace(advice.risk, rollback=advice.risk.rollback | {"memory_bytes": memory.current})
+def _select_leading_load(
+    models: Sequence[LoadModel], sized: Sequence[LoadModel], inputs: AdviceInputs, method: SizingMethod
+) -> LoadModel | None:
+    """Return the load whose figures give the reasons and the predictions; None if there is no kept load.
+
+    `sized` are the loads for which the values were chosen, and they are looked at before the other `models`. The result
+    is the first load of the first of these groups that has one:
+
+    1. If the method is `TRY`: the bursts for which more workers are being tried.
+    2. The loads that are late with the present settings. A load that is not among `sized` counts only if the API
+       server's capacity is known, which then explains why nothing was chosen for the load.
+    3. The loads that have ever been late, or whose findings call for a higher setting.
+    4. All loads.
+    """
+    if method is SizingMethod.TRY:
+        for model in sized:
+            if model.deserves_try:
+                return model
+    candidates = (*sized, *models)
+    for model in candidates:
+        if model.is_late_now and (model in sized or inputs.capacity is not None):
+            return model
+    for model in candidates:
+        if model.load.can_size or model.was_late:
+            return model
+    return candidates[0] if candidates else None
+
+
+def _give_trial_as_reason(advice: Advice) -> Advice:
+    """Return the advice with one reason for each new concurrency, QPS or CPU limit: the load has been in time with it.
+
+    A setting whose current value is unknown keeps its own reason, since no trial of the load shows that setting.
+    """
+    knobs = {}
+    for name, knob in advice.knobs():
+        if name in SETTINGS and knob.moves and knob.current:
+            knobs[name] = replace(knob, reason=_VALUE_HAS_SERVED)
+    return replace(advice, **knobs)
+
+
+def _predict(models: Sequence[LoadModel], leading: LoadModel, advice: Advice, inputs: AdviceInputs) -> _Predicted:
+    """Forecast the delay of each load with the settings of `advice`, and predict further figures of the leading load.
+
+    There are no predictions if the settings stay, if the advice is for fewer workers, or if the leading load is not
+    among `models`. The loads get their forecasts in these cases too. The errors of earlier predictions for this
+    operator correct the predictions and the forecast of the leading load, but not the forecasts of the other loads.
+    """
+    current = inputs.current
+    chosen = Sizing.after(advice)
+    effects = {model: model.predict(current, chosen) for model in models}
+    forecasts = {model: effect.forecast for model, effect in effects.items() if effect.forecast is not None}
+    if chosen == current or lowers_workers(advice):
+        return _Predicted(predictions=(), notes=(), factors={}, forecasts=forecasts)
+
+    leading_effects = effects.get(leading, Effects((), (), None))
+    factors = find_factors(leading_effects.predictions, inputs.changes)
+    predictions = tuple(
+        scale_prediction(prediction, factors.get(prediction.quantity)) for prediction in leading_effects.predictions
+    )
+    if leading in forecasts and DELAY in factors:
+        # The forecast and the predicted delay are the same figure, so the report must not show two values for it.
+        delay = next(prediction for prediction in predictions if prediction.quantity == DELAY)
+        forecasts[leading] = replace(
+            forecasts[leading], seconds=delay.then, low_seconds=delay.low, high_seconds=delay.high
         )
+    return _Predicted(predictions=predictions, notes=leading_effects.notes, factors=factors, forecasts=forecasts)
+
+
+def _find_headroom(forecasts: Mapping[LoadModel, DelayForecast]) -> float | None:
+    """Return the factor by which all loads can grow until the first one misses the objective.
+
+    With forecasts that allow the factors 4 and 1.5, the result is 1.5. It is None if no forecast has such a factor, or
+    if a forecast is unproven: it assumes more parallel writes than were ever measured.
+
+    One kind of unproven forecast is ignored: that of the usual work, if the present settings serve it in time. The
+    usual work never keeps many workers busy, so it cannot prove them. That does not make a burst's forecast less sure.
+    """
+    for model, forecast in forecasts.items():
+        is_usual_work_in_time = not model.is_burst and model.is_served_now
+        if forecast.condition and not is_usual_work_in_time:
+            return None
+    return min((forecast.headroom for forecast in forecasts.values() if forecast.headroom), default=None)
+
+
+def _add_goal(advice: Advice, predictions: Sequence[Prediction], leading: LoadModel, target: Target) -> Advice:
+    """Return the advice with its goal, which is the figure to improve, and with each setting's contribution to it.
+
+    The goal is the mean operator delay if that is predicted, and otherwise the mean queue wait. If neither is
+    predicted, the advice is returned unchanged.
+    """
+    by_quantity = {prediction.quantity: prediction for prediction in predictions}
+    goal = by_quantity.get(DELAY) or by_quantity.get(QUEUE_WAIT)
+    if goal is None:
+        return advice
+    current = Sizing.from_settings(target.settings)
+    chosen = Sizing.after(advice)
+
+    def predict_goal_seconds(sizing: Sizing) -> float:
+        """Return the goal's figure with other settings. With the chosen settings, it is the published prediction."""
+        if leading.simulated is not None or goal.quantity == DELAY:
+            return goal.then + leading.get_delay_seconds(sizing) - leading.get_delay_seconds(chosen)
+        # In the formulas, a queue's wait is inversely proportional to its throughput.
+        queue = leading.queues[0]
+        chosen_speedup = leading.calculated.get_speedup(queue, chosen)
+        return goal.then * chosen_speedup / leading.calculated.get_speedup(queue, sizing)
+
+    return replace(advice, goal=goal.quantity, contributions=list_contributions(current, chosen, predict_goal_seconds))
+
+
+def _add_next_limit(advice: Advice, leading: LoadModel, target: Target) -> Advice:
+    """Return the advice with a sentence on what limits the leading load once the recommended settings run.
+
+    The advice is also marked as settled (objects wait, but other settings would gain little) if it changes nothing and
+    the load was measured with the current settings. The advice is returned unchanged in these cases:
+
+    - The load is not late, and its objects did not wait noticeably for a worker.
+    - The settings after the change are not all known, because the concurrency or a value to set is missing.
+    - No setting changes, and the findings say that more workers would not help.
+    """
+    queue = _find_waiting_queue(leading)
+    if queue is None:
+        return advice
+    chosen = Sizing.after(advice)
+    lacks_a_value = any(knob.should_change and knob.value is None for _, knob in advice.knobs())
+    if lacks_a_value or chosen.concurrency == math.inf:
+        return advice
+    if not advice.changes_settings and not leading.load.rulings.concurrency.may_help:
+        return advice
+
+    writes_per_second = None if leading.simulated is None else leading.simulated.get_capacity_if_reached(chosen)
+    was_measured_with_current = Sizing.from_settings(target.settings) == leading.measured
+    return replace(
+        advice,
+        next_limit=describe_next_limit(queue, leading.load, chosen, target, writes_per_second),
+        is_settled=not advice.changes_settings and was_measured_with_current,
+    )
+
+
+def _find_waiting_queue(model: LoadModel) -> Queue | None:
+    """Return the queue of a load that would need more throughput; None if the load has no such queue.
+
+    If the load is late with the present settings, that is the queue that lacked workers most, or else its first queue.
+    If the load is not late, that queue counts only if its objects waited noticeably for a worker.
+    """
+    queue = model.main_queue
+    if model.is_late_now:
+        return queue or next(iter(model.queues), None)
+    if queue is not None and queue.is_short:
+        return queue
+    return None
+
+
+def _add_capacity_limit(advice: Advice, leading: LoadModel, inputs: AdviceInputs) -> Advice:
+    """Name the API server's measured capacity as the next limit, if the recommended workers come near it.
+
+    Near means more than half of the workers that reach the capacity: 5 or more if 8 workers reach it. The advice is
+    returned unchanged if no capacity is known, or if the leading load only polls, since polls hardly write.
+    """
+    capacity = inputs.capacity
+    if capacity is None:
+        return advice
+    is_near_capacity = 2.0 * Sizing.after(advice).concurrency > capacity.workers
+    if is_near_capacity and not leading.only_polls:
+        return replace(advice, next_limit=describe_full_server(capacity))
+    return advice
+
+
+def _explain_values(advice: Advice, predictions: Sequence[Prediction], leading: LoadModel, inputs: AdviceInputs) -> str:
+    """Return the calculation behind the recommended values, for the user to check; "" if there is none.
+
+    Fewer workers are explained by the API server's capacity, if that is known. Higher values are explained by the work
+    of the leading load.
+    """
+    if inputs.capacity is not None and lowers_workers(advice):
+        return explain_step_back(inputs.capacity)
+    delay = next((prediction for prediction in predictions if prediction.quantity == DELAY), None)
+    return explain_value(leading, inputs.current, Sizing.after(advice), delay)
+
+
+def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
+    """Return the complete advice of one analysis, from a `choice` that an earlier analysis may have made.
+
+    The values that the choice changes stay as they are. This function adds what each analysis sees anew: the memory
+    limit, the instructions of the findings, whether to restart during a backlog, and the patches. If the choice changes
+    nothing, the present findings may also give the reasons for that, or call for fewer workers.
+    """
+    episode = inputs.findings.episode
+    advice = choice.advice
+    subject = choice.subject
+    if not list_moves(advice):
+        # A kept load explains why the settings stay only while the present findings are about waits too. Beside a
+        # finding about something else, such as failing writes, the load's reasons would answer another question.
+        are_findings_about_waits = episode.can_size or bool(episode.queued_seconds)
+        if not (choice.has_reasons and are_findings_about_waits):
+            advice = make_knobs(episode, inputs.current, _pin_settings_without_load(inputs), inputs)
+            advice = replace(advice, next_limit=choice.advice.next_limit)
+            subject = episode.subject
+        advice = _review_unchanged_workers(advice, inputs)
+
+    advice = replace(advice, timing=advise_timing(Sizing.after(advice), inputs))
+    advice = _drop_unknown_current_values(advice, inputs)
+    advice = _add_memory(advice, inputs)
+    advice = replace(advice, actions=(*inputs.findings.actions, *advice.actions))
     if episode.is_at_server_capacity and not advice.changes_settings:
         limit = API_SERVER_IS_LIMIT if inputs.capacity is None else describe_full_server(inputs.capacity)
         advice = replace(advice, is_settled=True, next_limit=limit)
     return add_patches(advice, inputs.target, subject)
 
 
-def _list_unfounded(inputs: AdviceInputs) -> dict[str, Ceiling]:
-    """Return the settings that the findings call for, although their waits are no load: those after an outage, say."""
+def _pin_settings_without_load(inputs: AdviceInputs) -> dict[str, Ceiling]:
+    """Return a ceiling at the current value for each setting that the findings would raise although no load needs it.
+
+    After an outage, for example, objects queue, and a finding says that all workers are busy. Those waits are no load
+    to choose settings for. The ceilings give such settings the reason "no load calls for another value". The result is
+    empty if the findings call for no higher setting.
+    """
     episode = inputs.findings.episode
     if not episode.can_size:
         return {}
-    names = (name for name in SETTINGS if episode.rulings.get(name).may_help)
+    names = [name for name in SETTINGS if episode.rulings.get(name).may_help]
     return {name: Ceiling(inputs.current.get(name), "no load calls for another value") for name in names}
 
 
-def _make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Advice:
-    """Return the advice on the sized settings, with the reasons of one load."""
-    knobs, measured = {}, Sizing.from_settings(load.settings)
-    for name in SETTINGS:
-        now, ruling = inputs.current.get(name), load.rulings.get(name)
-        knobs[name] = knob = make_knob(name, ruling, load, chosen, inputs.target)
-        was_raised = ruling.effect is Effect.NEEDED and measured.get(name) < now
-        if name in ceilings and chosen.get(name) < now < math.inf:
-            knobs[name] = replace(knob, direction=Direction.LOWER, reason=ceilings[name].reason)
-        elif not knob.moves and name in ceilings:
-            knobs[name] = keep_setting(knob.current, ceilings[name].reason)
-        elif not knob.moves and was_raised and knob.current:
-            knobs[name] = keep_setting(knob.current, f"it has been raised from {measured.get(name):g} since that load")
-    fanout_pods = max((known.model.largest_fanout_pods for known in inputs.loads), default=0.0)
-    cpu = knobs["cpu_cores"]
-    return Advice(
-        concurrency=knobs["concurrency"],
-        qps=knobs["qps"],
-        burst=advise_burst(inputs.present.get("burst"), knobs["qps"], fanout_pods, inputs.policy),
-        cpu_cores=cpu,
-        memory_bytes=keep_setting(None, ""),
-        min_cpu_cores=cpu.value if cpu.moves and cpu.current is None else None,
-    )
+def _review_unchanged_workers(advice: Advice, inputs: AdviceInputs) -> Advice:
+    """Lower the concurrency of an advice that changes nothing, if the findings say that there are too many workers.
+
+    While new settings are still showing their effect on a backlog, the concurrency stays in any case, with that reason.
+    """
+    concurrency = lower_excess_workers(advice.concurrency, inputs)
+    if inputs.backlog is not None:
+        reason_to_wait = explain_staying(inputs.backlog)
+        if reason_to_wait:
+            concurrency = keep_setting(concurrency.current, reason_to_wait)
+    return replace(advice, concurrency=concurrency)
 
 
-def _advise_memory(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
-    episode, limit, target = inputs.findings.episode, inputs.present.get("memory_bytes"), inputs.target
-    if inputs.findings.is_killed_for_memory:
-        killed_at = episode.settings.memory_limit_bytes.value
-        if limit and killed_at and limit > killed_at:
-            return keep_setting(limit, "it has been raised since")
-        return advise_memory_after_kill(limit, inputs.policy, is_kuberay=target.profile.is_kuberay)
-    if not (ruling := episode.rulings.memory_bytes).may_help:
-        return make_knob("memory_bytes", ruling, episode, inputs.current, target)
-    has_more_workers = advice.concurrency.moves and advice.concurrency.direction is Direction.RAISE
-    return advise_memory(limit, [episode], inputs.policy, has_more_workers=has_more_workers)
+def _drop_unknown_current_values(advice: Advice, inputs: AdviceInputs) -> Advice:
+    """Return the advice with `current=None` for each setting that the present analysis does not see.
+
+    After a rollout, the new Pod shows no settings while it waits for the lease. A stored choice still has the old Pod's
+    values, and these must not be shown as the current ones.
+    """
+    present = inputs.present
+    unknown_knobs = {name: replace(knob, current=None) for name, knob in advice.knobs() if name not in present}
+    return replace(advice, **unknown_knobs)
 
 
-def _lower_workers(advice: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
-    """Return the advice of fewer workers where they did harm, or where no load uses a very large number."""
-    current, policy = advice.current or math.inf, inputs.policy
-    rulings = [load.rulings.concurrency for load in (inputs.findings.episode, *(kept.model for kept in inputs.loads))]
-    for ruling in sorted(rulings, key=lambda ruling: ruling.lower_value or 0.0, reverse=True):
-        if (value := ruling.lower_value) is None or value >= current:
-            continue
-        if ruling.effect is not Effect.HARMFUL:
-            if any(other.lower_value is None for other in rulings):
-                continue
-            if current <= policy.max_workers and not policy.cautious:
-                return keep_setting(advice.current, "idle reconcile workers cost nothing, and a burst needs them")
-        if worse := find_ceilings(inputs.present, {"concurrency": value}, inputs.changes):
-            return keep_setting(advice.current, worse["concurrency"].reason)
-        return KnobAdvice(direction=Direction.LOWER, current=advice.current, value=value, reason=ruling.reason)
-    return advice
-
-
-def _explain_values(
-    advice: Advice, predictions: Sequence[Prediction], leading: LoadModel, inputs: AdviceInputs
-) -> Advice:
-    """Return the advice with the calculation behind its values, and with a learnt capacity that bounds them."""
-    capacity, chosen = inputs.capacity, Sizing.after(advice)
-    if capacity is not None and 2.0 * chosen.concurrency > capacity.workers and not leading.only_polls:
-        advice = replace(advice, next_limit=describe_full_server(capacity))
-    if capacity is not None and lowers_workers(advice):
-        return replace(advice, arithmetic=explain_step_back(capacity))
-    delay = next((made for made in predictions if made.quantity == DELAY), None)
-    return replace(advice, arithmetic=explain_value(leading, inputs.current, chosen, delay))
-
-
-def _explain(advice: Advice, predictions: Sequence[Prediction], leading: LoadModel, target: Target) -> Advice:
-    """Return the advice with its goal, what each setting contributes to that, and what limits the operator next."""
-    current, chosen, queue = Sizing.from_settings(target.settings), Sizing.after(advice), leading.main_queue
-    by_quantity = {prediction.quantity: prediction for prediction in predictions}
-    if (goal := by_quantity.get(DELAY) or by_quantity.get(QUEUE_WAIT)) is not None:
-
-        def get_seconds(sizing: Sizing) -> float:
-            if leading.simulated is not None or goal.quantity == DELAY:
-                return goal.then + leading.get_delay_seconds(sizing) - leading.get_delay_seconds(chosen)
-            speedups = (leading.calculated.get_speedup(leading.queues[0], values) for values in (chosen, sizing))
-            return goal.then * next(speedups) / next(speedups)
-
-        advice = replace(advice, goal=goal.quantity, contributions=list_contributions(current, chosen, get_seconds))
-    is_open = any(knob.should_change and knob.value is None for _, knob in advice.knobs())
-    if leading.is_late_now:
-        queue = queue or next(iter(leading.queues), None)
-    has_values = not is_open and chosen.concurrency < math.inf
-    needs_more = leading.is_late_now or (queue is not None and queue.is_short)
-    if queue is None or not (needs_more and has_values):
+def _add_memory(advice: Advice, inputs: AdviceInputs) -> Advice:
+    """Return the advice with its memory limit. If that changes, the old limit joins the values to roll back to."""
+    memory = make_memory_knob(advice, inputs)
+    advice = replace(advice, memory_bytes=memory)
+    if advice.risk is None or not memory.moves or memory.current is None:
         return advice
-    if not (advice.changes_settings or leading.load.rulings.concurrency.may_help):
-        return advice
-    writes_per_second = None if leading.simulated is None else leading.simulated.get_capacity_if_reached(chosen)
-    return replace(
-        advice,
-        next_limit=describe_next_limit(queue, leading.load, chosen, target, writes_per_second),
-        is_settled=not advice.changes_settings and current == leading.measured,
-    )
+    rollback = advice.risk.rollback | {"memory_bytes": memory.current}
+    return replace(advice, risk=replace(advice.risk, rollback=rollback))

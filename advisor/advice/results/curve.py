@@ -1,4 +1,14 @@
-"""The predicted delay of a load along the setting that limits it."""
+"""Makes the curve for the chart that shows how the operator delay of one load depends on one setting.
+
+The curve must pass through the published forecast, or the chart would contradict the text beside it. Only the
+recommended value has such a forecast, since its interval takes many runs of the load's model. Each other value gets one
+run, and the forecast is moved by the difference between that run and the run with the recommended value.
+
+Suppose that 2 workers run now, and 16 are recommended with a forecast of 4 s. The curve gets points at 2, 4, 8 and 16.
+If the model gives 3 s with 16 workers and 10 s with 4, the point at 4 workers is 4 + (10 - 3) = 11 s. A value with
+which the model is quicker scales the forecast instead, so that no point falls below zero: half of the model's 3 s
+would give half of the forecast, 2 s.
+"""
 
 import math
 from typing import Final
@@ -8,6 +18,7 @@ from msgspec.structs import replace
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.rulings import Effect
+from advisor.advice.results.explanation import list_changed_settings
 from advisor.advice.search import SETTINGS, Sizing, list_values, round_up
 from advisor.model.advice import (
     Advice,
@@ -18,67 +29,131 @@ from advisor.model.advice import (
     MeasuredDelay,
 )
 
-_LOWER_VALUES: Final = 2
-"""Values below the recommended one that get a point. The search has mostly run them already."""
+_MAX_LOWER_VALUES: Final = 2
+"""How many of the search's values directly below the recommended one get a point, such as 4 and 8 below 16 workers.
+The search has usually run the model with these values already, so their points cost little."""
+_MIN_POINTS: Final = 3
+"""A curve with fewer points than this gets one more, at twice its highest value or a little above."""
 
 
 def make_curve(
     model: LoadModel, forecast: DelayForecast, chosen: Sizing, advice: Advice, inputs: AdviceInputs
 ) -> DelayCurve | None:
-    """Return the curve of a kept load through its forecast; None if its model does not depend on the settings."""
-    current = inputs.current
-    changed = [name for name in SETTINGS if chosen.get(name) != current.get(name) != math.inf]
-    short = [name for name in SETTINGS if model.load.rulings.get(name).effect is Effect.NEEDED]
-    name = next(iter((*(part.setting for part in advice.contributions), *changed, *short)), "concurrency")
+    """Return the predicted delay of a load for several values of one setting, with the others at their chosen values.
+
+    The point at the chosen value is the `forecast`. There is no curve, and the result is None, in three cases:
+
+    - The load is not one of the kept loads, but the present backlog, for example.
+    - The setting has no limit now, or its current value is not known.
+    - Nothing says how the delay depends on settings: the load was not simulated, no queue of it lacked workers, and it
+      has not met the API server's capacity.
+    """
+    name = _select_setting(model, chosen, advice, inputs.current)
     has_model = bool(model.simulated or model.main_queue)
-    if model.kept is None or current.get(name) == math.inf or not (has_model or model.kept.load.capacity):
+    if model.kept is None or inputs.current.get(name) == math.inf:
         return None
-    now, then = current.get(name), chosen.get(name)
-    lowest = min(now, then, model.measured.get(name))
-    values = {lowest, now, then, *list_values(name, lowest, then)[-1 - _LOWER_VALUES :]}
-    if len(values) <= _LOWER_VALUES and inputs.capacity is None:
-        values.add(round_up(name, 2.0 * max(values)))
+    if not has_model and model.kept.load.capacity is None:
+        return None
+
+    other_names = [other for other in SETTINGS if other != name]
+    values = _list_charted_values(model, chosen, name, inputs)
     return DelayCurve(
         setting=name,
         load=inputs.loads.index(model.kept),
-        current=now,
-        recommended=then,
-        others={other: chosen.get(other) for other in SETTINGS if other != name and chosen.get(other) < math.inf},
-        points=tuple(_make_point(model, forecast, chosen, name, value) for value in sorted(values)),
+        current=inputs.current.get(name),
+        recommended=chosen.get(name),
+        others={other: chosen.get(other) for other in other_names if chosen.get(other) < math.inf},
+        points=tuple(_make_point(model, forecast, chosen, name, value) for value in values),
         allowed_seconds=model.allowed_seconds,
         is_simulated=forecast.is_simulated,
     )
 
 
+def _select_setting(model: LoadModel, chosen: Sizing, advice: Advice, current: Sizing) -> str:
+    """Return the name of the setting for the chart's horizontal axis.
+
+    If settings change, it is the one that contributes most to the gain, or else the first that changes. If none change,
+    it is the first that a finding shows to be too low for the load. Without such a finding it is "concurrency".
+    """
+    if advice.contributions:
+        return advice.contributions[0].setting
+    if changed_names := list_changed_settings(current, chosen):
+        return changed_names[0]
+    for name in SETTINGS:
+        if model.load.rulings.get(name).effect is Effect.NEEDED:
+            return name
+    return "concurrency"
+
+
+def _list_charted_values(model: LoadModel, chosen: Sizing, name: str, inputs: AdviceInputs) -> list[float]:
+    """Return the values of a setting that get a point on the curve, in rising order.
+
+    They are the current value, the chosen value, the value with which the load was measured if that is lower than both,
+    and up to two values in between. If these are fewer than three, a value about twice as high as the highest is added,
+    unless the API server's capacity is known.
+    """
+    current_value = inputs.current.get(name)
+    chosen_value = chosen.get(name)
+    lowest_value = min(current_value, chosen_value, model.measured.get(name))
+    values_up_to_chosen = list_values(name, lowest_value, chosen_value)
+    values = {lowest_value, current_value, chosen_value, *values_up_to_chosen[-1 - _MAX_LOWER_VALUES :]}
+    if len(values) < _MIN_POINTS and inputs.capacity is None:
+        values.add(round_up(name, 2.0 * max(values)))
+    return sorted(values)
+
+
 def _make_point(model: LoadModel, forecast: DelayForecast, chosen: Sizing, name: str, value: float) -> CurvePoint:
-    """Move the forecast by the difference between two runs, since an interval of its own would take many."""
+    """Return the predicted delay with one setting at `value`, and all other settings as chosen.
+
+    The point is the `forecast`, moved by what the model says about the two settings. If the model is 7 s slower with
+    `value` than with the chosen value, 7 s are added to the forecast. If the model needs half the time, the forecast is
+    halved. The interval of a simulated forecast is moved in the same way. The range of a forecast from formulas begins
+    at the point, and ends at the forecast's upper end if that is higher.
+    """
     sizing = chosen.with_value(name, value)
-    own_seconds, chosen_seconds = model.get_delay_seconds(sizing), model.get_delay_seconds(chosen)
-    added_seconds = max(0.0, own_seconds - chosen_seconds)
-    share = own_seconds / chosen_seconds if own_seconds < chosen_seconds else 1.0
-    seconds = share * forecast.seconds + added_seconds
-    low, high = seconds, max(seconds, forecast.high_seconds)
+    seconds_with_value = model.get_delay_seconds(sizing)
+    seconds_with_chosen = model.get_delay_seconds(chosen)
+    added_seconds = max(0.0, seconds_with_value - seconds_with_chosen)
+    factor = seconds_with_value / seconds_with_chosen if seconds_with_value < seconds_with_chosen else 1.0
+
+    seconds = factor * forecast.seconds + added_seconds
     if forecast.is_simulated:
-        low = share * forecast.low_seconds + added_seconds
-        high = share * forecast.high_seconds + added_seconds
-    is_met = forecast.meets_objective if sizing == chosen else model.get_outcome(sizing).strain <= 1.0
+        low_seconds = factor * forecast.low_seconds + added_seconds
+        high_seconds = factor * forecast.high_seconds + added_seconds
+    else:
+        low_seconds = seconds
+        high_seconds = max(seconds, forecast.high_seconds)
+
+    if sizing == chosen:
+        meets_objective = forecast.meets_objective
+    else:
+        meets_objective = model.get_outcome(sizing).strain <= 1.0
     return CurvePoint(
         value=value,
         seconds=seconds,
-        low_seconds=low,
-        high_seconds=high,
-        meets_objective=is_met,
+        low_seconds=low_seconds,
+        high_seconds=high_seconds,
+        meets_objective=meets_objective,
         is_unproven=model.is_unproven(sizing),
     )
 
 
 def add_measured(curve: DelayCurve, load: HardLoad) -> DelayCurve:
-    """Return a curve with the delays that its load has had."""
-    measured = tuple(
-        MeasuredDelay(
-            value=value, seconds=seen.delay_seconds, time=seen.since, is_late=seen.is_late, settings=seen.settings
-        )
-        for seen in load.trials
-        if seen.delay_seconds is not None and (value := seen.settings.get(curve.setting, 0.0)) > 0.0
-    )
-    return replace(curve, measured=measured)
+    """Return the curve with the delays that were measured for its load, which the chart shows beside the predictions.
+
+    Each trial of the load (a time at which the load came and nothing disturbed it) gives one measured point. A trial is
+    left out if its delay is unknown, or if the curve's setting was unknown or turned off at that time.
+    """
+    measured = []
+    for trial in load.trials:
+        value = trial.settings.get(curve.setting, 0.0)
+        if trial.delay_seconds is not None and value > 0.0:
+            point = MeasuredDelay(
+                value=value,
+                seconds=trial.delay_seconds,
+                time=trial.since,
+                is_late=trial.is_late,
+                settings=trial.settings,
+            )
+            measured.append(point)
+    return replace(curve, measured=tuple(measured))

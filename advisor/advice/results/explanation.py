@@ -1,7 +1,19 @@
-"""What a change of settings means: the reason and the part of each setting, the next limit, and the risk."""
+"""Words what chosen values mean: the reason for each setting, its part in the gain, the next limit, and the risk.
+
+The values were chosen for a load: work that the operator has had to do, such as a burst of new RayJobs. The findings
+of that load give a ruling for each setting, which says whether a higher value is needed, may help, is useless or does
+harm. This module changes no value. For a step from 2 to 8 workers and from QPS 20 to 100, its results may be:
+
+    reason for the concurrency   RayClusters wait 20 s on average
+    reason for QPS               8 reconcile workers would wait in the client limiter at 20
+    contribution of QPS          a delay of 5 s with all changes, and of 10 s if QPS stayed at 20
+    next limit                   The next bottleneck is the API server, at about 150 writes/s in all.
+    risk                         Delays may grow if the API server or an admission webhook is close to its capacity.
+"""
 
 import math
 from collections.abc import Callable, Sequence
+from typing import Final
 
 from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.load import Load
@@ -23,134 +35,198 @@ from advisor.model.advice import (
 )
 from advisor.model.formatting import describe_quantity, format_kind, format_value
 
-API_SERVER_IS_LIMIT = "The API server is the limit: API requests take longer the more of them are in flight."
-_NO_LIMIT = -1.0
-"""The value of a limit that is turned off, as in KubeRay's `--qps`. Only stated candidates include it."""
-_NEARLY_REACHED = 1.5
-_MIN_LOSS_FACTOR = 1.05
-_ATTRIBUTES = {"cpu_cores": "cpu_limit_cores", "memory_bytes": "memory_limit_bytes"}
-"""The names in `Settings` that differ from those in `Advice`."""
+API_SERVER_IS_LIMIT: Final = "The API server is the limit: API requests take longer the more of them are in flight."
+_MORE_WORKERS_GAIN_LITTLE: Final = "more reconcile workers would hardly shorten the wait"
+_NO_LIMIT: Final = -1.0
+"""The value that turns a limit off, as in KubeRay's `--qps=-1`. The search chooses it only if the user has listed it
+among the values to try."""
+_MIN_QPS_ROOM_FACTOR: Final = 1.5
+"""A QPS that cannot be raised is named as the next bottleneck if it allows less than 1.5 times the throughput that the
+chosen workers allow."""
+_MIN_LOSS_FACTOR: Final = 1.05
+"""A changed setting is listed as a contribution only if the wait would be more than 5% longer without that change."""
+_SETTINGS_FIELDS: Final = {"cpu_cores": "cpu_limit_cores", "memory_bytes": "memory_limit_bytes"}
+"""The field of `Settings` for each field of `Advice` that has another name there."""
 
 
 def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Target) -> KnobAdvice:
-    """Return the advice on one setting with its reason."""
-    current: float | None = getattr(target.settings, _ATTRIBUTES.get(name, name)).value
-    if name in SETTINGS and chosen.get(name) != Sizing.from_settings(target.settings).get(name):
+    """Return what to do with the setting `name`, and why. `ruling` is what the load's findings say of a higher value.
+
+    If the chosen value differs from the one that `target` runs with, the result is to raise the setting to that value.
+    (The caller corrects direction and reason for a lower value.) Otherwise the result is usually to keep the setting.
+    There are two exceptions, both without a value: the direction is `NO_NUMBER` if the data allows no recommendation,
+    and `RAISE` if a finding shows that the setting is too low while its current value is unknown.
+    """
+    current: float | None = getattr(target.settings, _SETTINGS_FIELDS.get(name, name)).value
+    has_new_value = name in SETTINGS and chosen.get(name) != Sizing.from_settings(target.settings).get(name)
+    if has_new_value:
         value = chosen.get(name) if chosen.get(name) < math.inf else _NO_LIMIT
         return raise_setting(current, value, _explain_increase(name, ruling, load, chosen, current))
+
     if ruling.effect is Effect.UNKNOWN:
         return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=ruling.reason)
     if name == "concurrency" and ruling.may_help and load.can_size:
-        if (advice := _explain_unsized_workers(ruling, load, target)) is not None:
-            return advice
-    elif ruling.effect is not Effect.NEEDED:
+        return _explain_unchanged_workers(ruling, load, target)
+    if ruling.effect is not Effect.NEEDED:
         return keep_setting(current, ruling.reason)
-    elif current is None:
+
+    # A finding shows that the setting is too low, and yet no higher value was chosen.
+    if current is None:
         remedy = "add the operator's arguments (--args)" if target.profile.qps.flag else "state it as a fact"
         return raise_setting(None, None, f"{ruling.reason}, but QPS is in no metric; {remedy}")
     if name == "concurrency":
-        return keep_setting(current, "more reconcile workers would hardly shorten the wait")
-    return keep_setting(current, f"a higher value would gain little with {count_workers(chosen)}")
+        return keep_setting(current, _MORE_WORKERS_GAIN_LITTLE)
+    return keep_setting(current, f"a higher value would gain little with {format_workers(chosen)}")
 
 
 def _explain_increase(name: str, ruling: Ruling, load: Load, chosen: Sizing, current: float | None) -> str:
-    workers, is_short = count_workers(chosen), ruling.effect is Effect.NEEDED
+    """Return the reason for a higher concurrency, QPS or CPU limit.
+
+    QPS and the CPU limit are raised either because a finding shows that they are too low already, or because the chosen
+    workers will need more. The reason says which: "API requests wait in the client limiter at 20" in the first case,
+    and "8 reconcile workers would wait in the client limiter at 20" in the second.
+    """
     if name == "concurrency":
-        main = next((queue for queue in load.queues if queue.is_short), None)
-        if ruling.is_untried:
-            return "all reconcile workers wait for slow writes; only a step shows whether more of them overlap"
-        if not load.can_size:
-            return "requests of a burst wait for each other"
-        if main is None or main.wait_seconds_mean is None:
-            return "the load keeps the reconcile workers nearly always busy"
-        return f"{format_kind(main.controller)}s wait {format_value(main.wait_seconds_mean, 'seconds')} on average"
+        return _explain_more_workers(ruling, load)
+
+    workers = format_workers(chosen)
+    is_too_low_already = ruling.effect is Effect.NEEDED
     if name == "qps":
-        at_present = "" if current is None else f" at {current:g}"
-        return f"{'API requests' if is_short else f'{workers} would'} wait in the client limiter{at_present}"
-    if is_short:
+        who_waits = "API requests" if is_too_low_already else f"{workers} would"
+        at_current_value = "" if current is None else f" at {current:g}"
+        return f"{who_waits} wait in the client limiter{at_current_value}"
+
+    if is_too_low_already:
         return f"{ruling.reason}; sized for {workers}"
-    need = f"{workers} need{'s' if chosen.concurrency == 1 else ''}"
+    verb = "needs" if chosen.concurrency == 1 else "need"
     if current is None:
-        return f"{need} this much; the present limit is not known, so leave it if it is higher"
-    return f"{need} more CPU than the limit allows"
+        return f"{workers} {verb} this much; the present limit is not known, so leave it if it is higher"
+    return f"{workers} {verb} more CPU than the limit allows"
 
 
-def _explain_unsized_workers(ruling: Ruling, load: Load, target: Target) -> KnobAdvice | None:
-    """Return the advice on workers for which the search had nothing to go by; None if it had."""
+def _explain_more_workers(ruling: Ruling, load: Load) -> str:
+    """Return the reason for a higher concurrency, as in "RayClusters wait 20 s on average"."""
+    if ruling.is_untried:
+        return "all reconcile workers wait for slow writes; only a step shows whether more of them overlap"
+    if not load.can_size:
+        return "requests of a burst wait for each other"
+    short_queue = next((queue for queue in load.queues if queue.is_short), None)
+    if short_queue is None or short_queue.wait_seconds_mean is None:
+        return "the load keeps the reconcile workers nearly always busy"
+    mean_wait = format_value(short_queue.wait_seconds_mean, "seconds")
+    return f"{format_kind(short_queue.controller)}s wait {mean_wait} on average"
+
+
+def _explain_unchanged_workers(ruling: Ruling, load: Load, target: Target) -> KnobAdvice:
+    """Return what to do with the concurrency if more workers might help a load, but no higher value was chosen.
+
+    Usually the result is to keep the concurrency, and its reason says why more workers would not help. If a finding
+    calls for more workers but a figure is missing, the result has no value: its direction is `RAISE` if the current
+    number of workers is unknown, and `NO_NUMBER` if their busy time is unknown.
+    """
     current = target.settings.concurrency.value
-    is_behind_unknown_limit = load.rulings.qps.effect is Effect.NEEDED and not target.settings.qps.known
+    # QPS cannot be given a higher value while its current value is unknown, so it would hold up any further worker.
+    is_behind_unknown_qps = load.rulings.qps.effect is Effect.NEEDED and not target.settings.qps.known
     if ruling.effect is not Effect.NEEDED:
-        is_sized = any(queue.is_short for queue in load.queues) and not is_behind_unknown_limit
-        return None if is_sized else keep_setting(current, ruling.reason)
+        has_waited_for_workers = any(queue.is_short for queue in load.queues)
+        if has_waited_for_workers and not is_behind_unknown_qps:
+            return keep_setting(current, _MORE_WORKERS_GAIN_LITTLE)
+        return keep_setting(current, ruling.reason)
+
     if current is None:
         return raise_setting(None, None, f"{ruling.reason}, but their number is not known")
     if not load.queues:
         reason = "objects wait, but the busy time of the reconcile workers is not known"
         return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=reason)
-    if not causes.flag_reaches(target, controller := load.queues[0].controller):
-        return keep_setting(current, f"the flag does not reach {controller} in this release")
-    if is_behind_unknown_limit:
+    queue = load.queues[0]
+    if not causes.flag_reaches(target, queue.controller):
+        return keep_setting(current, f"the flag does not reach {queue.controller} in this release")
+    if is_behind_unknown_qps:
         return keep_setting(current, "more reconcile workers would wait in the client limiter as well")
-    if not (load.queues[0].is_short or load.queues[0].steady_speedup):
-        return keep_setting(current, f"{controller} has enough reconcile workers for its load")
-    return None
+    if not (queue.is_short or queue.steady_speedup):
+        return keep_setting(current, f"{queue.controller} has enough reconcile workers for its load")
+    return keep_setting(current, _MORE_WORKERS_GAIN_LITTLE)
 
 
-def count_workers(sizing: Sizing) -> str:
-    """Name the workers of some settings, as in "4 reconcile workers"."""
+def format_workers(sizing: Sizing) -> str:
+    """Format the concurrency, as in "4 reconcile workers". If it is unknown: "the present reconcile workers"."""
     if sizing.concurrency == math.inf:
         return "the present reconcile workers"
-    return f"{sizing.concurrency:g} reconcile worker{'' if sizing.concurrency == 1 else 's'}"
+    noun = "reconcile worker" if sizing.concurrency == 1 else "reconcile workers"
+    return f"{sizing.concurrency:g} {noun}"
+
+
+def format_amount(number: float) -> str:
+    """Format a figure of a calculation: from 10 on as a whole number ("1,250"), below that with two digits ("1.4")."""
+    return f"{number:,.0f}" if number >= 10.0 else f"{number:.2g}"
+
+
+def list_changed_settings(current: Sizing, chosen: Sizing) -> list[str]:
+    """Return the names of the settings whose chosen value differs from the current value.
+
+    A setting whose current value is infinite is left out. Such a setting has no limit now, or its limit is unknown.
+    """
+    limited_names = [name for name in SETTINGS if current.get(name) != math.inf]
+    return [name for name in limited_names if chosen.get(name) != current.get(name)]
 
 
 def list_contributions(
     current: Sizing, chosen: Sizing, get_seconds: Callable[[Sizing], float]
 ) -> tuple[Contribution, ...]:
-    """Return the outcome without each changed setting, the largest loss first; empty for a single change.
+    """Return, for each changed setting, how long the wait would be if the user applied all changes except that one.
 
-    A setting that was raised for another figure than the goal is left out, and so is one of unknown present value.
+    `get_seconds` predicts the wait with any settings. The setting whose omission costs most comes first. A setting is
+    left out if omitting it makes the wait at most 5% longer, or if its current value is unknown. The result is empty
+    unless at least two settings with known current values change.
     """
-    changed = [name for name in SETTINGS if chosen.get(name) != current.get(name) != math.inf]
-    if len(changed) <= 1:
+    changed_names = list_changed_settings(current, chosen)
+    if len(changed_names) <= 1:
         return ()
     with_seconds = get_seconds(chosen)
-    contributions = (
-        Contribution(
-            setting=name,
-            with_seconds=with_seconds,
-            without_seconds=max(with_seconds, get_seconds(chosen.with_value(name, current.get(name)))),
-        )
-        for name in changed
-    )
-    felt = (part for part in contributions if part.without_seconds > _MIN_LOSS_FACTOR * part.with_seconds)
-    return tuple(sorted(felt, key=lambda contribution: -contribution.without_seconds))
+    contributions = []
+    for name in changed_names:
+        without_change = chosen.with_value(name, current.get(name))
+        without_seconds = max(with_seconds, get_seconds(without_change))
+        if without_seconds > _MIN_LOSS_FACTOR * with_seconds:
+            contributions.append(Contribution(setting=name, with_seconds=with_seconds, without_seconds=without_seconds))
+    return tuple(sorted(contributions, key=lambda contribution: -contribution.without_seconds))
 
 
 def describe_next_limit(
     queue: Queue, load: Load, chosen: Sizing, target: Target, server_writes_per_second: float | None
 ) -> str:
-    """Say what limits a load with the chosen settings; "" if the data does not single out one limit.
+    """Return a sentence on what will limit a load once the operator runs with the chosen settings.
 
-    The writes are given if the API server is then fully used.
+    The first of these that applies is named. If none applies, the result is "".
+
+    1. The API server. The caller passes `server_writes_per_second` only if the chosen settings use the server fully.
+    2. A QPS that will be nearly used up, and that stays because the release cannot set it or the findings rule it out.
+    3. The latency of other services, if calls to them take most of the reconciles' time.
+    4. The duration of one reconcile, if there will be at least as many workers as objects.
     """
     if server_writes_per_second is not None:
         return f"The next bottleneck is the API server, at about {server_writes_per_second:,.0f} writes/s in all."
-    speedups, release = queue.list_speedups(chosen), find_qps_release(target.settings)
-    is_fixed = chosen.qps == target.settings.qps.value and (release is not None or not load.rulings.qps.may_help)
-    if is_fixed and speedups["qps"] < _NEARLY_REACHED * speedups["concurrency"]:
-        stays = f"The next bottleneck is QPS, which stays at {chosen.qps:g}"
-        if release is None:
-            return f"{stays}: {load.rulings.qps.reason}."
-        return f"{stays} until you upgrade to KubeRay {release.series} or later."
+
+    speedups = queue.list_speedups(chosen)
+    qps_release = find_qps_release(target.settings)
+    can_raise_qps = qps_release is None and load.rulings.qps.may_help
+    is_qps_stuck = chosen.qps == target.settings.qps.value and not can_raise_qps
+    if is_qps_stuck and speedups["qps"] < _MIN_QPS_ROOM_FACTOR * speedups["concurrency"]:
+        qps_stays = f"The next bottleneck is QPS, which stays at {chosen.qps:g}"
+        if qps_release is None:
+            return f"{qps_stays}: {load.rulings.qps.reason}."
+        return f"{qps_stays} until you upgrade to KubeRay {qps_release.series} or later."
+
     if queue.waits_for_calls:
         return "The next bottleneck is the latency of other services: each call occupies a reconcile worker."
-    if chosen.concurrency >= (queue.keys or math.inf):
+    object_count = queue.keys or math.inf
+    if chosen.concurrency >= object_count:
         return "The next bottleneck is the duration of one reconcile: every object has a worker."
     return ""
 
 
 def describe_full_server(capacity: Capacity) -> str:
-    """Say that a measured capacity limits a load, and what would raise it."""
+    """Say that the API server's measured capacity is the limit, and what the user can do to raise that capacity."""
     return (
         f"The limit is the API server's capacity of about {capacity.after.per_second:,.0f} creations a second. "
         "To go faster, give its admission webhooks, the operator's priority level or the server more capacity first."
@@ -158,23 +234,32 @@ def describe_full_server(capacity: Capacity) -> str:
 
 
 def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction]) -> Risk | None:
-    """Return the risk of raised settings; None if none is raised."""
-    raised = {name for name, knob in advice.knobs() if knob.moves and knob.direction is Direction.RAISE}
-    if raised.isdisjoint(SETTINGS):
+    """Return what may get worse with higher settings, which figures to watch, and the current values to go back to.
+
+    The result is None unless the concurrency, QPS or the CPU limit is raised to a new value. So fewer workers have no
+    risk, and neither has a higher memory limit alone.
+    """
+    moving_knobs = {name: knob for name, knob in advice.knobs() if knob.moves}
+    raised_names = {name for name, knob in moving_knobs.items() if knob.direction is Direction.RAISE}
+    if raised_names.isdisjoint(SETTINGS):
         return None
+
     dangers = ["the API server or an admission webhook is close to its capacity"]
-    if "concurrency" in raised and any(queue.waits_for_calls for queue in load.queues):
+    if "concurrency" in raised_names and any(queue.waits_for_calls for queue in load.queues):
         dangers.append("the services that reconciles call cannot answer several calls at the same time")
     summary = f"Delays may grow if {', or if '.join(dangers)}."
-    if "cpu_cores" in raised and advice.cpu_cores.current is None:
-        summary += " The present CPU limit is not known: leave it if it is higher."
-    elif "cpu_cores" in raised:
-        summary += " The Pod may need more free CPU on its node."
-    goal = next((prediction for prediction in predictions if prediction.quantity == advice.goal), None)
+    if "cpu_cores" in raised_names:
+        if advice.cpu_cores.current is None:
+            summary += " The present CPU limit is not known: leave it if it is higher."
+        else:
+            summary += " The Pod may need more free CPU on its node."
+
     figure = describe_quantity(advice.goal or "queue_wait_seconds_mean")
-    unchanged = "" if goal is None else f" ({format_value(goal.now, 'seconds')} expected without the change)"
+    goal = next((prediction for prediction in predictions if prediction.quantity == advice.goal), None)
+    if goal is not None:
+        figure += f" ({format_value(goal.now, 'seconds')} expected without the change)"
     return Risk(
         summary=summary,
-        watch=f"the {figure}{unchanged}, webhook timeouts and 429 responses",
-        rollback={name: knob.current for name, knob in advice.knobs() if knob.moves and knob.current is not None},
+        watch=f"the {figure}, webhook timeouts and 429 responses",
+        rollback={name: knob.current for name, knob in moving_knobs.items() if knob.current is not None},
     )

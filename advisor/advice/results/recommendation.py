@@ -1,15 +1,26 @@
-"""States an advice as the standing recommendation: its status, its loads, and why it last changed."""
+"""Makes the `Recommendation` that is published: the advice with its status, its loads, and when and why it changed.
 
-from collections.abc import Iterator, Mapping
+The caller has already found the `RecommendationState`, which says where the recommendation stands between a late load
+and the result of a step. This module derives the `Status` from that state and from the advice. The status is the
+coarser summary that programs read: change, suffices, nearest, pending or unknown.
+
+Each analysis makes a new recommendation, but the user should hear only of one that asks for something new. So a
+recommendation has a `revision`, with the time (`since`) and the reason (`why`) of its last change. For example:
+
+    Monday      all loads are in time with 2 workers   revision 0   suffices   No load has missed the objective.
+    Tuesday     a burst is late, and 8 are needed      revision 1   change     A load missed the objective: ...
+    Wednesday   the user has set 8 workers             revision 1   suffices   (Tuesday's time and reason)
+    Thursday    a larger burst needs 16                revision 2   change     A load missed the objective: ...
+"""
+
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.changes import (
-    HarmfulChange,
-)
+from advisor.advice.changes import HarmfulChange
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.loads.kept import is_doubtful_with, is_late_with, is_served_with
+from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.naming import describe_occurrence, format_time
 from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.choice import Choice, SizingMethod
@@ -33,27 +44,25 @@ from advisor.model.inputs.change import format_changed
 
 _WOULD_MISS: Final = "A forecast showed that a load which has come before would miss the objective."
 _NEVER_MISSED: Final = "No load has missed the objective."
+"""The reason of a recommendation that no late load has caused. `_keep_revision` recognises this text in the stored
+previous recommendation, so new wording would not match the reports that are stored already."""
 
 
 def make_recommendation(
     state: RecommendationState, advice: Advice, choice: Choice, needed: Mapping[str, float], inputs: AdviceInputs
 ) -> Recommendation:
-    """Return the recommendation of the values that the loads need."""
-    loads = tuple(_list_loads(choice, inputs))
-    results = {load.meets_objective for load in loads}
-    is_met = False if False in results else True if results == {True} else None
-    if is_met and (
-        state is RecommendationState.LATE or inputs.backlog is not None
-    ):  # no kept load explains the present work
-        is_met = None
-    status = _get_status(state, advice, inputs, is_met=is_met)
-    since, why = _explain(state, advice, inputs)
-    unproven = (
-        choice.delays.get(known.name)
-        for known, load in zip(inputs.loads, loads, strict=True)
-        if not load.meets_objective
-    )
-    conditions = ["" if delay is None or not delay.meets_objective else delay.condition for delay in unproven]
+    """Return the recommendation of one analysis, with its status, its loads and their forecasts.
+
+    `needed` are the values that the loads were found to need, whether or not the operator has them already. The result
+    always has revision 0; `number_recommendation` compares it with the previous recommendation afterwards.
+    """
+    loads = tuple(_add_forecast(kept, choice, inputs) for kept in inputs.loads)
+    meets_objective = _judge_all_loads(loads, state, inputs)
+    status = _get_status(state, advice, inputs, meets_objective=meets_objective)
+    since, why = _find_origin(state, advice, inputs)
+    curve = choice.curve
+    if curve is not None:
+        curve = add_measured(curve, loads[curve.load])
     return Recommendation(
         state=state,
         status=status,
@@ -62,27 +71,26 @@ def make_recommendation(
         since=since,
         why=why,
         objective=inputs.objective,
-        meets_objective=None if status is Status.PENDING else is_met,
+        meets_objective=None if status is Status.PENDING else meets_objective,
         headroom=choice.headroom,
         loads=loads,
         days=inputs.days,
-        condition=conditions[0] if conditions and all(conditions) else "",
+        condition=_find_condition(loads, choice, inputs),
         is_provisional=state is RecommendationState.FIRST_STEP,
         has_backlog=inputs.backlog is not None and inputs.backlog.is_late,
         awaits_backlog=inputs.backlog is not None and inputs.backlog.awaits_effect,
         trial=inputs.trial,
         capacity=inputs.backlog_capacity,
-        curve=choice.curve and add_measured(choice.curve, loads[choice.curve.load]),
-        assumes=tuple(
-            name
-            for name, knob in advice.knobs()
-            if name in ("qps", "cpu_cores") and knob.current is None and not knob.moves
-        ),
+        curve=curve,
+        assumes=_list_assumed_settings(advice),
     )
 
 
 def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceInputs) -> Recommendation:
-    """Return the recommendation to undo a change. The old values are known to work, so it has no forecast."""
+    """Return the recommendation to undo a change of settings that did harm. Its status is always `CHANGE`.
+
+    `advice` has the values from before the change. They are known to work, so the result has no forecast and no curve.
+    """
     return Recommendation(
         state=RecommendationState.GOING_BACK,
         status=Status.CHANGE,
@@ -91,7 +99,7 @@ def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceIn
         since=inputs.findings.window.end,
         why=f"A change of settings did harm: {format_changed(change.settings)}.",
         objective=inputs.objective,
-        loads=tuple(known.load for known in inputs.loads),
+        loads=tuple(kept.load for kept in inputs.loads),
         trial=inputs.trial,
         capacity=inputs.backlog_capacity,
         days=inputs.days,
@@ -99,87 +107,210 @@ def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceIn
 
 
 def number_recommendation(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> Recommendation:
-    """Count a change of the recommendation, or else keep the time and the reason of the last one."""
-    asks = bool(new.needed and list_moves(new.advice))
+    """Return the new recommendation with its revision, and with the time and the reason of its last change.
+
+    The revision rises by one only if the user has to act differently: other values are needed than before, or values
+    that the user has not applied yet are withdrawn. The revision stays if the same values are asked for again, if the
+    user has applied them, or if new values are only offered and no load needs them.
+
+    Without a `previous` recommendation, the revision is 1 if values are needed and have to be set, and otherwise 0.
+    """
+    new_moves = list_moves(new.advice)
+    asks_for_values = bool(new.needed and new_moves)
     if previous is None:
-        return replace(new, revision=int(asks))
-    is_withdrawn = not asks and bool(select_open(list_moves(previous.advice), inputs.present))
-    turns_back = lowers_workers(new.advice) and not lowers_workers(previous.advice)
-    asks_the_same = asks and bool(previous.needed) and list_moves(new.advice) == list_moves(previous.advice)
-    needs_the_same = new.needed == previous.needed and not turns_back
-    concerns_user = asks or is_withdrawn
-    if asks_the_same or needs_the_same or not concerns_user:
-        is_first_miss = previous.why == _NEVER_MISSED != new.why
-        dated = new if is_first_miss or (previous.is_provisional and not new.is_provisional) else previous
-        return replace(new, revision=previous.revision, since=dated.since, why=dated.why)
-    now, revision = inputs.findings.window.end, previous.revision + 1
+        return replace(new, revision=1 if asks_for_values else 0)
+
+    previous_moves = list_moves(previous.advice)
+    is_withdrawn = not asks_for_values and bool(select_open(previous_moves, inputs.present))
+    concerns_user = asks_for_values or is_withdrawn
+    asks_for_same_values = asks_for_values and bool(previous.needed) and new_moves == previous_moves
+    # Suppose that 4 workers are needed, the user has set 32, and these overload the API server. The needed value is
+    # still 4, but the request to come down to it is new.
+    begins_step_back = lowers_workers(new.advice) and not lowers_workers(previous.advice)
+    needs_same_values = new.needed == previous.needed and not begins_step_back
+    if asks_for_same_values or needs_same_values or not concerns_user:
+        return _keep_revision(new, previous)
+
+    why = _explain_revision(new, previous, inputs, is_withdrawn=is_withdrawn)
+    return replace(new, revision=previous.revision + 1, since=inputs.findings.window.end, why=why)
+
+
+def _keep_revision(new: Recommendation, previous: Recommendation) -> Recommendation:
+    """Return the new recommendation with the previous revision, and usually with the previous time and reason.
+
+    In two cases the new time and reason are used, because the previous reason is out of date: it said that no load has
+    missed the objective and the new reason does not, or it was about a backlog for which only a first step was known.
+    """
+    is_first_miss = previous.why == _NEVER_MISSED and new.why != _NEVER_MISSED
+    is_no_longer_provisional = previous.is_provisional and not new.is_provisional
+    if is_first_miss or is_no_longer_provisional:
+        return replace(new, revision=previous.revision)
+    return replace(new, revision=previous.revision, since=previous.since, why=previous.why)
+
+
+def _explain_revision(
+    new: Recommendation, previous: Recommendation, inputs: AdviceInputs, *, is_withdrawn: bool
+) -> str:
+    """Return the sentence that says why a recommendation has got a new revision.
+
+    A changed objective is named first, and then the reason why values were withdrawn. Otherwise the new recommendation
+    keeps its own reason if it answers something that was measured: harm, too many workers, or a load that is late with
+    the present settings. If there is nothing of that kind, the sentence says that a forecast calls for the values.
+    """
     if new.objective != previous.objective:
-        return replace(new, revision=revision, since=now, why="The objective has changed.")
+        return "The objective has changed."
     if is_withdrawn:
-        return replace(new, revision=revision, since=now, why=_explain_withdrawal(previous, inputs))
-    is_harm = inputs.harmful is not None or lowers_workers(new.advice)
-    is_predicted = not is_harm and not any(is_late_with(load, inputs.present) for load in new.loads)
-    return replace(new, revision=revision, since=now, why=_WOULD_MISS if is_predicted else new.why)
+        return _explain_withdrawal(previous, inputs)
+    answers_harm = inputs.harmful is not None or lowers_workers(new.advice)
+    if answers_harm or any(is_late_with(load, inputs.present) for load in new.loads):
+        return new.why
+    return _WOULD_MISS
 
 
-def _list_loads(choice: Choice, inputs: AdviceInputs) -> Iterator[HardLoad]:
-    """Yield the loads with their forecasts. Whether they meet the objective as things are is measured, if possible."""
-    advised = get_values(list_moves(choice.advice))
-    keeps_settings = not advised
-    for known in inputs.loads:
-        load, delay = known.load, choice.delays.get(known.name)
-        if delay is not None:
-            then_seconds = delay.now_seconds if keeps_settings else delay.seconds
-            is_untried_cut = lowers_workers(choice.advice) and not is_served_with(load, inputs.present | advised)
-            is_met = None if delay.meets_objective and (delay.condition or is_untried_cut) else delay.meets_objective
-            load = replace(load, now_seconds=delay.now_seconds, then_seconds=then_seconds, meets_objective=is_met)
-        if is_served_with(load, inputs.present) and not lowers_workers(choice.advice):
-            load = replace(load, meets_objective=None if is_doubtful_with(load, inputs.present) else True)
-        elif choice.method is SizingMethod.MEASURED and is_served_with(load, inputs.present | advised):
-            load = replace(load, meets_objective=True)
-        elif keeps_settings and is_late_with(load, inputs.present):
-            load = replace(load, meets_objective=False)
-        yield load
+def _add_forecast(kept: KeptLoad, choice: Choice, inputs: AdviceInputs) -> HardLoad:
+    """Return a kept load with its predicted delays, and with whether it meets the objective with the chosen settings.
+
+    What was measured outranks the forecast. A load that has been in time with the present settings meets the objective,
+    unless fewer workers are recommended. A load that has been late with them misses it if the settings stay. Only
+    without such a measurement does the forecast decide. `meets_objective` is None if the measurement is doubtful, or if
+    only an unproven forecast says that the objective is met.
+    """
+    load = kept.load
+    new_values = get_values(list_moves(choice.advice))
+    keeps_settings = not new_values
+    has_fewer_workers = lowers_workers(choice.advice)
+    present = inputs.present
+    recommended = present | new_values
+
+    forecast = choice.delays.get(kept.name)
+    if forecast is not None:
+        has_untried_fewer_workers = has_fewer_workers and not is_served_with(load, recommended)
+        is_unproven = bool(forecast.condition) or has_untried_fewer_workers
+        load = replace(
+            load,
+            now_seconds=forecast.now_seconds,
+            then_seconds=forecast.now_seconds if keeps_settings else forecast.seconds,
+            meets_objective=None if forecast.meets_objective and is_unproven else forecast.meets_objective,
+        )
+
+    if is_served_with(load, present) and not has_fewer_workers:
+        return replace(load, meets_objective=None if is_doubtful_with(load, present) else True)
+    if choice.method is SizingMethod.MEASURED and is_served_with(load, recommended):
+        return replace(load, meets_objective=True)
+    if keeps_settings and is_late_with(load, present):
+        return replace(load, meets_objective=False)
+    return load
 
 
-def _get_status(state: RecommendationState, advice: Advice, inputs: AdviceInputs, *, is_met: bool | None) -> Status:
+def _judge_all_loads(loads: Sequence[HardLoad], state: RecommendationState, inputs: AdviceInputs) -> bool | None:
+    """Return whether all loads meet the objective with the recommended settings.
+
+    The result is False if at least one load misses the objective. It is True if every load is known to meet it, and
+    None if that is open for some load or if there are no loads. It is also None instead of True while there is a
+    backlog or the state is `LATE`: the kept loads are then fine, but none of them stands for the work that waits now.
+    """
+    results = {load.meets_objective for load in loads}
+    if False in results:
+        return False
+    has_unexplained_work = state is RecommendationState.LATE or inputs.backlog is not None
+    if results == {True} and not has_unexplained_work:
+        return True
+    return None
+
+
+def _find_condition(loads: Sequence[HardLoad], choice: Choice, inputs: AdviceInputs) -> str:
+    """Return the condition under which all loads are expected to meet the objective, as "if writes stay at 300 ms".
+
+    Only the loads that are not known to meet the objective are looked at. If each of them has a forecast that meets the
+    objective under a condition, the result is the condition of the first. The result is "" if there are no such loads,
+    or if one of them has no forecast, or a forecast that misses the objective or has no condition.
+    """
+    conditions = []
+    for kept, load in zip(inputs.loads, loads, strict=True):
+        if load.meets_objective:
+            continue
+        forecast = choice.delays.get(kept.name)
+        if forecast is None or not forecast.meets_objective or not forecast.condition:
+            return ""
+        conditions.append(forecast.condition)
+    return conditions[0] if conditions else ""
+
+
+def _list_assumed_settings(advice: Advice) -> tuple[str, ...]:
+    """Return which of "qps" and "cpu_cores" are unknown and get no value. Forecasts take these for no limit."""
+    limits = [(name, knob) for name, knob in advice.knobs() if name in ("qps", "cpu_cores")]
+    return tuple(name for name, knob in limits if knob.current is None and not knob.moves)
+
+
+def _get_status(
+    state: RecommendationState, advice: Advice, inputs: AdviceInputs, *, meets_objective: bool | None
+) -> Status:
+    """Return the `Status`: the coarse summary of a recommendation that programs read. The first that applies counts.
+
+    - `CHANGE`: a setting gets a new value, now or together with an upgrade.
+    - `PENDING`: a setting has to change, but no value can be given.
+    - `NEAREST`: a load misses the objective, and no other values would help. If the data allows no recommendation for
+      some setting, the status is `UNKNOWN` instead, because that setting may be too low.
+    - `UNKNOWN`: no load has been seen, a load may have been late with the present settings, late requests wait now, or
+      a finding forbids the needed values (the state is `HELD`).
+    - `SUFFICES`: in all other cases.
+    """
     if advice.after_upgrade().changes_settings:
         return Status.CHANGE
     if any(knob.should_change for _, knob in advice.knobs()):
         return Status.PENDING
-    if is_met is False:
+    if meets_objective is False:
         return Status.UNKNOWN if leaves_setting_open(advice) else Status.NEAREST
-    is_open = not inputs.loads or any(is_doubtful_with(known.load, inputs.present) for known in inputs.loads)
-    return (
-        Status.UNKNOWN if is_open or inputs.findings.is_behind or state is RecommendationState.HELD else Status.SUFFICES
-    )
+    lacks_evidence = not inputs.loads or any(is_doubtful_with(kept.load, inputs.present) for kept in inputs.loads)
+    if lacks_evidence or inputs.findings.is_behind or state is RecommendationState.HELD:
+        return Status.UNKNOWN
+    return Status.SUFFICES
 
 
-def _explain(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
-    """Return the Unix time and the reason from which a recommendation follows."""
-    if inputs.capacity is not None and lowers_workers(advice):
-        return inputs.capacity.time, f"A load has met the API server's capacity: {describe_capacity(inputs.capacity)}."
-    if (backlog := inputs.backlog) is not None and not backlog.is_late:
-        return inputs.findings.window.end, "Lasting work is rising, and has nearly filled the reconcile workers."
+def _find_origin(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
+    """Return the Unix time of the event that calls for a recommendation, and a sentence that describes the event.
+
+    The first of these that applies is the event: the API server's capacity, if fewer workers are recommended; the
+    present backlog; the most recent load that was late; a forecast that a load would be late. If there is no such
+    event, the result is the start of the analysed time and "No load has missed the objective."
+    """
+    now = inputs.findings.window.end
+    capacity = inputs.capacity
+    if capacity is not None and lowers_workers(advice):
+        return capacity.time, f"A load has met the API server's capacity: {describe_capacity(capacity)}."
+
+    backlog = inputs.backlog
+    if backlog is not None and not backlog.is_late:
+        return now, "Lasting work is rising, and has nearly filled the reconcile workers."
     if backlog is not None and state is RecommendationState.FIRST_STEP:
-        return inputs.findings.window.end, f"A backlog from {format_time(backlog.since)} misses the objective."
-    late = [known for known in inputs.loads if known.load.worst.is_late]
-    if cause := max(late, key=lambda known: known.modelled.until, default=None):
-        if cause.model.has_just_begun:  # its kind, size and delay are not known yet
-            return cause.modelled.until, f"A backlog from {format_time(cause.modelled.since)} misses the objective."
-        return cause.modelled.until, f"A load missed the objective: {describe_occurrence(cause.load, cause.modelled)}."
-    if list_moves(advice) and not all(is_served_with(known.load, inputs.present) for known in inputs.loads):
-        return inputs.findings.window.end, _WOULD_MISS
+        return now, f"A backlog from {format_time(backlog.since)} misses the objective."
+
+    late_loads = [kept for kept in inputs.loads if kept.load.worst.is_late]
+    if late_loads:
+        latest = max(late_loads, key=lambda kept: kept.modelled.until)
+        occurrence = latest.modelled
+        if latest.model.has_just_begun:  # the load's kind, size and delay are not known yet, so they are not named
+            return occurrence.until, f"A backlog from {format_time(occurrence.since)} misses the objective."
+        return occurrence.until, f"A load missed the objective: {describe_occurrence(latest.load, occurrence)}."
+
+    if list_moves(advice) and not all(is_served_with(kept.load, inputs.present) for kept in inputs.loads):
+        return now, _WOULD_MISS
     return inputs.findings.window.start, _NEVER_MISSED
 
 
 def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
-    late = next((known.load for known in inputs.loads if known.load.worst.is_late), None)
-    if late is None and previous.is_provisional:
-        return "The last backlog does not show that the present settings are too low."
-    if late is None:
+    """Say why the previously recommended values are no longer asked for, although the user has not applied them.
+
+    If no kept load was ever late, either the backlog that called for the values has left no late load, or the late load
+    is more than 14 days old. Otherwise the hardest late load has since been in time with the present settings or lower
+    ones, or other values would no longer gain noticeably.
+    """
+    late_load = next((kept.load for kept in inputs.loads if kept.load.worst.is_late), None)
+    if late_load is None:
+        if previous.is_provisional:
+            return "The last backlog does not show that the present settings are too low."
         return f"No load has missed the objective for {KEPT_DAYS} days."
-    if not is_served_with(late, inputs.present):
+    if not is_served_with(late_load, inputs.present):
         return "No other values within the limits of the advice would gain noticeably."
-    timely = [seen for seen in late.trials if not seen.is_late]
-    return f"Lower settings have met the objective: {describe_occurrence(late, timely[-1])}."
+    timely_trials = [trial for trial in late_load.trials if not trial.is_late]
+    return f"Lower settings have met the objective: {describe_occurrence(late_load, timely_trials[-1])}."

@@ -1,7 +1,17 @@
-"""Burst and memory, which follow from the other settings."""
+"""Sizes the client's Burst and the memory limit. The search chooses neither: they follow from other figures.
+
+Burst follows QPS. It is twice the recommended QPS, or the largest fan-out if that is more. The fan-out is the number of
+Pods that one reconcile creates. So QPS 100 gets Burst 200, or Burst 500 if one RayCluster needed 500 Pods at a time.
+
+The memory limit follows the memory in use. A limit that is at least 90% used is raised to 1.5 times the use, rounded up
+to a multiple of 64 MiB. So if 480 MiB of 512 MiB are in use, 720 MiB are needed, and the new limit is 768 MiB.
+
+The factors in this module's docstrings are the defaults of `Policy`.
+"""
 
 import math
 from collections.abc import Sequence
+from typing import Final
 
 from advisor.advice.loads.load import Load
 from advisor.advice.search import size_burst
@@ -9,53 +19,82 @@ from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Direction, KnobAdvice, keep_setting, raise_setting
 from advisor.model.inputs.policy import Policy
 
-_MEMORY_UNIT_BYTES = 64.0 * 1024.0**2
+_MEMORY_UNIT_BYTES: Final = 64.0 * 1024.0**2
+"""A memory limit that is calculated here is rounded up to a multiple of these 64 MiB."""
 
 
 def advise_burst(current: float | None, qps: KnobAdvice, fanout_pods: float, policy: Policy) -> KnobAdvice:
-    """Return the advice on Burst that goes with the advice on QPS."""
+    """Return what to do with the client's Burst, given what is to be done with QPS.
+
+    If QPS does not change, Burst does not change either, and gets the reason of QPS. If QPS gets a new value, Burst
+    needs twice that value, or `fanout_pods` (the most Pods that one reconcile creates) if that is more, but at most ten
+    times QPS. A `current` Burst that is high enough already is kept. If the new QPS or the current Burst is unknown,
+    the result is to raise Burst, without a value.
+    """
     if not qps.should_change:
         value = current if qps.direction is Direction.KEEP else None
         return KnobAdvice(direction=qps.direction, current=current, value=value, reason=qps.reason)
     if qps.value is None or current is None:
         reason = "follows QPS: twice its value, or the largest number of Pods that one reconcile creates"
         return raise_setting(current, None, reason)
-    value = size_burst(qps.value, fanout_pods, policy)
-    if value <= current:
+    needed_burst = size_burst(qps.value, fanout_pods, policy)
+    if needed_burst <= current:
         return keep_setting(current, "already covers the largest fan-out and twice the advised QPS")
     is_for_fanout = fanout_pods > policy.burst_of_qps * qps.value
     reason = "largest fan-out" if is_for_fanout else f"{policy.burst_of_qps:g} x the advised QPS"
-    return raise_setting(current, float(value), reason)
+    return raise_setting(current, float(needed_burst), reason)
 
 
 def advise_memory(
     current: float | None, loads: Sequence[Load], policy: Policy, *, has_more_workers: bool
 ) -> KnobAdvice:
-    """Return the advice on the memory limit in bytes."""
+    """Return what to do with the memory limit, whose `current` value is in bytes.
+
+    The limit is raised if the operator was killed for memory at this limit or a higher one, or if at least 90% of the
+    limit is in use. If more workers are recommended, the use is expected to grow by a quarter, so 72% is enough. The
+    limit is kept in all other cases, also if the limit is unknown, or if the use is unknown and there was no kill.
+    """
     if not current:
         return keep_setting(current, "no memory limit is known")
-    used = max((load.memory_bytes for load in loads if load.memory_bytes is not None), default=None)
-    kills = max(
-        (load.oom_kills for load in loads if (load.settings.memory_limit_bytes.value or current) >= current),
-        default=0.0,
-    )
-    if kills >= 1.0:  # use after a kill does not show what the process needed before it
-        return _raise_memory(
-            current, max(current, used or 0.0), policy, f"killed for memory {kills:.0f} x at this limit"
-        )
-    if used is None:
+    used_bytes = max((load.memory_bytes for load in loads if load.memory_bytes is not None), default=None)
+    kill_count = _count_kills_at_limit(current, loads)
+    if kill_count >= 1.0:
+        # A process that was restarted after a kill may use little memory so far. It needed at least the whole limit.
+        needed_bytes = max(current, used_bytes or 0.0)
+        return _raise_memory(current, needed_bytes, policy, f"killed for memory {kill_count:.0f} x at this limit")
+    if used_bytes is None:
         return keep_setting(current, "memory use is not known")
-    reason = f"{used / current:.0%} of the limit is in use"
-    if used >= policy.memory_used_ratio * current:
-        return _raise_memory(current, used, policy, reason)
-    grown = used * policy.memory_growth
-    if has_more_workers and grown >= policy.memory_used_ratio * current:
-        return _raise_memory(current, grown, policy, f"{reason}, and more reconcile workers need more")
+
+    reason = f"{used_bytes / current:.0%} of the limit is in use"
+    nearly_full_bytes = policy.memory_used_ratio * current
+    if used_bytes >= nearly_full_bytes:
+        return _raise_memory(current, used_bytes, policy, reason)
+    grown_bytes = used_bytes * policy.memory_growth
+    if has_more_workers and grown_bytes >= nearly_full_bytes:
+        return _raise_memory(current, grown_bytes, policy, f"{reason}, and more reconcile workers need more")
     return keep_setting(current, reason)
 
 
+def _count_kills_at_limit(limit_bytes: float, loads: Sequence[Load]) -> float:
+    """Return the most out-of-memory kills that one of the loads had with this memory limit or a higher one; 0 if none.
+
+    Kills under a lower limit do not count, because the limit has been raised since. Kills under an unknown limit do.
+    """
+    kill_counts = []
+    for load in loads:
+        limit_then_bytes = load.settings.memory_limit_bytes.value or limit_bytes
+        if limit_then_bytes >= limit_bytes:
+            kill_counts.append(load.oom_kills)
+    return max(kill_counts, default=0.0)
+
+
 def advise_memory_after_kill(current: float | None, policy: Policy, *, is_kuberay: bool) -> KnobAdvice:
-    """Return the advice on the memory limit of an operator that keeps being killed, so that its need is unknown."""
+    """Return a higher memory limit for an operator that keeps being killed for memory, so that its need is unknown.
+
+    The new limit is 1.5 times the `current` one, rounded up to a multiple of 64 MiB. KubeRay gets at least the 512 MiB
+    that its chart allows by default, so 128 MiB become 512 MiB. If the current limit is unknown, the result is to raise
+    the limit, without a value.
+    """
     if not current:
         return raise_setting(None, None, "killed for memory")
     advice = _raise_memory(current, current, policy, "killed for memory at this limit; its need is unknown")
@@ -65,6 +104,7 @@ def advise_memory_after_kill(current: float | None, policy: Policy, *, is_kubera
     return advice
 
 
-def _raise_memory(current: float, needed: float, policy: Policy, reason: str) -> KnobAdvice:
-    value = math.ceil(needed * policy.memory_factor / _MEMORY_UNIT_BYTES) * _MEMORY_UNIT_BYTES
-    return raise_setting(current, value, reason)
+def _raise_memory(current: float, needed_bytes: float, policy: Policy, reason: str) -> KnobAdvice:
+    """Recommend a memory limit of 1.5 times the needed bytes, rounded up to a multiple of 64 MiB."""
+    unit_count = math.ceil(needed_bytes * policy.memory_factor / _MEMORY_UNIT_BYTES)
+    return raise_setting(current, unit_count * _MEMORY_UNIT_BYTES, reason)

@@ -1,10 +1,17 @@
-"""The advice to upgrade, where the setting that would help does not exist in the running release.
+"""Recommends an upgrade of KubeRay if the setting that would help does not exist in the running release.
 
-The values are chosen and predicted as if the release had the setting. What it cannot set then moves into
-``Advice.upgrade``, so that no patch has a flag with which the operator would not start.
+The values are chosen and predicted as if the release had the setting. The values that the release cannot set then move
+into `Advice.upgrade`. Otherwise a patch would contain a flag with which the operator does not start. There are two
+cases:
+
+- KubeRay before 1.5 has no `--qps` and no `--burst`. If 1.3 waits in its client limiter, which is fixed at QPS 20, the
+  recommendation is to upgrade to 1.5, whose defaults are QPS 100 and Burst 200.
+- In some releases `--reconcile-concurrency` does not reach every controller. If RayJobs wait for their only worker in
+  1.1, the recommendation is to upgrade to 1.2, with the number of workers to set there.
 """
 
 import dataclasses
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -15,17 +22,28 @@ from advisor.knowledge.versions import VERSIONS, KubeRayVersion, find_controller
 from advisor.model.advice import Advice, Direction, KnobAdvice, Upgrade
 from advisor.model.inputs.settings import Settings
 
-_CRDS = "apply the CRDs of the new release first; helm upgrade does not update them"
+_APPLY_CRDS_FIRST: Final = "apply the CRDs of the new release first; helm upgrade does not update them"
 
 
 def find_qps_release(settings: Settings) -> KubeRayVersion | None:
-    """Return the first release in which QPS can be set; None if it can in the running one."""
-    return find_qps_upgrade(settings.version) if settings.is_kuberay and not settings.limiter_off else None
+    """Return the first KubeRay release in which QPS can be set, if the running release is too old for that.
+
+    The result is None if the running release can set QPS, if the release is unknown, if the client limiter is off, or
+    if the operator is not KubeRay.
+    """
+    if not settings.is_kuberay or settings.limiter_off:
+        return None
+    return find_qps_upgrade(settings.version)
 
 
 def upgrade_for_qps(advice: Advice, target: Target) -> Advice:
-    """Return the advice with an upgrade in place of a higher QPS and Burst that the release cannot set."""
-    settings, release = target.settings, find_qps_release(target.settings)
+    """Replace a higher QPS and Burst by an upgrade of KubeRay, if the running release cannot set them.
+
+    In the result, QPS and Burst are still to be raised, but have no value. `upgrade` has the defaults of the newer
+    release instead. The advice is returned unchanged if it does not raise QPS, or if the running release can set QPS.
+    """
+    settings = target.settings
+    release = find_qps_release(settings)
     if release is None or advice.qps.direction is not Direction.RAISE:
         return advice
     fixed = "fixed" if settings.qps.value is None else f"fixed at {settings.qps.value:g}"
@@ -36,30 +54,38 @@ def upgrade_for_qps(advice: Advice, target: Target) -> Advice:
         burst=float(release.default_burst),
     )
 
-    def leave_to_upgrade(knob: KnobAdvice, value: float) -> KnobAdvice:
-        reason = f"cannot be set in KubeRay {settings.version}; {value:g} after the upgrade"
+    def leave_to_upgrade(knob: KnobAdvice, value_after_upgrade: float) -> KnobAdvice:
+        reason = f"cannot be set in KubeRay {settings.version}; {value_after_upgrade:g} after the upgrade"
         return replace(knob, direction=Direction.RAISE, value=None, reason=reason)
 
-    qps, burst = (
-        leave_to_upgrade(advice.qps, release.default_qps),
-        leave_to_upgrade(advice.burst, release.default_burst),
-    )
+    qps = leave_to_upgrade(advice.qps, release.default_qps)
+    burst = leave_to_upgrade(advice.burst, release.default_burst)
     return _add_upgrade(replace(advice, qps=qps, burst=burst), upgrade)
 
 
 def find_workers_release(load: Load, target: Target) -> Target | None:
-    """Return the target with the first release whose flag reaches the controller that waits; None if its own does."""
+    """Return the operator as it would be after an upgrade that lets the load's waiting controller have more workers.
+
+    The result is `target` with the first release in which `--reconcile-concurrency` reaches that controller: 1.2 if
+    RayJobs wait in 1.1. The result is None if the flag reaches the controller already or in no known release, if the
+    load's findings call for no higher setting, or if the operator is not KubeRay.
+    """
     if not (load.can_size and load.queues and target.settings.is_kuberay):
         return None
-    name = find_controller(load.queues[0].controller)
-    release = next((version for version in VERSIONS if name in version.concurrency_reaches), None)
-    if release is None or flag_reaches(target, load.queues[0].controller):
+    controller_label = load.queues[0].controller
+    controller = find_controller(controller_label)
+    release = next((version for version in VERSIONS if controller in version.concurrency_reaches), None)
+    if release is None or flag_reaches(target, controller_label):
         return None
     return dataclasses.replace(target, settings=replace(target.settings, version=release.series))
 
 
 def upgrade_for_workers(advice: Advice, later: Advice, load: Load, target: Target, upgraded: Target) -> Advice:
-    """Return the advice with an upgrade, and with the workers of the ``later`` advice for the upgraded operator."""
+    """Add an upgrade of KubeRay to the advice, because the load's waiting controller has only one worker in `target`.
+
+    `upgraded` is the operator with the newer release, and `later` is the advice for that operator. The upgrade carries
+    the concurrency of `later`. The settings of `advice` itself stay as they are.
+    """
     controller = find_controller(load.queues[0].controller)
     upgrade = Upgrade(
         release=upgraded.settings.version or "",
@@ -70,4 +96,5 @@ def upgrade_for_workers(advice: Advice, later: Advice, load: Load, target: Targe
 
 
 def _add_upgrade(advice: Advice, upgrade: Upgrade) -> Advice:
-    return replace(advice, upgrade=upgrade, actions=(*advice.actions, _CRDS))
+    """Return the advice with the upgrade, and with a last instruction to apply the new release's CRDs first."""
+    return replace(advice, upgrade=upgrade, actions=(*advice.actions, _APPLY_CRDS_FIRST))

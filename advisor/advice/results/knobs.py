@@ -1,0 +1,132 @@
+"""Makes the entry of each setting in an `Advice`: its direction, its value and its reason. Such an entry is a knob.
+
+The concurrency, QPS and the CPU limit get the values that were chosen, and their reasons from one load (work that the
+operator has had to do, such as a burst). Suppose that a burst was throttled at QPS 20, that QPS is 100 by now, and that
+the concurrency is to go from 2 to 8. The knobs may then be:
+
+    concurrency   raise to 8    RayClusters wait 20 s on average
+    qps           keep 100      it has been raised from 20 since that load
+    burst         keep 200      it has been raised from 20 since that load
+
+Two things are not chosen by the search, and are decided here in every analysis: the memory limit, and a lower
+concurrency for an operator whose many workers do harm or are never used.
+"""
+
+import math
+from collections.abc import Mapping
+
+from msgspec.structs import replace
+
+from advisor.advice.changes import Ceiling, find_ceilings
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.loads.load import Load
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.results.explanation import make_knob
+from advisor.advice.results.resources import advise_burst, advise_memory, advise_memory_after_kill
+from advisor.advice.search import SETTINGS, Sizing
+from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
+
+
+def make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Advice:
+    """Return an advice with the chosen concurrency, QPS and CPU limit, their reasons from `load`, and a fitting Burst.
+
+    `ceilings` has the highest value that may be recommended for some settings, with the reason for that bound. The
+    memory limit is only a placeholder in the result; `make_memory_knob` decides it later.
+    """
+    knobs = {name: _make_sized_knob(name, load, chosen, ceilings.get(name), inputs) for name in SETTINGS}
+    fanout_pods = max((kept.model.largest_fanout_pods for kept in inputs.loads), default=0.0)
+    cpu = knobs["cpu_cores"]
+    # The unknown CPU limit may be higher than the recommended one already. The user must not lower it to that value.
+    is_cpu_a_minimum = cpu.moves and cpu.current is None
+    return Advice(
+        concurrency=knobs["concurrency"],
+        qps=knobs["qps"],
+        burst=advise_burst(inputs.present.get("burst"), knobs["qps"], fanout_pods, inputs.policy),
+        cpu_cores=cpu,
+        memory_bytes=keep_setting(None, ""),
+        min_cpu_cores=cpu.value if is_cpu_a_minimum else None,
+    )
+
+
+def _make_sized_knob(
+    name: str, load: Load, chosen: Sizing, ceiling: Ceiling | None, inputs: AdviceInputs
+) -> KnobAdvice:
+    """Return the direction, the value and the reason for the concurrency, QPS or the CPU limit.
+
+    The reason usually comes from the load's findings. If the setting has a `ceiling`, and is lowered or stays, the
+    ceiling gives the reason instead. If a setting without a ceiling stays, was too low for the load, and has been
+    raised since the load came, the reason says so.
+    """
+    current_value = inputs.current.get(name)
+    ruling = load.rulings.get(name)
+    knob = make_knob(name, ruling, load, chosen, inputs.target)
+    if ceiling is not None and chosen.get(name) < current_value < math.inf:
+        return replace(knob, direction=Direction.LOWER, reason=ceiling.reason)
+    if knob.moves:
+        return knob
+    if ceiling is not None:
+        return keep_setting(knob.current, ceiling.reason)
+
+    value_during_load = Sizing.from_settings(load.settings).get(name)
+    was_raised_since = ruling.effect is Effect.NEEDED and value_during_load < current_value
+    if was_raised_since and knob.current:
+        return keep_setting(knob.current, f"it has been raised from {value_during_load:g} since that load")
+    return knob
+
+
+def make_memory_knob(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
+    """Return what to do with the memory limit, by what the present analysis shows.
+
+    An operator that keeps being killed for memory gets a higher limit, unless the limit has been raised since the kill.
+    Otherwise the memory in use decides, with extra room if `advice` raises the concurrency. If the findings say that
+    more memory would not help, or allow no recommendation, the limit gets no new value.
+    """
+    episode = inputs.findings.episode
+    limit_bytes = inputs.present.get("memory_bytes")
+    if inputs.findings.is_killed_for_memory:
+        limit_at_kill_bytes = episode.settings.memory_limit_bytes.value
+        if limit_bytes and limit_at_kill_bytes and limit_bytes > limit_at_kill_bytes:
+            return keep_setting(limit_bytes, "it has been raised since")
+        return advise_memory_after_kill(limit_bytes, inputs.policy, is_kuberay=inputs.target.profile.is_kuberay)
+
+    ruling = episode.rulings.memory_bytes
+    if not ruling.may_help:
+        return make_knob("memory_bytes", ruling, episode, inputs.current, inputs.target)
+    has_more_workers = advice.concurrency.moves and advice.concurrency.direction is Direction.RAISE
+    return advise_memory(limit_bytes, [episode], inputs.policy, has_more_workers=has_more_workers)
+
+
+def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
+    """Return a lower concurrency if the findings call for one, and otherwise a concurrency that stays.
+
+    The findings of the present analysis and of each kept load may name a lower value. The highest value that counts
+    decides:
+
+    - A value that is named because the present workers do harm always counts, and the concurrency is lowered to it.
+    - A value that is named only because workers are unused counts if every load names a lower value. The concurrency is
+      then lowered only if it is above `policy.max_workers` (32), or if the policy is cautious. So 64 idle workers are
+      lowered, but 16 stay, since a burst may need them.
+
+    The concurrency also stays if an earlier rollout of about that lower value did worse. If no finding calls for fewer
+    workers, `knob` is returned as it is.
+    """
+    current_workers = knob.current or math.inf
+    policy = inputs.policy
+    loads = (inputs.findings.episode, *(kept.model for kept in inputs.loads))
+    rulings = [load.rulings.concurrency for load in loads]
+    do_all_loads_agree = all(ruling.lower_value is not None for ruling in rulings)
+
+    for ruling in sorted(rulings, key=lambda ruling: ruling.lower_value or 0.0, reverse=True):
+        lower_workers = ruling.lower_value
+        if lower_workers is None or lower_workers >= current_workers:
+            continue
+        if ruling.effect is not Effect.HARMFUL:
+            if not do_all_loads_agree:
+                continue
+            if current_workers <= policy.max_workers and not policy.cautious:
+                return keep_setting(knob.current, "idle reconcile workers cost nothing, and a burst needs them")
+        worse_changes = find_ceilings(inputs.present, {"concurrency": lower_workers}, inputs.changes)
+        if worse_changes:
+            return keep_setting(knob.current, worse_changes["concurrency"].reason)
+        return KnobAdvice(direction=Direction.LOWER, current=knob.current, value=lower_workers, reason=ruling.reason)
+    return knob
