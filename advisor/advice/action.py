@@ -1,13 +1,18 @@
-"""Decides the one thing to do about a report, from its first finding, its present phase and its recommendation.
+"""Decides the action of a report: the one thing to do, which the report shows in its line `Do`.
 
-The first row of `TABLE` whose condition holds gives the action. Pages, notices and agents only get its wording.
+The action follows from the report's first finding, from the present phase of its incident (the latest part of the
+incident that has one cause and one set of settings), and from its recommendation. The first row of `TABLE` whose
+condition holds gives the action. Pages, notices and agents get only its wording, so they cannot disagree.
 
-Suppose that all reconcile workers are busy. While the advice has a higher concurrency, `SETTINGS_HELP` applies. After
-the rollout it is `JUST_ROLLED_OUT`, and then `SETTINGS_ON_TRIAL` while the new workers serve the old backlog. If the
-backlog stays because the API server has no more capacity, `SERVER_IS_FULL` asks for that capacity.
+Suppose that an incident begins because both reconcile workers are busy, and that 10 workers are recommended:
 
-While an incident lasts, one of the rows up to `NO_KNOWN_FIX` always applies. So "do not change this setting" is never
-the whole answer then. docs/incidents.md has the same table, and a test compares the two.
+1. As long as the 10 workers are not applied, the row `SETTINGS_HELP` holds. The action is to change the settings.
+2. Right after the rollout, `JUST_ROLLED_OUT` holds. The action is to wait until the new settings are measured.
+3. While the new workers serve the old backlog, `SETTINGS_ON_TRIAL` holds. The action is still to wait.
+4. If the backlog stays because the API server has no more capacity, `SERVER_IS_FULL` asks for more of that capacity.
+
+While an incident lasts, one of the rows up to `NO_KNOWN_FIX` always holds. So "do not change this setting" is never
+the whole answer during an incident. docs/incidents.md has the same table, and a test compares the two.
 """
 
 from collections.abc import Callable, Iterable
@@ -15,8 +20,22 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.advice.values import get_present_values, lowers_workers
-from advisor.diagnosis.causes import is_scaling_up
+from advisor.advice.action_details import (
+    classify_other_settings,
+    find_applied_values,
+    find_earlier_late_load,
+    find_forbidden_setting,
+    find_holding,
+    find_own_instruction,
+    get_fixing_setting,
+    get_lasting_incident,
+    has_own_instruction,
+    has_state,
+    is_beyond_settings,
+    list_struck_bugs,
+    must_explain_setting,
+)
+from advisor.advice.values import lowers_workers
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import (
     get_leading_incident,
@@ -27,159 +46,229 @@ from advisor.diagnosis.leading import (
 )
 from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.knowledge.known_bugs import BUGS, RELEASES
-from advisor.model.action import Action, ActionKind, Holding, OtherSettings, Situation
-from advisor.model.advice import Direction, HardLoad, Occurrence, RecommendationState, Status
+from advisor.model.action import Action, ActionKind, OtherSettings, Situation
+from advisor.model.advice import Occurrence, Recommendation, RecommendationState, Status
 from advisor.model.finding import Question, Severity
-from advisor.model.incident import Incident
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.phase import BacklogTrend, PhaseKind
-from advisor.model.reason import KnownBug, ReasonKind
+from advisor.model.reason import ReasonKind
 from advisor.model.report import Report
-from advisor.model.steps import is_command, list_steps
 
-_SETTINGS: Final = {"concurrency": "concurrency", "limiter": "qps", "cpu": "cpu_cores", "memory": "memory_bytes"}
-"""The setting of each resource that a rule can be fixed by."""
 _MIN_CALM_SECONDS: Final = 30.0
-"""Metrics date the last late request only to a scrape, so a shorter pause shows nothing."""
-_MIN_REPEATED_RECONCILES: Final = 10
-"""KubeRay creates all Pods of one scale-up in one reconcile, and needs only a few more for the status."""
+"""During an incident, requests count as no longer late once none has been late for longer than this. Metrics date the
+last late request only to the nearest scrape, so a shorter pause shows nothing."""
 
 
 def _began_with_change(report: Report) -> bool:
+    """Whether the first finding began with a change of settings, and the recommendation is to undo that change."""
     return report.change is not None and is_going_back(report, report.change.settings)
 
 
 def _has_just_rolled_out(report: Report) -> bool:
-    """Whether an incident goes on after a rollout, and there is neither a cause nor a further step yet."""
-    incident, recommendation = report.ongoing_incident, report.recommendation
+    """Whether an incident goes on after a rollout that is too recent to be judged.
+
+    A rollout is that recent for up to three minutes, until a cause is found for the time after it. The result is False
+    sooner if a further change is recommended that rests on a measurement of the new settings: either on the comparison
+    of the backlog before and after this rollout (its trial), or on a capacity that the API server has shown since.
+    """
+    incident = report.ongoing_incident
+    recommendation = report.recommendation
     if incident is None or not incident.leading_phase.is_new_rollout:
         return False
     if recommendation is None or not report.advice.changes_settings:
         return True
-    # A phase begins when the new process has the lease, and a trial with the start of that process.
-    since, trial, capacity = incident.leading_phase.since, recommendation.trial, recommendation.capacity
-    is_tried = trial is not None and trial.time >= since - USUAL_HANDOVER_SECONDS
-    has_met_capacity = capacity is not None and capacity.time > since
-    return not (is_tried or has_met_capacity)
+    phase_since = incident.leading_phase.since
+    # A trial is dated by the start of the new process. The phase begins up to a minute later, when that process has
+    # got the lease. A trial from before that minute belongs to an earlier rollout.
+    trial = recommendation.trial
+    has_own_trial = trial is not None and trial.time >= phase_since - USUAL_HANDOVER_SECONDS
+    capacity = recommendation.capacity
+    has_met_capacity_since = capacity is not None and capacity.time > phase_since
+    return not has_own_trial and not has_met_capacity_since
 
 
 def _overloads_server(report: Report) -> bool:
-    """Whether the advice steps back, and the report leads with the load which has met the capacity, or no problem."""
+    """Whether the thing to do is to go back to fewer workers, because more only overload the API server.
+
+    Fewer workers must be recommended for that reason, and the report must not lead with an unrelated problem. So the
+    report has to lead with an incident while a backlog has shown the capacity, or with the time of a load that met the
+    capacity, or with no problem at all. The result is False if the operator is down, since it first has to run again.
+    """
     incident = get_leading_incident(report)
-    if report.recommendation is None or not is_step_back(report):
+    recommendation = report.recommendation
+    if recommendation is None or not is_step_back(report):
         return False
-    if incident is not None and incident.leading_phase.kind is PhaseKind.DOWN:  # first it has to run again
+    if incident is not None and incident.leading_phase.kind is PhaseKind.DOWN:
         return False
-    if report.recommendation.capacity is not None and incident is not None:
+    if incident is not None and recommendation.capacity is not None:
         return True
-    occurrences = (seen for load in report.recommendation.loads if load.capacity for seen in load.occurrences)
-    return report.findings[0].severity is Severity.INFO or _leads_with(report, occurrences)
+    if report.findings[0].severity is Severity.INFO:
+        return True
+    loads_at_capacity = [load for load in recommendation.loads if load.capacity is not None]
+    return _leads_with_time_of(report, (occurrence for load in loads_at_capacity for occurrence in load.occurrences))
 
 
 def _can_settings_help(report: Report) -> bool:
-    """Whether the advice changes something, and does so for the first finding and not for another problem."""
-    advice, recommendation = report.advice.after_upgrade(), report.recommendation
+    """Whether a change of settings or an upgrade is recommended, and is meant for the report's first finding.
+
+    A recommendation stands for days, so it may be for last night's burst while the report is about failing writes. The
+    result is then False. It is True if the setting that fixes the first finding is to change. Otherwise it is False for
+    a stated failure and for stuck objects, and True if the values are for the present backlog. In the remaining cases
+    it depends on whether the first finding belongs to the loads or the episode for which the values were chosen.
+    """
+    advice = report.advice.after_upgrade()
     if advice.upgrade is None and not any(knob.should_change for _, knob in advice.knobs()):
         return False
-    first, period = report.findings[0], get_measured_period(report)
-    rule = rule_for(first.code)
-    if rule.fixed_by is not None and getattr(advice, _SETTINGS[rule.fixed_by]).should_change:
+    fixing_setting = get_fixing_setting(report)
+    if fixing_setting and getattr(advice, fixing_setting).should_change:
         return True
-    if first.is_stated or rule.is_about_stuck_objects:
+    first_finding = report.findings[0]
+    if first_finding.is_stated or rule_for(first_finding.code).is_about_stuck_objects:
         return False
+
+    recommendation = report.recommendation
     if recommendation is not None and (recommendation.is_provisional or recommendation.has_backlog):
         return True
     if recommendation is not None and recommendation.needed:
-        is_no_problem = first.severity is Severity.INFO or not is_cause(first)
-        incident = get_leading_incident(report)
-        codes = (first.code, *(() if incident is None else incident.findings))
-        late = (seen for load in recommendation.loads for seen in load.trials if seen.is_late)
-        has_cause_of_load = any(load.cause in codes for load in recommendation.loads)
-        is_during_load = incident is None and _leads_with(report, late)
-        return is_no_problem or rule.is_bottleneck or has_cause_of_load or is_during_load
-    has_other_cause = any(
-        is_cause(finding) and rule_for(finding.code).is_bottleneck
-        for episode in report.episodes
-        for finding in episode.findings
-    )
-    is_measured = period is not None and period.findings[0].code is first.code
-    return not has_other_cause or (is_measured and not rule.yields_to_bottleneck)
+        return _do_needed_values_fit_first_finding(report, recommendation)
+    return _do_other_values_fit_first_finding(report)
+
+
+def _do_needed_values_fit_first_finding(report: Report, recommendation: Recommendation) -> bool:
+    """Whether the values that the kept loads need can be given as the answer to the report's first finding.
+
+    They can in four cases: the finding names no problem; it is a bottleneck, such as busy workers; it, or another
+    finding of its incident, is the cause of a kept load; or it has no incident, and is about the time of a late load.
+    """
+    first_finding = report.findings[0]
+    is_no_problem = first_finding.severity is Severity.INFO or not is_cause(first_finding)
+    if is_no_problem or rule_for(first_finding.code).is_bottleneck:
+        return True
+    incident = get_leading_incident(report)
+    codes = [first_finding.code]
+    if incident is not None:
+        codes += incident.findings
+    if any(load.cause in codes for load in recommendation.loads):
+        return True
+    late_trials = (trial for load in recommendation.loads for trial in load.trials if trial.is_late)
+    return incident is None and _leads_with_time_of(report, late_trials)
+
+
+def _do_other_values_fit_first_finding(report: Report) -> bool:
+    """Whether new values that no kept load needs, such as an offer, can be given as the answer to the first finding.
+
+    They can if no episode (a period with one kind of load) of the report has a bottleneck. If one has, the values may
+    be for that bottleneck instead. They then fit only if the first finding also leads the episode that the report's
+    figures are about, and is not of a kind that leaves the choice of settings to a bottleneck in another episode.
+    """
+    findings = (finding for episode in report.episodes for finding in episode.findings)
+    has_bottleneck = any(is_cause(finding) and rule_for(finding.code).is_bottleneck for finding in findings)
+    if not has_bottleneck:
+        return True
+    first_finding = report.findings[0]
+    period = get_measured_period(report)
+    leads_measured_period = period is not None and period.findings[0].code is first_finding.code
+    return leads_measured_period and not rule_for(first_finding.code).yields_to_bottleneck
 
 
 def _runs_harmful_change(report: Report) -> bool:
-    """Whether settings that have done harm still run during an incident for which nothing states another reason."""
-    if _get_lasting_incident(report) is None or report.findings[0].is_stated:
+    """Whether an incident lasts while the operator still runs with settings that an earlier analysis found harmful.
+
+    The result is False if the first finding follows from a failure that Kubernetes or the operator has stated. That
+    failure then explains the incident, and has its own fix.
+    """
+    if get_lasting_incident(report) is None or report.findings[0].is_stated:
         return False
-    return _has_state(report, RecommendationState.GOING_BACK) and report.advice.changes_settings
+    return has_state(report, RecommendationState.GOING_BACK) and report.advice.changes_settings
 
 
 def _is_bug_the_best_lead(report: Report) -> bool:
-    """Whether a known bug has struck, and the report has no fix of its own to offer."""
-    bugs, reason = _list_struck_bugs(report), get_leading_reason(report)
+    """Whether a known bug of KubeRay has struck, and the report has nothing better to offer than the fix of that bug.
+
+    If the report leads with a stated failure, the bug is the better lead only if the statement names no cause, or if it
+    is a panic of the operator and the bug is known to cause panics. Without a stated failure, the bug is the best lead
+    if the data shows nothing else. Either the data is too poor to suggest any cause, or the first finding is no problem
+    and no question is open.
+    """
+    bugs = list_struck_bugs(report)
     if not bugs:
         return False
+    reason = get_leading_reason(report)
     if reason is None:
         return has_only_bug(report) or (_is_no_problem(report) and not _is_cause_open(report))
-    is_panic_bug = any(bug.is_panic and bug.link == bugs[0].link for bug in BUGS)
-    return reason.is_vague or (reason.kind is ReasonKind.OPERATOR_PANIC and is_panic_bug)
+    if reason.is_vague:
+        return True
+    does_bug_cause_panics = any(bug.is_panic and bug.link == bugs[0].link for bug in BUGS)
+    return reason.kind is ReasonKind.OPERATOR_PANIC and does_bug_cause_panics
 
 
 def _is_already_applied(report: Report) -> bool:
-    return bool(_find_applied(report))
+    """Whether the first finding is over, settings have been raised since its load, and no further change is needed."""
+    return bool(find_applied_values(report))
 
 
 def _is_failure_stated(report: Report) -> bool:
+    """Whether the first finding follows from a failure that Kubernetes or the operator has stated, as in an Event."""
     return get_leading_reason(report) is not None
 
 
 def _is_cause_open(report: Report) -> bool:
+    """Whether the data leaves the cause open, and the report can name one further figure that would decide it."""
     return get_question(report) is not None
 
 
 def _is_no_problem(report: Report) -> bool:
-    return report.findings[0].severity is Severity.INFO and not report.findings[0].refuses
-
-
-def _has_own_step(report: Report) -> bool:
-    return any(_find_own_step(report))
+    """Whether the first finding is only information, and does not say that the data allows no recommendation."""
+    first_finding = report.findings[0]
+    return first_finding.severity is Severity.INFO and not first_finding.refuses
 
 
 def _is_no_longer_late(report: Report) -> bool:
-    incident = _get_lasting_incident(report)
+    """Whether an incident has not been closed yet, although no request has been late for more than 30 s."""
+    incident = get_lasting_incident(report)
     return incident is not None and report.data_until - incident.last_late > _MIN_CALM_SECONDS
 
 
 def _are_settings_on_trial(report: Report) -> bool:
+    """Whether an incident lasts, new settings still get time for its backlog, and no further change is recommended."""
     recommendation = report.recommendation
-    if recommendation is None or _get_lasting_incident(report) is None:
+    if recommendation is None or get_lasting_incident(report) is None:
         return False
     return recommendation.awaits_backlog and recommendation.status is not Status.CHANGE
 
 
 def _are_settings_forbidden(report: Report) -> bool:
-    return _get_lasting_incident(report) is not None and bool(_find_forbidden_setting(report))
+    """Whether an incident lasts, and a setting needs a higher value that a finding forbids for now."""
+    return get_lasting_incident(report) is not None and bool(find_forbidden_setting(report))
 
 
 def _is_server_full(report: Report) -> bool:
-    is_full = _has_state(report, RecommendationState.AT_CAPACITY) or report.advice.is_settled
-    return _get_lasting_incident(report) is not None and is_full and bool(report.advice.next_limit)
+    """Whether an incident lasts, higher settings would gain little, and the report can name the limit that remains.
+
+    That limit is usually the API server's capacity. The result is False if the advice has no sentence on the limit.
+    """
+    would_gain_little = has_state(report, RecommendationState.AT_CAPACITY) or report.advice.is_settled
+    return get_lasting_incident(report) is not None and would_gain_little and bool(report.advice.next_limit)
 
 
 def _is_backlog_draining(report: Report) -> bool:
-    incident = _get_lasting_incident(report)
+    """Whether an incident lasts, and its backlog is being served clearly faster than new work arrives."""
+    incident = get_lasting_incident(report)
     return incident is not None and incident.outlook is not None and incident.outlook.trend is BacklogTrend.DRAINS
 
 
 def _does_incident_last(report: Report) -> bool:
-    return _get_lasting_incident(report) is not None
+    """Whether the report's first finding is the cause of an incident that is not over."""
+    return get_lasting_incident(report) is not None
 
 
 def _do_settings_stay(report: Report) -> bool:
-    return _explains_setting(report) or _is_beyond_settings(report)
+    """Whether the report can say why the setting for its first finding stays, or that no setting helps against it."""
+    return must_explain_setting(report) or is_beyond_settings(report)
 
 
 class Row(NamedTuple):
-    """One row of the table."""
+    """One row of `TABLE`: a situation, the condition under which a report is in it, and the kind of action for it."""
 
     situation: Situation
     applies: Callable[[Report], bool]
@@ -197,191 +286,136 @@ TABLE: Final = (
     Row(Situation.STATED_FAILURE, _is_failure_stated, ActionKind.FIX),
     Row(Situation.CAUSE_IS_OPEN, _is_cause_open, ActionKind.FIND_OUT),
     Row(Situation.NO_PROBLEM, _is_no_problem, ActionKind.NOTHING),
-    Row(Situation.FINDING_HAS_STEP, _has_own_step, ActionKind.FIX),
-    # An incident lasts, but the advice has no values for it and its finding has no step.
+    Row(Situation.FINDING_HAS_STEP, has_own_instruction, ActionKind.FIX),
+    # The next six rows are for an incident that lasts, although no new values are recommended for it and its finding
+    # has no instruction of its own. The last of the six holds for every such incident.
     Row(Situation.NO_LONGER_LATE, _is_no_longer_late, ActionKind.WAIT),
     Row(Situation.SETTINGS_ON_TRIAL, _are_settings_on_trial, ActionKind.WAIT),
     Row(Situation.SETTINGS_FORBIDDEN, _are_settings_forbidden, ActionKind.FIX),
     Row(Situation.SERVER_IS_FULL, _is_server_full, ActionKind.FIX),
     Row(Situation.BACKLOG_DRAINS, _is_backlog_draining, ActionKind.WAIT),
     Row(Situation.NO_KNOWN_FIX, _does_incident_last, ActionKind.FIND_OUT),
-    # No incident lasts.
+    # The last two rows are reached only if the first finding causes no incident that lasts.
     Row(Situation.SETTINGS_STAY, _do_settings_stay, ActionKind.NOTHING),
     Row(Situation.TOO_LITTLE_DATA, lambda _report: True, ActionKind.FIND_OUT),
 )
 
 
 def decide_action(report: Report) -> Action:
-    """Return the action of a report."""
+    """Return the one thing to do about a report, by the first row of `TABLE` whose condition holds.
+
+    Every report gets an action: the last row always holds, and asks for more data. The result also has all that the
+    wording needs, such as the finding's instruction, or the objects that occupy the workers.
+    """
     row = next(row for row in TABLE if row.applies(report))
-    action = _add_subject(Action(kind=row.kind, situation=row.situation), report)
+    action = _add_details(Action(kind=row.kind, situation=row.situation), report)
+    action = replace(action, other_settings=classify_other_settings(action, report))
     if row.situation is Situation.KNOWN_BUG:
-        return replace(action, other_settings=_place_other_settings(action, report))
-    action = replace(action, holding=_find_holding(report), other_settings=_place_other_settings(action, report))
+        return action
+
+    action = replace(action, holding=find_holding(report))
     if action.other_settings is OtherSettings.PRESENT_BACKLOG:
+        # The action now also asks for new settings. It must not say as well that no setting helps, or why one stays.
         action = replace(action, is_beyond_settings=False, explains_setting=False)
     if action.changes_settings and report.change is None:
-        fixes = (bug.fixed_in for bug in _list_struck_bugs(report) if bug.is_in_release and bug.fixed_in)
-        action = replace(action, upgrade_to=max(fixes, key=RELEASES.index, default=""))
+        action = replace(action, upgrade_to=_find_release_with_fixes(report))
     return action
 
 
-def _add_subject(action: Action, report: Report) -> Action:
-    """Return an action with what its situation is about."""
-    resource = rule_for(report.findings[0].code).fixed_by
-    action = replace(action, setting="" if resource is None else _SETTINGS[resource])
+def _find_release_with_fixes(report: Report) -> str:
+    """Return the first KubeRay release that has the fixes of all known bugs that have struck; "" if there is none.
+
+    Only bugs count that have been fixed, and that the running release is known to have.
+    """
+    bugs_of_release = [bug for bug in list_struck_bugs(report) if bug.is_in_release]
+    fixing_releases = [bug.fixed_in for bug in bugs_of_release if bug.fixed_in]
+    return max(fixing_releases, key=RELEASES.index, default="")
+
+
+def _add_details(action: Action, report: Report) -> Action:
+    """Return the action with the fields that the wording of its situation needs, such as the bug for `KNOWN_BUG`.
+
+    In every situation, `setting` is the setting that can fix the first finding, or "". Only for `SETTINGS_FORBIDDEN` it
+    is the forbidden setting instead.
+    """
+    action = replace(action, setting=get_fixing_setting(report))
     match action.situation:
         case Situation.SETTINGS_HELP:
-            action = replace(action, load=_get_other_load(report))
+            action = replace(action, load=find_earlier_late_load(report))
         case Situation.KNOWN_BUG:
-            action = replace(action, bug=_list_struck_bugs(report)[0])
+            action = replace(action, bug=list_struck_bugs(report)[0])
         case Situation.ALREADY_APPLIED:
-            action = replace(action, applied=_find_applied(report))
+            action = replace(action, applied=find_applied_values(report))
         case Situation.STATED_FAILURE:
             reason = report.reasons[0]
-            may_help = reason.is_operator or reason.is_vague or reason.may_need_setting
-            action = replace(action, step=reason.fix, command=reason.next_step, is_beyond_settings=not may_help)
+            may_settings_help = reason.is_operator or reason.is_vague or reason.may_need_setting
+            action = replace(
+                action, step=reason.fix, command=reason.next_step, is_beyond_settings=not may_settings_help
+            )
         case Situation.CAUSE_IS_OPEN:
             action = replace(action, question=get_question(report))
         case Situation.FINDING_HAS_STEP | Situation.SETTINGS_STAY:
-            step, command = _find_own_step(report)
-            action = replace(action, step=step, command=command, explains_setting=_explains_setting(report))
-            action = replace(action, is_beyond_settings=_is_beyond_settings(report))
+            sentence, command = find_own_instruction(report)
+            action = replace(
+                action,
+                step=sentence,
+                command=command,
+                explains_setting=must_explain_setting(report),
+                is_beyond_settings=is_beyond_settings(report),
+            )
         case Situation.SETTINGS_FORBIDDEN:
-            action = replace(action, setting=_find_forbidden_setting(report))
+            action = replace(action, setting=find_forbidden_setting(report))
         case Situation.NO_KNOWN_FIX:
-            action = replace(action, explains_setting=_explains_setting(report))
+            action = replace(action, explains_setting=must_explain_setting(report))
     return action
 
 
-def _place_other_settings(action: Action, report: Report) -> OtherSettings | None:
-    """Return what the recommended settings are for, if an incident lasts and its action is not to apply them."""
-    recommendation = report.recommendation
-    if recommendation is None or report.ongoing_incident is None or action.changes_settings:
-        return None
-    if recommendation.status is not Status.CHANGE or not recommendation.needed:
-        return None
-    is_queue = report.ongoing_incident.leading_phase.kind is PhaseKind.QUEUE
-    if recommendation.is_provisional and is_queue and action.kind is ActionKind.FIX and report.advice.changes_settings:
-        return OtherSettings.PRESENT_BACKLOG
-    return OtherSettings.EARLIER_TIME
+def _leads_with_time_of(report: Report, occurrences: Iterable[Occurrence]) -> bool:
+    """Whether the problem that the report leads with overlaps in time with one of these occurrences of loads.
 
-
-def _find_holding(report: Report) -> Holding | None:
-    """Return how a few objects hold up the others; None if none do, or if a change of settings is to blame."""
-    incident = _get_lasting_incident(report)
-    if incident is None or not incident.holders or report.change is not None:
-        return None
-    _, _, full_name = incident.holders[0].partition(" ")
-    scaling = [key for key in report.keys if key.full_name == full_name and is_scaling_up(key)]
-    if not scaling:
-        return Holding.SLOW_RECONCILES
-    if (scaling[0].hot_reconciles or 0) >= _MIN_REPEATED_RECONCILES:
-        return Holding.REPEATED_SCALE_UPS
-    return Holding.LARGE_SCALE_UP
-
-
-def _find_own_step(report: Report) -> tuple[str, str]:
-    """Return the first sentence and the first command among the steps of the first finding; "" for a missing one."""
-    first = report.findings[0]
-    steps = list_steps(first.next_steps)
-    if first.until is None and rule_for(first.code).is_about_stuck_objects:
-        steps += [reason.next_step for reason in report.reasons if reason.is_ongoing]
-    return next((step for step in steps if not is_command(step)), ""), next(filter(is_command, steps), "")
-
-
-def _explains_setting(report: Report) -> bool:
-    """Whether to say why the setting that could fix the first finding gets no other value."""
-    first = report.findings[0]
-    rule = rule_for(first.code)
-    if not is_cause(first) or rule.fixed_by is None:
-        return False
-    is_about_limit = rule.fixed_by in ("cpu", "limiter")
-    if _does_incident_last(report) and (is_about_limit or not _has_own_step(report)):
-        # The reason for keeping a value may come from a stored load, and would then deny the present cause: "CPU is
-        # not the limit" beside "the CPU limit throttles the operator".
-        return getattr(report.advice, _SETTINGS[rule.fixed_by]).direction is Direction.NO_NUMBER
-    # Why a setting stays now is no answer to a finding that is over, whose own step is to raise that setting.
-    return first.until is None or not _has_own_step(report)
-
-
-def _is_beyond_settings(report: Report) -> bool:
-    """Whether it is known that no setting of the operator helps against the first finding."""
-    rule, recommendation = rule_for(report.findings[0].code), report.recommendation
-    if not is_cause(report.findings[0]) or rule.fixed_by is not None or rule.has_own_setting:
-        return False
-    if recommendation is None:
-        return True
-    # Only a step shows whether more workers help behind a slow API server.
-    is_untried = rule.is_about_capacity and recommendation.met_capacity is None
-    is_needed = bool(recommendation.needed) and report.advice.changes_settings
-    return not (is_untried or is_needed)
-
-
-def _find_forbidden_setting(report: Report) -> str:
-    """Return the first setting whose needed value a finding forbids for now; "" if there is none."""
-    if report.recommendation is None or not _has_state(report, RecommendationState.HELD):
-        return ""
-    needed, present = report.recommendation.needed, get_present_values(report.advice)
-    return next((name for name, value in present.items() if needed.get(name, value) > value), "")
-
-
-def _find_applied(report: Report) -> dict[str, float]:
-    """Return the values that were raised after the load of a first finding that is over, unless it stays late."""
-    first, recommendation = report.findings[0], report.recommendation
-    if first.until is None or recommendation is None or recommendation.meets_objective is False:
-        return {}
-    if recommendation.status not in (Status.SUFFICES, Status.UNKNOWN):
-        return {}
-    then = next((load.worst.settings for load in recommendation.loads if load.cause is first.code), {})
-    return {name: value for name, value in get_present_values(report.advice).items() if value > then.get(name, value)}
-
-
-def _get_other_load(report: Report) -> HardLoad | None:
-    """Return the load that a recommendation is for, if the report's first finding is no problem."""
-    if report.recommendation is None or report.findings[0].severity is not Severity.INFO:
-        return None
-    return next((load for load in report.recommendation.loads if load.worst.is_late), None)
-
-
-def _get_lasting_incident(report: Report) -> Incident | None:
-    """Return the incident that the first finding causes, unless that is over."""
+    If the first finding causes an incident, the incident's time is compared. Otherwise the period of the report's
+    figures is compared, but only if these figures are about the first finding, and that finding names a limit of a busy
+    operator (busy workers, a slow API server, slow calls). For any other first finding the result is False.
+    """
     incident = get_leading_incident(report)
-    return incident if incident is not None and incident.until is None else None
-
-
-def _has_state(report: Report, state: RecommendationState) -> bool:
-    return report.recommendation is not None and report.recommendation.state is state
-
-
-def _list_struck_bugs(report: Report) -> list[KnownBug]:
-    return [bug for bug in report.known_bugs if not bug.is_only_risk]
-
-
-def _leads_with(report: Report, occurrences: Iterable[Occurrence]) -> bool:
-    """Whether an occurrence overlaps the leading incident; without one, a first finding about capacity."""
-    if (incident := get_leading_incident(report)) is not None:
-        return any(seen.since < incident.last_late and incident.since < seen.until for seen in occurrences)
+    if incident is not None:
+        return any(
+            occurrence.since < incident.last_late and incident.since < occurrence.until for occurrence in occurrences
+        )
     period = get_measured_period(report)
-    if period is None or not (has_own_figures(report) and rule_for(report.findings[0].code).is_about_capacity):
+    if period is None or not has_own_figures(report):
         return False
-    return any(period.episode.window.overlap(seen.since, seen.until) for seen in occurrences)
+    if not rule_for(report.findings[0].code).is_about_capacity:
+        return False
+    return any(period.episode.window.overlap(occurrence.since, occurrence.until) for occurrence in occurrences)
 
 
 def get_question(report: Report) -> Question | None:
-    """Return the figure to find out; None if the data shows no controller, since one figure would not be enough."""
-    has_basis = report.candidates or any(name.startswith("controllers.") for name in report.figures)
-    return report.ask[0] if report.ask and has_basis else None
+    """Return the one figure that the user should find out, because it would decide between the possible causes.
+
+    The result is None if the report has no open question. It is also None if the report has neither a possible cause
+    nor any figure of a controller: so much is missing then that one more figure would not be enough.
+    """
+    has_controller_figures = any(name.startswith("controllers.") for name in report.figures)
+    if report.ask and (report.candidates or has_controller_figures):
+        return report.ask[0]
+    return None
 
 
 def is_step_back(report: Report) -> bool:
-    """Whether the advice is for fewer workers, because a load has met the API server's capacity."""
+    """Whether the report recommends fewer workers, and a backlog or a burst has met the API server's capacity."""
     recommendation = report.recommendation
     return lowers_workers(report.advice) and recommendation is not None and recommendation.met_capacity is not None
 
 
 def is_going_back(report: Report, settings: Iterable[ChangedSetting]) -> bool:
-    """Whether the advice is to undo a change. A recommendation that stood before it may ask for other values."""
+    """Whether the report recommends undoing a change: each of the changed `settings` is to get its old value again.
+
+    Suppose that a user lowers the concurrency from 4 to 1 while 8 are recommended. The recommendation may then still
+    ask for 8, and the result is False. A changed release is not compared, so a change of only the release gives True.
+    The result is also True for a report that has no recommendation.
+    """
+    if report.recommendation is None:
+        return True
     knobs = dict(report.advice.knobs())
-    undone = (knobs[changed.setting].value == changed.before for changed in settings if changed.setting in knobs)
-    return report.recommendation is None or all(undone)
+    return all(knobs[changed.setting].value == changed.before for changed in settings if changed.setting in knobs)

@@ -1,8 +1,15 @@
-"""What earlier changes of an operator's settings mean for the advice and its forecast.
+"""What earlier changes of an operator's settings mean for the next recommendation and its predictions.
 
-A rollout is the only experiment that the advisor gets. One that did worse sets a ceiling, so that the same advice is
-not given again, until a later rollout of these values does better. The errors of earlier forecasts scale the next one,
-damped so that a single noisy run changes little.
+The advisor changes nothing itself, so a user's rollout is the only experiment that it gets. It learns two things there.
+
+A change that made things worse sets a *ceiling*, so that the same values are not recommended again. Suppose that going
+from 8 to 32 workers did worse. If 16 workers or more are wanted later, the concurrency is held at 8. (Settings act by
+their ratios, so 16 is halfway between 8 and 32.) The ceiling ends when a later rollout of such values does better.
+
+The errors of earlier predictions correct the next one. Suppose that a delay of 0.9 s was predicted, and 3.9 s were
+measured. With 0.1 s added to both for noise, that is four times as long. One noisy run should not count in full, so the
+correction is the geometric mean of the errors and of one extra error of 1. The next predicted delay is thus multiplied
+by the square root of 4 x 1, which is 2.
 """
 
 import math
@@ -12,56 +19,63 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.advice.patches import Target, add_patches
-from advisor.advice.values import (
-    keep_settings,
-    list_numbers,
-    rank_value,
-)
-from advisor.model.advice import (
-    Advice,
-    Direction,
-    KnobAdvice,
-    Patch,
-    Prediction,
-)
+from advisor.advice.values import keep_settings, list_numbers, rank_value
+from advisor.model.advice import Advice, Direction, KnobAdvice, Patch, Prediction
 from advisor.model.formatting import format_change, format_instant
 from advisor.model.inputs.change import RELEASE, ChangedSetting, format_changed
-from advisor.model.results.comparison import ChangePrediction, Comparison, Outcome, PredictionResult
+from advisor.model.results.comparison import (
+    ChangePrediction,
+    Comparison,
+    Outcome,
+    PredictionCheck,
+    PredictionResult,
+)
 from advisor.model.signal import Unit
 
-_MAX_SAMPLES: Final = 5
-"""With so many, the last change weighs a sixth: about the simulator's own error on real runs, which is 15 %."""
+_MAX_CORRECTING_CHANGES: Final = 5
+"""Only the newest five changes with a checked prediction correct the next prediction. With the extra error of 1, each
+of them then weighs a sixth. That is about the simulator's own error on real runs, which is 15%."""
 _MAX_ERROR_FACTOR: Final = 4.0
-"""Limit of one sample's error; larger ones usually come from a different load, not from the model."""
+"""One change counts as at most four times slower, or four times quicker, than predicted. A larger error usually means
+that the load was different, not that the model is wrong."""
 _NOISE_SECONDS: Final = 0.1
-"""Added to both times of a ratio, so that waits near zero give no large errors; people do not notice less."""
+"""This is added to the measured and to the predicted time before they are divided. Otherwise 40 ms instead of 10 ms
+would count as an error of a factor of four, although people do not notice a difference below 0.1 s."""
+_RESOURCE_LIMITS: Final = frozenset({"cpu_cores", "memory_bytes"})
 
 
 class MeasuredChange(NamedTuple):
-    """An earlier change with its Unix time, prediction and effect."""
+    """An earlier change of the operator's settings, with what was predicted for it and what it did."""
 
-    time: float
+    time: float  # Unix time
     settings: Sequence[ChangedSetting]
-    predicted: ChangePrediction | None
-    comparison: Comparison
+    predicted: ChangePrediction | None  # None if nothing was predicted for this change
+    comparison: Comparison  # of the time before the change with the time after it
 
 
 class HarmfulChange(NamedTuple):
-    """The last change, if it did harm; ``is_blamed`` means that the ongoing problem began with it."""
+    """The last change of the operator's settings, if it did harm."""
 
-    time: float
+    time: float  # Unix time at which it took effect
     settings: Sequence[ChangedSetting]
+    # True if the ongoing problem began with this change. False if the change was only measured to do worse than the
+    # settings before it, and requests are still late.
     is_blamed: bool
 
     def list_lowered(self) -> set[str]:
-        """Return the settings that it lowered; none if it can also have done harm by a release or a higher value."""
+        """Return the names of the settings that the change lowered, if only these can have done the harm.
+
+        The result is empty if the change also installed another release, or raised the concurrency, QPS or Burst, since
+        that may have done the harm instead. A higher CPU or memory limit harms nothing. So a change that lowered QPS
+        and raised the CPU limit gives {"qps"}.
+        """
         lowered = {name for name, old, new in list_numbers(self.settings) if rank_value(new) < rank_value(old)}
         others = {changed.setting for changed in self.settings} - lowered
-        return lowered if others <= {"cpu_cores", "memory_bytes"} else set()
+        return lowered if others <= _RESOURCE_LIMITS else set()
 
 
 class Ceiling(NamedTuple):
-    """The highest value to advise for a setting, and the reason."""
+    """The highest value that may be recommended for a setting, and the reason that the user is given for this bound."""
 
     value: float
     reason: str
@@ -70,38 +84,56 @@ class Ceiling(NamedTuple):
 def find_ceilings(
     present: Mapping[str, float], wanted: Mapping[str, float], changes: Sequence[MeasuredChange]
 ) -> dict[str, Ceiling]:
-    """Return the values before each change that did worse, and that the wanted values would repeat."""
+    """Return the ceilings, by setting, that keep the `wanted` values from repeating an earlier change that did worse.
+
+    The values repeat a change if they go at least halfway, by ratio, in every setting of that change. Each of these
+    settings then gets its value from before the change as its ceiling. So if going from 8 to 32 workers did worse,
+    wanting 16 workers gives a ceiling of 8, and wanting 12 gives an empty result.
+
+    `wanted` has only the settings that are to change; the others are taken from `present`. `changes` has the newest
+    first. If the values repeat several changes of the same setting, the oldest change gives its ceiling.
+    """
+    values_after = {**present, **wanted}
     ceilings: dict[str, Ceiling] = {}
-    for change in _list_worse(changes):
-        before = get_old_values(change.settings)
-        if before.keys() & wanted.keys() and _repeats({**present, **wanted}, change):
-            reason = f"{format_changed(change.settings)} did worse here on {format_instant(change.time)[:10]}"
-            ceilings |= {name: Ceiling(rank_value(value), reason) for name, value in before.items()}
+    for change in _list_worse_changes(changes):
+        old_values = get_old_values(change.settings)
+        shares_a_setting = bool(old_values.keys() & wanted.keys())
+        if shares_a_setting and _is_repeated_by(change, values_after):
+            date = format_instant(change.time)[:10]
+            reason = f"{format_changed(change.settings)} did worse here on {date}"
+            ceilings |= {name: Ceiling(rank_value(value), reason) for name, value in old_values.items()}
     return ceilings
 
 
 def get_old_values(settings: Iterable[ChangedSetting]) -> dict[str, float]:
-    """Return the values before a change."""
+    """Return the value of each changed setting before the change, by name. A changed release is left out."""
     return {name: before for name, before, _ in list_numbers(settings)}
 
 
 def get_new_values(settings: Iterable[ChangedSetting]) -> dict[str, float]:
-    """Return the values after a change."""
+    """Return the value of each changed setting after the change, by name. A changed release is left out."""
     return {name: after for name, _, after in list_numbers(settings)}
 
 
 def advise_going_back(
     present: Mapping[str, float], settings: Sequence[ChangedSetting], target: Target, subject: str
 ) -> Advice:
-    """Return the advice that undoes a change and keeps everything else; ``subject`` is as in `add_patches`."""
+    """Return the advice to undo a change, with its patches.
+
+    Each of the changed `settings` goes back to its old value, and all other settings keep their `present` value. If the
+    change installed another release, the first patch says in words to install the old release again. `subject` is the
+    controller whose workers the patches set, for operators with a flag for each controller; "" means all controllers.
+    """
     knobs = {}
     for name, before, after in list_numbers(settings):
         direction = Direction.LOWER if rank_value(before) < rank_value(after) else Direction.RAISE
         knobs[name] = KnobAdvice(direction=direction, current=after, value=before, reason="its value before the change")
     advice = replace(keep_settings(present, "undo the change first, and see what remains"), **knobs)
     advice = add_patches(advice, target, subject)
-    for release in (changed.before for changed in settings if changed.setting == RELEASE):
-        # Another image alone is not enough: roles and arguments differ between releases.
+
+    old_releases = [changed.before for changed in settings if changed.setting == RELEASE]
+    for release in old_releases:
+        # A patch of the image alone would not be enough, because RBAC roles and arguments differ between releases.
         text = f"install release {release} again, with its own chart or manifests\n"
         patch = Patch(
             kind="words", title="with `helm rollback`, or by reverting the commit", text=text, is_preferred=True
@@ -111,65 +143,112 @@ def advise_going_back(
 
 
 def find_factors(predictions: Iterable[Prediction], changes: Sequence[MeasuredChange]) -> dict[str, float]:
-    """Return by quantity the factor by which measured changes correct the predictions, where they do."""
-    factors = {prediction.quantity: _get_factor(prediction, changes) for prediction in predictions}
+    """Return, by predicted quantity, the factor by which the errors of earlier predictions correct the new prediction.
+
+    A factor above 1 means that earlier changes left longer waits than predicted. A quantity whose factor is 1 is left
+    out, so the result is empty if no earlier prediction has been checked.
+    """
+    factors = {prediction.quantity: _calculate_factor(prediction, changes) for prediction in predictions}
     return {quantity: factor for quantity, factor in factors.items() if factor != 1.0}
 
 
-def _list_worse(changes: Sequence[MeasuredChange]) -> Iterator[MeasuredChange]:
-    """Yield the changes that did worse, except those that were repeated later and did better."""
-    for place, change in enumerate(changes):
+def _list_worse_changes(changes: Sequence[MeasuredChange]) -> Iterator[MeasuredChange]:
+    """Yield the changes that did worse, except those that a later change repeated with a better result.
+
+    `changes` has the newest first, and so has the result.
+    """
+    for index, change in enumerate(changes):
         if change.comparison.outcome is not Outcome.WORSE:
             continue
-        later_gains = (later for later in changes[:place] if later.comparison.outcome is Outcome.BETTER)
-        if not any(_repeats(get_new_values(later.settings), change) for later in later_gains):
+        later_gains = (later for later in changes[:index] if later.comparison.outcome is Outcome.BETTER)
+        was_refuted = any(_is_repeated_by(change, get_new_values(later.settings)) for later in later_gains)
+        if not was_refuted:
             yield change
 
 
-def _repeats(values: Mapping[str, float | None], change: MeasuredChange) -> bool:
-    """Whether `values` repeat a change in each of its settings. No values repeat a change of the release."""
+def _is_repeated_by(change: MeasuredChange, values: Mapping[str, float | None]) -> bool:
+    """Whether `values` go at least halfway from the old to the new value in every setting of a change.
+
+    The result is False if `values` lacks one of these settings. It is also False if the change installed another
+    release, since the release may then have caused the change's result.
+    """
     numbers = list(list_numbers(change.settings))
-    if not numbers or len(numbers) < len(change.settings):
+    has_changed_release = len(numbers) < len(change.settings)
+    if not numbers or has_changed_release:
         return False
     return all(_goes_halfway(values.get(name), before, after) for name, before, after in numbers)
 
 
 def _goes_halfway(value: float | None, before: float, after: float) -> bool:
-    """Whether a value lies nearer to the new value of a change than to the old one, or beyond it."""
+    """Whether a value goes at least halfway from a setting's value `before` a change to its value `after` the change.
+
+    Settings act by their ratios, so halfway is the geometric mean: from 8 to 32, it is 16. A value beyond `after` also
+    counts, and None never does. If the client limiter was off on one side, only `after` or a value beyond it counts.
+    """
     if value is None:
         return False
-    old, new, wanted = rank_value(before), rank_value(after), rank_value(value)
-    # Settings act by their ratios, so 16 lies halfway between 8 and 32. With a limiter that is off, no value does.
+    old = rank_value(before)
+    new = rank_value(after)
     halfway = new if math.inf in (old, new) else math.sqrt(old * new)
-    return wanted >= halfway if new > old else wanted <= halfway
+    if new > old:
+        return rank_value(value) >= halfway
+    return rank_value(value) <= halfway
 
 
-def _get_factor(prediction: Prediction, changes: Iterable[MeasuredChange]) -> float:
-    """Return the geometric mean of measured / predicted time. One extra sample of 1 damps single errors."""
-    errors = [error for change in changes if (error := _get_log_error(prediction, change)) is not None][:_MAX_SAMPLES]
-    return round(math.exp(sum(errors) / (len(errors) + 1)), 2)
+def _calculate_factor(prediction: Prediction, changes: Iterable[MeasuredChange]) -> float:
+    """Return the factor that corrects a prediction, to two decimals; 1 if no such prediction was checked before.
+
+    The factor is the geometric mean of the ratios measured / predicted of the newest five changes that have one, and of
+    one extra ratio of 1. The extra ratio damps the error of a single run: one ratio of 4 gives the factor 2.
+    """
+    log_errors = [_calculate_log_error(prediction, change) for change in changes]
+    newest_errors = [error for error in log_errors if error is not None][:_MAX_CORRECTING_CHANGES]
+    return round(math.exp(sum(newest_errors) / (len(newest_errors) + 1)), 2)
 
 
-def _get_log_error(prediction: Prediction, change: MeasuredChange) -> float | None:
-    """Return log(measured / predicted) of a change, before calibration; None if it has no such prediction."""
-    predicted, quantity = change.predicted, prediction.quantity
+def _calculate_log_error(prediction: Prediction, change: MeasuredChange) -> float | None:
+    """Return log(measured / predicted) of an earlier change, for the quantity that `prediction` is about.
+
+    The ratio is kept between 1/4 and 4. The result is None if the quantity is not a time, if the change's prediction of
+    it is missing or was never checked, or if one prediction was simulated and the other came from formulas.
+    """
+    predicted = change.predicted
+    quantity = prediction.quantity
     if predicted is None or prediction.unit != Unit.SECONDS:
         return None
-    is_alike = any((old.quantity, old.simulated) == (quantity, prediction.simulated) for old in predicted.predictions)
-    checked = (check for check in change.comparison.predictions if check.result is not PredictionResult.NOT_CHECKED)
-    check = next((check for check in checked if check.quantity == quantity), None)
-    if not is_alike or check is None or check.measured is None:
+    has_same_method = any(
+        earlier.quantity == quantity and earlier.simulated == prediction.simulated for earlier in predicted.predictions
+    )
+    check = _find_check(change.comparison, quantity)
+    if not has_same_method or check is None or check.measured is None:
         return None
-    raw_seconds = check.then / predicted.calibration.get(quantity, 1.0)
-    ratio = (check.measured + _NOISE_SECONDS) / (raw_seconds + _NOISE_SECONDS)
-    return math.log(min(_MAX_ERROR_FACTOR, max(1.0 / _MAX_ERROR_FACTOR, ratio)))
+    # The published prediction was itself corrected by a factor. The error must be that of the uncorrected model, since
+    # the new factor is applied to an uncorrected prediction too.
+    uncorrected_seconds = check.then / predicted.calibration.get(quantity, 1.0)
+    ratio = (check.measured + _NOISE_SECONDS) / (uncorrected_seconds + _NOISE_SECONDS)
+    bounded_ratio = min(_MAX_ERROR_FACTOR, max(1.0 / _MAX_ERROR_FACTOR, ratio))
+    return math.log(bounded_ratio)
+
+
+def _find_check(comparison: Comparison, quantity: str) -> PredictionCheck | None:
+    """Return how the prediction of a quantity compared with the measurement; None if it could not be checked."""
+    for check in comparison.predictions:
+        if check.result is not PredictionResult.NOT_CHECKED and check.quantity == quantity:
+            return check
+    return None
 
 
 def scale_prediction(prediction: Prediction, factor: float | None) -> Prediction:
-    """Multiply a prediction by a factor. A calculated range keeps its upper end, which means "no gain"."""
+    """Return a prediction that is multiplied by a correcting factor; with None as the factor, the prediction itself.
+
+    A simulated prediction is multiplied together with its whole interval. A prediction from formulas keeps the upper
+    end of its range, because that end stands for "no gain", and its other values cannot pass that end. So with a factor
+    of 2, a calculated 30 s in a range of 30 s to 40 s becomes 40 s.
+    """
     if factor is None:
         return prediction
     high = prediction.high * factor if prediction.simulated else prediction.high
-    then, low = (min(high, value * factor) for value in (prediction.then, prediction.low))
+    then = min(high, prediction.then * factor)
+    low = min(high, prediction.low * factor)
     method = f"{prediction.method}; corrected by measured changes of this operator ({format_change(factor)})"
     return replace(prediction, then=then, low=low, high=high, method=method)

@@ -1,347 +1,473 @@
-"""Patches and values that apply the advice; this program never applies them.
+"""Writes the recommended values as patches that a user can apply. This program never applies them itself.
 
-Arguments are inserted in front, never appended: KubeRay's chart can end the arguments with an empty one, and Go's flag
-parser stops there. A present argument is replaced in its place, since the last one wins. Resources use a strategic
-merge, which works with and without present limits. A JSON patch first tests that the Deployment is unchanged.
+Operators are installed in different ways, so the same values come in several forms. For 8 workers and a CPU limit of
+2 cores on KubeRay 1.7, whose command line is known, the forms are:
+
+    helm-values            reconcileConcurrency: 8, and resources.limits.cpu: 2000m
+    deployment-args        a JSON patch for kubectl that sets --reconcile-concurrency=8
+    deployment-resources   a strategic merge patch for kubectl that sets the CPU limit
+    kustomize              a kustomization with both of these patches
+
+The forms that fit the way in which this operator was installed are marked as *preferred*. Together they set every
+value. A form that would have no effect is left out: flags, for example, if the operator reads a configuration file.
+
+An operator other than KubeRay has a *profile*, which says by which flag, chart value, configuration field or
+environment variable each setting is changed. `deployment_patches.py` writes the last three forms above for both.
 """
 
-import json
-import re
-import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from advisor.advice.deployment_patches import Deployment, list_flag_operations, make_deployment_patches
 from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES, has_feature_gates_first
-from advisor.knowledge.command_line import (
-    effective_flags,
-    find_flag,
-    flag_values,
-    is_started_indirectly,
-    without_program,
-)
+from advisor.knowledge.command_line import effective_flags, find_flag, flag_values, without_program
 from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS
-from advisor.knowledge.profile import Profile
+from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
 from advisor.model.advice import Advice, Patch
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Installer, Placement
 from advisor.model.inputs.settings import Settings
 
-_MEBIBYTE = 1024.0**2
-_WORDS = {"concurrency": "reconcile workers", "qps": "QPS", "burst": "Burst"}
-_PLAIN_NAME = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][a-z0-9.-]*")
-_KEEP_SIDECAR = (
+_MEBIBYTE: Final = 1024.0**2
+_SETTING_TITLES: Final = {"concurrency": "reconcile workers", "qps": "QPS", "burst": "Burst"}
+"""The settings that a profile can describe, with the names that a patch in words uses for them."""
+_KEEP_SIDECAR_COMMENT: Final = (
     "# helm upgrade removes the injected sidecar, also with --reuse-values. To keep it, pass again:\n"
     "# --post-renderer kuberay-advisor-inject --post-renderer-args=--image=IMAGE (docs/install.md#inject-the-sidecar)\n"
 )
-"""Helm stores a release's values, but not its post-renderer. As a comment, this stays with the values in every form."""
+"""A warning that is appended to the Helm values if the watcher was injected into the operator's Pod. Helm stores a
+release's values, but not its post-renderer, so a plain `helm upgrade` would remove the watcher. The warning is a YAML
+comment, so that it stays with the values wherever they are shown or copied."""
 
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """The operator that advice is for, as it runs now; ``args`` is its command line, empty if unknown."""
+    """The operator that a recommendation is for, as it runs now."""
 
     settings: Settings
-    profile: Profile
-    args: tuple[str, ...] = ()
-    placement: Placement = UNKNOWN_PLACEMENT
+    profile: Profile  # which kind of operator it is, and how its settings are changed
+    args: tuple[str, ...] = ()  # its command line; empty if unknown
+    placement: Placement = UNKNOWN_PLACEMENT  # its namespace, Deployment and installer, as far as they are known
 
 
-@dataclass(frozen=True, slots=True)
-class _Deployment:
-    """The Deployment to patch: its command line, if known, and the place of each present flag in it.
+class _ProfileSetting(NamedTuple):
+    """The new concurrency, QPS or Burst of an operator, with the ways to set it that the operator's profile knows."""
 
-    A place is the index of the flag among the words after the program, and whether the value is in the same word.
-    """
-
-    placement: Placement
     name: str
-    container: str
-    command_line: tuple[str, ...]
-    places: Mapping[str, tuple[int, bool]]
-
-    def can_patch(self, flags: Sequence[tuple[str, str]]) -> bool:
-        """Whether it is known where the flags go; a shell would take a new first argument for its script."""
-        if is_started_indirectly(self.command_line):
-            return all(flag in self.places for flag, _ in flags)
-        return bool(without_program(self.command_line) or self.placement.command_length)
+    ways: Knob
+    value: str
 
 
 def add_patches(advice: Advice, target: Target, subject: str = "") -> Advice:
-    """Return the advice with the patches that apply it; ``subject`` is as in `profile_patches`."""
+    """Return the advice with the patches that set its new values in `target`; with no patches if no value changes.
+
+    If the advice includes an upgrade of KubeRay, the only patch has the Helm values for the newer chart. `subject`
+    matters only for other operators that have a flag for each controller: it is the controller that gets the new
+    concurrency, and "" means all controllers.
+    """
     if advice.upgrade is not None:
-        return replace(advice, patches=render_upgrade_patches(advice, target.placement))
-    if target.profile.is_kuberay:
-        return replace(advice, patches=render_patches(advice, target.settings.version, target.args, target.placement))
-    return replace(advice, patches=profile_patches(advice, target.profile, target.args, subject, target.placement))
+        patches = _render_upgrade_patches(advice, target.placement)
+    elif target.profile.is_kuberay:
+        patches = render_patches(advice, target.settings.version, target.args, target.placement)
+    else:
+        patches = profile_patches(advice, target.profile, target.args, subject, target.placement)
+    return replace(advice, patches=patches)
 
 
 def render_patches(
     advice: Advice, version_text: str | None, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT
 ) -> tuple[Patch, ...]:
-    """Return KubeRay patches for every advised value; ``args`` is empty if unknown."""
-    changes = _advised_changes(advice)
-    if not changes:
+    """Return the patches that set the advice's new values in a KubeRay operator; empty if no setting gets a new value.
+
+    `version_text` is the operator's release, such as "1.6.1" or "1.7+". If it is unknown, the patches are written for
+    the newest release, and their titles say what older releases lack. `args` is the operator's command line, or empty
+    if that is unknown.
+    """
+    new_values = _get_new_values(advice)
+    if not new_values:
         return ()
     version = lookup_or_oldest(version_text)
     if version is None:
-        chart = _name_charts(changes, args)
+        chart = _name_charts_for_unknown_release(new_values, args)
+    elif version_text == f"{version.series}+":
+        chart = f"{version.series} or newer"
     else:
-        chart = f"{version.series} or newer" if version_text == f"{version.series}+" else version.series
-    patches = _kuberay_patches(changes, version or latest(), chart, args, placement)
-    return _mark_preferred([_with_caveat(patch, changes, version) for patch in patches], placement.installer)
+        chart = version.series
+    patches = _make_kuberay_patches(new_values, version or latest(), chart, args, placement)
+    return _mark_preferred([_add_caveat(patch, new_values, version) for patch in patches], placement.installer)
 
 
 def _mark_preferred(patches: Sequence[Patch], installer: Installer | None) -> tuple[Patch, ...]:
-    """Mark the patches that together set every value; the chart's values are marked already if they do that alone.
+    """Mark the patches that the user should apply: those that fit the installer, and together set every value.
 
-    An unknown installer is taken for Helm, the usual one.
+    With Helm, these are the Helm values alone if they can set every value; they are marked already then. An unknown
+    installer is taken for Helm, the usual one. With kustomize, the kustomization is marked. In all other cases the
+    kubectl patches are marked. Any further form, such as fields of a configuration file, is marked along with the
+    kustomization or the kubectl patches.
     """
-    if installer in (None, "helm") and any(patch.is_preferred for patch in patches):
+    do_helm_values_suffice = any(patch.is_preferred for patch in patches)
+    if installer in (None, "helm") and do_helm_values_suffice:
         return tuple(patches)
-    others = ("deployment-args", "deployment-resources") if installer == "kustomize" else ("kustomize",)
-    return tuple(replace(patch, is_preferred=patch.kind not in ("helm-values", *others)) for patch in patches)
+    if installer == "kustomize":
+        unfitting_kinds = {"helm-values", "deployment-args", "deployment-resources"}
+    else:
+        unfitting_kinds = {"helm-values", "kustomize"}
+    return tuple(replace(patch, is_preferred=patch.kind not in unfitting_kinds) for patch in patches)
 
 
-def _with_caveat(patch: Patch, changes: Mapping[str, float], version: KubeRayVersion | None) -> Patch:
-    """Say in the title of a patch with flags what the release or its chart lacks."""
-    title = patch.title
+def _add_caveat(patch: Patch, new_values: Mapping[str, float], version: KubeRayVersion | None) -> Patch:
+    """Add a warning to the title of a plain list of arguments or of a kustomization, if its flags may cause trouble.
+
+    If the release is unknown (`version` is None) and QPS or Burst changes, the warning says that old releases do not
+    start with these flags. If the concurrency changes and the release's chart has no value for it, the warning says
+    that Helm needs a post-renderer. Any other patch is returned unchanged.
+    """
     if patch.kind not in ("arguments", "kustomize"):
         return patch
-    if version is None and changes.keys() & {"qps", "burst"}:
-        title += f"; KubeRay before {FIRST_CHART_WITH_VALUES.series} does not start with --qps or --burst"
-    elif version is not None and not version.helm_value_paths and "concurrency" in changes:
+    title = patch.title
+    if version is None:
+        if "qps" in new_values or "burst" in new_values:
+            title += f"; KubeRay before {FIRST_CHART_WITH_VALUES.series} does not start with --qps or --burst"
+    elif not version.helm_value_paths and "concurrency" in new_values:
         title += f"; chart {version.series} has no value for the flag, so a Helm release needs a post-renderer"
     return replace(patch, title=title)
 
 
-def _name_charts(changes: Mapping[str, float], args: tuple[str, ...]) -> str:
-    """Name the charts that read the values, for an operator of an unknown release."""
-    if not changes.keys() & FLAGS.keys():
+def _name_charts_for_unknown_release(new_values: Mapping[str, float], args: tuple[str, ...]) -> str:
+    """Say which releases of KubeRay's chart read the Helm values, as the end of the patch's title.
+
+    Every chart reads resource limits, so with only these the result is "of any release". The concurrency, QPS and Burst
+    need chart 1.5 or newer, or 1.6 or newer if the operator is started with a configuration file.
+    """
+    changes_a_flag = any(name in FLAGS for name in new_values)
+    if not changes_a_flag:
         return "of any release"
-    first = FIRST_CHART_WITH_VALUES
-    if "config" in flag_values(without_program(args)):
-        first = next(version for version in VERSIONS if version.configuration_file_carries_settings)
-    return f"{first.series} or newer; older charts ignore all but resources"
+    first_chart = FIRST_CHART_WITH_VALUES
+    if _has_configuration_file(args):
+        first_chart = next(version for version in VERSIONS if version.configuration_file_carries_settings)
+    return f"{first_chart.series} or newer; older charts ignore all but resources"
 
 
-def render_upgrade_patches(advice: Advice, placement: Placement = UNKNOWN_PLACEMENT) -> tuple[Patch, ...]:
-    """Return the chart's values for after the upgrade; the present arguments say nothing about those of then."""
+def _has_configuration_file(command_line: tuple[str, ...]) -> bool:
+    """Whether KubeRay is started with `--config`. It then reads its settings from that file, and not from flags."""
+    return "config" in flag_values(without_program(command_line))
+
+
+def _render_upgrade_patches(advice: Advice, placement: Placement) -> tuple[Patch, ...]:
+    """Return the Helm values to use together with a recommended upgrade of KubeRay, as the only patch.
+
+    There are no patches of the Deployment, because its present arguments say nothing about those after the upgrade. The
+    Helm values are not marked as preferred. The result is empty if there is no value to set.
+    """
     chart = f"{FIRST_CHART_WITH_VALUES.series} or newer, with the upgrade"
-    changes = _advised_changes(advice.after_upgrade())
-    patches = _kuberay_patches(changes, FIRST_CHART_WITH_VALUES, chart, (), placement)
-    return tuple(replace(patch, is_preferred=False) for patch in patches if patch.kind == "helm-values")
+    new_values = _get_new_values(advice.after_upgrade())
+    helm_patch = _make_kuberay_helm_patch(new_values, FIRST_CHART_WITH_VALUES, chart, (), placement)
+    if helm_patch is None:
+        return ()
+    return (replace(helm_patch, is_preferred=False),)
 
 
 def format_helm_values(values: Mapping[str, str]) -> str:
-    """Return YAML for values by chart path, such as ``a.b``."""
-    return "".join(f"{line}\n" for line in _nested_values(values))
+    """Return nested YAML for values that are given by their path in a chart, such as {"kubeClient.qps": "20.0"}."""
+    return "".join(f"{line}\n" for line in _list_yaml_lines(values))
 
 
-def _advised_changes(advice: Advice) -> dict[str, float]:
-    """Return the values to set, by setting."""
+def _get_new_values(advice: Advice) -> dict[str, float]:
+    """Return the value of each setting that gets a new one, by the setting's name."""
     return {name: knob.value for name, knob in advice.knobs() if knob.moves and knob.value is not None}
 
 
 def format_advised_values(advice: Advice) -> dict[str, str]:
-    """Return the values to set as a manifest has them, by setting."""
-    changes = _advised_changes(advice).items()
-    return {name: _plain(value) if name in FLAGS else _limits({name: value})[0][1] for name, value in changes}
+    """Return the new values of an advice as a manifest spells them, such as {"concurrency": "8", "cpu_cores": "500m"}.
+
+    Settings that keep their value, or for which no value can be given, are left out.
+    """
+    formatted = {}
+    for name, value in _get_new_values(advice).items():
+        if name in FLAGS:
+            formatted[name] = _format_number(value)
+        else:
+            _resource, quantity = _list_limits({name: value})[0]
+            formatted[name] = quantity
+    return formatted
 
 
-def _kuberay_patches(
-    changes: dict[str, float], version: KubeRayVersion, chart: str, command_line: tuple[str, ...], placement: Placement
+def _make_kuberay_patches(
+    new_values: Mapping[str, float],
+    version: KubeRayVersion,
+    chart: str,
+    command_line: tuple[str, ...],
+    placement: Placement,
 ) -> Iterator[Patch]:
-    args = without_program(command_line)
-    settings = [(name, value) for name, value in changes.items() if name in FLAGS]
-    limits = _limits(changes)
-    configured = "config" in flag_values(args)
-    paths = dict(version.helm_value_paths)
-    is_hidden = args[:1] == ("",) and has_feature_gates_first(version)
-    if is_hidden or (configured and not version.configuration_file_carries_settings):
-        paths = {}
-    lines = _nested_values(
-        {paths[name]: f"{value:.1f}" if name == "qps" else _plain(value) for name, value in settings if name in paths}
-    )
-    if limits:
-        lines += ["resources:", "  limits:", *(f"    {name}: {text}" for name, text in limits)]
-    if lines:
-        text = "".join(f"{line}\n" for line in lines) + (_KEEP_SIDECAR if placement.has_sidecar else "")
-        title, is_whole = f"values for the kuberay-operator chart {chart}", all(name in paths for name, _ in settings)
-        yield Patch(kind="helm-values", title=title, text=text, is_preferred=is_whole)
-    if settings and configured:
+    """Yield every form in which the new values can be set in a KubeRay operator of this release.
+
+    The Helm values come first; `chart` names the chart's releases in their title. The concurrency, QPS and Burst then
+    come as fields of the configuration file if the operator has such a file, and otherwise as flags. The flags are a
+    patch of the Deployment if it is known where they go, and otherwise a plain list for the user to insert. Resource
+    limits always get a patch of the Deployment.
+    """
+    helm_patch = _make_kuberay_helm_patch(new_values, version, chart, command_line, placement)
+    if helm_patch is not None:
+        yield helm_patch
+
+    settings = {name: _format_number(value) for name, value in new_values.items() if name in FLAGS}
+    flags = []
+    if settings and _has_configuration_file(command_line):
         yield Patch(
             kind="configuration",
             title="fields of the operator's Configuration file; flags are ignored while it is used",
-            text="".join(f"{CONFIGURATION_FIELDS[name]}: {_plain(value)}\n" for name, value in settings),
+            text="".join(f"{CONFIGURATION_FIELDS[name]}: {value}\n" for name, value in settings.items()),
         )
-        settings = []
-    # An operator does not start with a flag that it lacks.
-    flags = [(FLAGS[name], _plain(value)) for name, value in settings if name == "concurrency" or version.has_qps_flags]
+    else:
+        for name, value in settings.items():
+            # An operator does not start with a flag that it lacks, and old releases lack --qps and --burst.
+            if name == "concurrency" or version.has_qps_flags:
+                flags.append((FLAGS[name], value))
+
     deployment = _describe_kuberay_deployment(command_line, placement)
     if flags and not deployment.can_patch(flags):
-        known = f"it is started through {command_line[0]}" if args else "the present ones are not known"
-        yield _arguments(flags, f"arguments of the operator; {known}: replace them, or insert these in front")
-        flags = []
-    yield from _deployment_patches(deployment, flags, limits)
-
-
-def _describe_kuberay_deployment(command_line: tuple[str, ...], placement: Placement) -> _Deployment:
-    places = {f"--{name}": (index, joined) for index, name, joined in effective_flags(without_program(command_line))}
-    names = (placement.deployment or CONTAINER_NAME, placement.container or CONTAINER_NAME)
-    return _Deployment(placement, *names, command_line, places)
-
-
-def profile_patches(
-    advice: Advice, profile: Profile, args: tuple[str, ...], subject: str, placement: Placement = UNKNOWN_PLACEMENT
-) -> tuple[Patch, ...]:
-    """Return patches of any operator; ``subject`` is the controller that gets other workers, "" for all."""
-    patches = _profile_patches(_advised_changes(advice), profile, args, subject, placement)
-    return _mark_preferred(list(patches), placement.installer)
-
-
-def _profile_patches(
-    changes: dict[str, float], profile: Profile, args: tuple[str, ...], subject: str, placement: Placement
-) -> Iterator[Patch]:
-    """Yield patches for every known way to set a value, then text for the rest."""
-    settings = [(name, profile.knob(name), _plain(changes[name])) for name in _WORDS if name in changes]
-    limits, title = _limits(changes), profile.title
-    values = {knob.helm_value: value for _, knob, value in settings if knob.helm_value}
-    if values:
-        text, is_whole = format_helm_values(values), len(values) == len(changes)
-        yield Patch(kind="helm-values", title=f"values for the chart of {title}", text=text, is_preferred=is_whole)
-    flags = [(flag, value) for _, knob, value in settings if (flag := knob.flag_for(subject)) is not None]
-    deployment = None
-    deployment_name, container = placement.deployment or profile.deployment, placement.container or profile.container
-    if deployment_name and container:
-        places = {flag: place for flag, _ in flags if (place := find_flag(without_program(args), flag.lstrip("-")))}
-        deployment = _Deployment(placement, deployment_name, container, args, places)
-    if flags and not (deployment and deployment.can_patch(flags)):
-        known = "replace the present ones" if without_program(args) else "the present ones are not known: replace them"
-        yield _arguments(flags, f"arguments of {title}; {known}")
-        flags = []
-    if deployment is not None:
-        yield from _deployment_patches(deployment, flags, limits)
-    fields = [f"{knob.field}: {value}\n" for _, knob, value in settings if knob.field and not knob.flag_for(subject)]
-    if fields:
-        yield Patch(kind="configuration", title=f"fields of {title}'s configuration file", text="".join(fields))
-    variables = [f"{knob.variable}={value}\n" for _, knob, value in settings if knob.variable]
-    if variables:
-        yield Patch(kind="environment", title=f"environment variables of {title}", text="".join(variables))
-    words = [
-        f"{_WORDS[name]}{f' of {subject}' if name == 'concurrency' and subject else ''}: {value}"
-        f"{f' ({knob.words})' if knob.words else ''}\n"
-        for name, knob, value in settings
-        if not (knob.flag_for(subject) or knob.helm_value or knob.field or knob.variable)
-    ]
-    if deployment is None:
-        words += [f"{name} limit of its container: {text}\n" for name, text in limits]
-    if words:
-        yield Patch(kind="words", title="settings without a known flag or chart value", text="".join(words))
-
-
-def _plain(value: float) -> str:
-    """Format a figure for flags and files."""
-    return f"{value:.0f}" if value == int(value) else f"{value:g}"
-
-
-def _nested_values(values: Mapping[str, str]) -> list[str]:
-    """Return YAML lines for values by chart path, such as ``a.b``."""
-    lines, below = [], dict[str, dict[str, str]]()
-    for path, text in values.items():
-        head, dot, rest = path.partition(".")
-        if dot:
-            below.setdefault(head, {})[rest] = text
+        if without_program(command_line):
+            obstacle = f"it is started through {command_line[0]}"
         else:
-            lines.append(f"{head}: {text}")
-    for head, inner in below.items():
-        lines += [f"{head}:", *(f"  {line}" for line in _nested_values(inner))]
-    return lines
+            obstacle = "the present ones are not known"
+        title = f"arguments of the operator; {obstacle}: replace them, or insert these in front"
+        yield _make_argument_list(flags, title)
+        flags = []
+    yield from make_deployment_patches(deployment, flags, _list_limits(new_values))
 
 
-def _limits(changes: dict[str, float]) -> list[tuple[str, str]]:
-    """Return the changed container limits as Kubernetes quantities."""
-    limits = []
-    if "cpu_cores" in changes:
-        limits.append(("cpu", f"{changes['cpu_cores'] * 1000:.0f}m"))
-    if "memory_bytes" in changes:
-        limits.append(("memory", f"{changes['memory_bytes'] / _MEBIBYTE:.0f}Mi"))
-    return limits
+def _make_kuberay_helm_patch(
+    new_values: Mapping[str, float],
+    version: KubeRayVersion,
+    chart: str,
+    command_line: tuple[str, ...],
+    placement: Placement,
+) -> Patch | None:
+    """Return the values for KubeRay's chart; None if the chart of this release can set none of the new values.
+
+    The patch is marked as preferred if it sets all new values. It is not if, for example, it has the CPU limit but the
+    chart has no value for the concurrency.
+    """
+    settings = {name: value for name, value in new_values.items() if name in FLAGS}
+    paths = _find_helm_paths(version, command_line)
+    values_by_path = {}
+    for name, value in settings.items():
+        if name in paths:
+            values_by_path[paths[name]] = f"{value:.1f}" if name == "qps" else _format_number(value)
+    lines = _list_yaml_lines(values_by_path)
+    if limits := _list_limits(new_values):
+        lines += ["resources:", "  limits:", *(f"    {resource}: {quantity}" for resource, quantity in limits)]
+    if not lines:
+        return None
+
+    text = "".join(f"{line}\n" for line in lines)
+    if placement.has_sidecar:
+        text += _KEEP_SIDECAR_COMMENT
+    return Patch(
+        kind="helm-values",
+        title=f"values for the kuberay-operator chart {chart}",
+        text=text,
+        is_preferred=all(name in paths for name in settings),
+    )
 
 
-def _arguments(flags: list[tuple[str, str]], title: str) -> Patch:
-    return Patch(kind="arguments", title=title, text="".join(f"{flag}={value}\n" for flag, value in flags))
+def _find_helm_paths(version: KubeRayVersion, command_line: tuple[str, ...]) -> dict[str, str]:
+    """Return the path of each setting in the values of KubeRay's chart, such as {"qps": "kubeClient.qps", ...}.
+
+    The result is empty if these values would have no effect on this operator, which happens in three cases:
+
+    - The chart is too old to have them.
+    - The chart passes the feature gates first, and they are empty. Go's flag parser stops at that empty argument.
+    - The operator reads a configuration file, and the chart of this release does not write the settings into that file.
+    """
+    begins_with_empty_argument = without_program(command_line)[:1] == ("",)
+    if begins_with_empty_argument and has_feature_gates_first(version):
+        return {}
+    if _has_configuration_file(command_line) and not version.configuration_file_carries_settings:
+        return {}
+    return dict(version.helm_value_paths)
 
 
-def _deployment_patches(
-    deployment: _Deployment, flags: list[tuple[str, str]], limits: list[tuple[str, str]]
-) -> Iterator[Patch]:
-    """Yield patches of arguments and limits, and a kustomization with both."""
-    words = ("--namespace", deployment.placement.namespace or "NAMESPACE", "patch", "deployment", deployment.name)
-    command = f"{deployment.placement.kubectl} {shlex.join(words)}"
-    yaml_name, yaml_container = _quote_for_yaml(deployment.name), _quote_for_yaml(deployment.container)
-    patches = []
-    if flags:
-        operations = list(_argument_operations(deployment, flags))
-        lines = ",\n".join(f"  {json.dumps(operation)}" for operation in operations)
-        inline = f"{command} --type=json --patch {shlex.quote(json.dumps(operations, separators=(',', ':')))}"
-        title = f"{command} --type=json --patch-file FILE"
-        patches.append(Patch(kind="deployment-args", title=title, text=f"[\n{lines}\n]\n", command=inline))
-    if limits:
-        text = (
-            f"apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: {yaml_name}\n"
-            f"spec:\n  template:\n    spec:\n      containers:\n"
-            f"        - name: {yaml_container}\n          resources:\n            limits:\n"
-        ) + "".join(f"              {name}: {quantity}\n" for name, quantity in limits)
-        title = f"{command} --type=strategic --patch-file FILE"
-        container = {"name": deployment.container, "resources": {"limits": dict(limits)}}
-        merged = json.dumps({"spec": {"template": {"spec": {"containers": [container]}}}}, separators=(",", ":"))
-        inline = f"{command} --type=strategic --patch {shlex.quote(merged)}"
-        patches.append(Patch(kind="deployment-resources", title=title, text=text, command=inline))
-    yield from patches
-    if patches:
-        text = "patches:\n"
-        for patch in patches:
-            body = "".join(f"      {line}\n" for line in patch.text.splitlines())
-            text += f"  - target:\n      kind: Deployment\n      name: {yaml_name}\n    patch: |-\n{body}"
-        yield Patch(kind="kustomize", title="kustomization.yaml", text=text)
-
-
-def _quote_for_yaml(name: str) -> str:
-    """Return a name that YAML reads as this text, not as a number or a truth value."""
-    return name if _PLAIN_NAME.fullmatch(name) else json.dumps(name)
+def _describe_kuberay_deployment(command_line: tuple[str, ...], placement: Placement) -> Deployment:
+    """Return KubeRay's Deployment. If its name or its container's name is unknown, "kuberay-operator" is assumed."""
+    flag_places = {
+        f"--{name}": (index, has_value_in_same_word)
+        for index, name, has_value_in_same_word in effective_flags(without_program(command_line))
+    }
+    return Deployment(
+        placement=placement,
+        name=placement.deployment or CONTAINER_NAME,
+        container=placement.container or CONTAINER_NAME,
+        command_line=command_line,
+        flag_places=flag_places,
+    )
 
 
 def list_argument_operations(
     flags: list[tuple[str, str]], command_line: tuple[str, ...], placement: Placement
 ) -> list[dict[str, str]]:
-    """Return the JSON patch that sets KubeRay's flags; without a command line, it inserts them into ``args``."""
-    return list(_argument_operations(_describe_kuberay_deployment(command_line, placement), flags))
+    """Return the operations of a JSON patch that sets flags, such as ("--qps", "20"), in KubeRay's Deployment.
+
+    A flag that `command_line` has already is replaced, and any other flag is inserted in front of the arguments. With
+    an empty `command_line`, all flags are inserted at the front of the container's `args`.
+    """
+    return list(list_flag_operations(_describe_kuberay_deployment(command_line, placement), flags))
 
 
-def _argument_operations(deployment: _Deployment, flags: list[tuple[str, str]]) -> Iterator[dict[str, str]]:
-    """Yield tests, replacements, then insertions, which change the later indexes."""
-    words, placement = deployment.command_line, deployment.placement
-    container = f"/spec/template/spec/containers/{placement.container_index}"
-    first = len(words) - len(without_program(words))
-    in_command = first if placement.command_length is None else placement.command_length
+def profile_patches(
+    advice: Advice, profile: Profile, args: tuple[str, ...], subject: str, placement: Placement = UNKNOWN_PLACEMENT
+) -> tuple[Patch, ...]:
+    """Return the patches that set the advice's new values in any operator, in the ways that its profile knows.
 
-    def locate(index: int) -> str:
-        return f"{container}/command/{index}" if index < in_command else f"{container}/args/{index - in_command}"
+    `args` is the operator's command line, or empty if that is unknown. Some operators have a concurrency flag for each
+    controller: `subject` is the controller that gets the new concurrency, and "" means all controllers. The result is
+    empty if no setting gets a new value.
+    """
+    patches = _make_profile_patches(_get_new_values(advice), profile, args, subject, placement)
+    return _mark_preferred(list(patches), placement.installer)
 
-    yield {"op": "test", "path": f"{container}/name", "value": deployment.container}
-    insertions = []
-    for flag, value in flags:
-        if flag not in deployment.places:
-            insertions.append(f"{flag}={value}")
-            continue
-        index, joined = deployment.places[flag]
-        where = first + (index if joined else index + 1)
-        written = words[first + index].partition("=")[0]
-        yield {"op": "test", "path": locate(where), "value": words[where]}
-        yield {"op": "replace", "path": locate(where), "value": f"{written}={value}" if joined else value}
-    # The API server stores no empty list, and nothing can be added to a missing one.
-    front = f"{container}/command/{first}" if len(words) == in_command > 0 else locate(first)
-    for argument in reversed(insertions):
-        yield {"op": "add", "path": front, "value": argument}
+
+def _make_profile_patches(
+    new_values: Mapping[str, float], profile: Profile, args: tuple[str, ...], subject: str, placement: Placement
+) -> Iterator[Patch]:
+    """Yield a patch for each way in which the profile can set the new values, and last one in words for the rest.
+
+    The order is: Helm values, flags and resource limits, fields of the configuration file, environment variables.
+    """
+    settings = [
+        _ProfileSetting(name, profile.knob(name), _format_number(new_values[name]))
+        for name in _SETTING_TITLES
+        if name in new_values
+    ]
+    limits = _list_limits(new_values)
+
+    helm_values = {setting.ways.helm_value: setting.value for setting in settings if setting.ways.helm_value}
+    if helm_values:
+        yield Patch(
+            kind="helm-values",
+            title=f"values for the chart of {profile.title}",
+            text=format_helm_values(helm_values),
+            is_preferred=len(helm_values) == len(new_values),
+        )
+
+    flags = _list_profile_flags(settings, subject)
+    deployment = _describe_profile_deployment(profile, args, flags, placement)
+    if flags and (deployment is None or not deployment.can_patch(flags)):
+        hint = "replace the present ones" if without_program(args) else "the present ones are not known: replace them"
+        yield _make_argument_list(flags, f"arguments of {profile.title}; {hint}")
+        flags = []
+    if deployment is not None:
+        yield from make_deployment_patches(deployment, flags, limits)
+
+    yield from _make_field_and_variable_patches(settings, profile, subject)
+
+    lines = [_describe_in_words(setting, subject) for setting in settings if not _has_known_way(setting, subject)]
+    if deployment is None:
+        lines += [f"{resource} limit of its container: {quantity}\n" for resource, quantity in limits]
+    if lines:
+        yield Patch(kind="words", title="settings without a known flag or chart value", text="".join(lines))
+
+
+def _list_profile_flags(settings: Sequence[_ProfileSetting], subject: str) -> list[tuple[str, str]]:
+    """Return the flag and the value of each setting that has a flag, for the controller `subject` or for all."""
+    flags = []
+    for setting in settings:
+        flag = setting.ways.flag_for(subject)
+        if flag is not None:
+            flags.append((flag, setting.value))
+    return flags
+
+
+def _describe_profile_deployment(
+    profile: Profile, args: tuple[str, ...], flags: Sequence[tuple[str, str]], placement: Placement
+) -> Deployment | None:
+    """Return an operator's Deployment, with the place of each of the `flags` that its command line has already.
+
+    The names of the Deployment and its container come from the cluster if they were seen there, and otherwise from the
+    profile. The result is None if one of the two names is in neither.
+    """
+    name = placement.deployment or profile.deployment
+    container = placement.container or profile.container
+    if not name or not container:
+        return None
+    flag_places = {}
+    for flag, _ in flags:
+        place = find_flag(without_program(args), flag.lstrip("-"))
+        if place is not None:
+            flag_places[flag] = place
+    return Deployment(placement=placement, name=name, container=container, command_line=args, flag_places=flag_places)
+
+
+def _make_field_and_variable_patches(
+    settings: Sequence[_ProfileSetting], profile: Profile, subject: str
+) -> Iterator[Patch]:
+    """Yield a patch with fields of the configuration file, and one with environment variables; neither if it is empty.
+
+    A setting that also has a flag is left out of the fields, but not out of the variables.
+    """
+    without_flag = [setting for setting in settings if not setting.ways.flag_for(subject)]
+    fields = [f"{setting.ways.field}: {setting.value}\n" for setting in without_flag if setting.ways.field]
+    if fields:
+        yield Patch(kind="configuration", title=f"fields of {profile.title}'s configuration file", text="".join(fields))
+    variables = [f"{setting.ways.variable}={setting.value}\n" for setting in settings if setting.ways.variable]
+    if variables:
+        yield Patch(kind="environment", title=f"environment variables of {profile.title}", text="".join(variables))
+
+
+def _has_known_way(setting: _ProfileSetting, subject: str) -> bool:
+    """Whether the profile has a flag, a chart value, a configuration field or an environment variable for a setting."""
+    ways = setting.ways
+    return bool(ways.flag_for(subject) or ways.helm_value or ways.field or ways.variable)
+
+
+def _describe_in_words(setting: _ProfileSetting, subject: str) -> str:
+    """Return a line such as "reconcile workers of mycontroller: 8", followed by the profile's remark if it has one."""
+    line = _SETTING_TITLES[setting.name]
+    if setting.name == "concurrency" and subject:
+        line += f" of {subject}"
+    line += f": {setting.value}"
+    if setting.ways.words:
+        line += f" ({setting.ways.words})"
+    return f"{line}\n"
+
+
+def _format_number(value: float) -> str:
+    """Format a value for a flag or a file. A whole number has neither a point nor an exponent: "8", but "0.5"."""
+    return f"{value:.0f}" if value == int(value) else f"{value:g}"
+
+
+def _list_yaml_lines(values: Mapping[str, str]) -> list[str]:
+    """Return the lines of nested YAML for values that are given by their path in a chart.
+
+    {"a.b": "1", "c": "2"} gives ["c: 2", "a:", "  b: 1"]: on each level, the plain values come before the nested ones.
+    """
+    lines = []
+    nested_values: dict[str, dict[str, str]] = {}
+    for path, text in values.items():
+        key, dot, rest_of_path = path.partition(".")
+        if dot:
+            nested_values.setdefault(key, {})[rest_of_path] = text
+        else:
+            lines.append(f"{key}: {text}")
+    for key, inner_values in nested_values.items():
+        lines.append(f"{key}:")
+        lines += [f"  {line}" for line in _list_yaml_lines(inner_values)]
+    return lines
+
+
+def _list_limits(new_values: Mapping[str, float]) -> list[tuple[str, str]]:
+    """Return the CPU and memory limits among the new values as Kubernetes spells them: ("cpu", "500m"), for example."""
+    limits = []
+    if "cpu_cores" in new_values:
+        limits.append(("cpu", f"{new_values['cpu_cores'] * 1000:.0f}m"))
+    if "memory_bytes" in new_values:
+        limits.append(("memory", f"{new_values['memory_bytes'] / _MEBIBYTE:.0f}Mi"))
+    return limits
+
+
+def _make_argument_list(flags: Sequence[tuple[str, str]], title: str) -> Patch:
+    """Return the flags as plain lines such as `--qps=20`, for the user to put in where no patch can do that."""
+    return Patch(kind="arguments", title=title, text="".join(f"{flag}={value}\n" for flag, value in flags))

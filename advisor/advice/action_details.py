@@ -1,0 +1,214 @@
+"""Reads from a report what its action is about. `action.py` decides the action, and uses these answers.
+
+The action is the line `Do` of a report. Suppose that its first finding is a hot object, and that an incident lasts.
+This module then finds the finding's first instruction and command, the way in which that object occupies the workers,
+and whether the recommended settings belong to this incident or to an earlier load.
+
+A report's findings are sorted, and the *first finding* is the one that the report leads with. Each kind of finding has
+a *rule*, which says among other things which setting can fix the finding.
+"""
+
+from typing import Final
+
+from advisor.advice.values import get_present_values
+from advisor.diagnosis.causes import is_scaling_up
+from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.diagnosis.leading import get_leading_incident
+from advisor.model.action import Action, ActionKind, Holding, OtherSettings
+from advisor.model.advice import Direction, HardLoad, RecommendationState, Status
+from advisor.model.finding import Severity
+from advisor.model.incident import Incident
+from advisor.model.phase import PhaseKind
+from advisor.model.reason import KnownBug
+from advisor.model.report import Report
+from advisor.model.steps import is_command, list_steps
+
+_SETTING_OF_RESOURCE: Final = {
+    "concurrency": "concurrency",
+    "limiter": "qps",
+    "cpu": "cpu_cores",
+    "memory": "memory_bytes",
+}
+"""For each value of `Rule.fixed_by`, the name of the setting in `Advice`."""
+_MIN_REPEATED_RECONCILES: Final = 10
+"""A RayCluster that holds a worker by creating Pods is taken to be scaled again and again from this many reconciles on.
+KubeRay creates all Pods of one scale-up in one reconcile, and needs only a few more reconciles for the status."""
+
+
+def get_fixing_setting(report: Report) -> str:
+    """Return the name of the setting that can fix the report's first finding, such as "qps"; "" if no setting can."""
+    resource = rule_for(report.findings[0].code).fixed_by
+    return "" if resource is None else _SETTING_OF_RESOURCE[resource]
+
+
+def get_lasting_incident(report: Report) -> Incident | None:
+    """Return the incident that the report's first finding causes; None if there is no such incident, or it is over."""
+    incident = get_leading_incident(report)
+    if incident is None or incident.until is not None:
+        return None
+    return incident
+
+
+def has_state(report: Report, state: RecommendationState) -> bool:
+    """Whether the report has a recommendation, and the recommendation is in this state."""
+    return report.recommendation is not None and report.recommendation.state is state
+
+
+def list_struck_bugs(report: Report) -> list[KnownBug]:
+    """Return the known bugs of KubeRay that the data shows to have happened, without those that are only a risk."""
+    return [bug for bug in report.known_bugs if not bug.is_only_risk]
+
+
+def find_own_instruction(report: Report) -> tuple[str, str]:
+    """Return the first sentence and the first kubectl command among the instructions of the report's first finding.
+
+    Each of the two is "" if the finding has none. Instructions that only point to the recommended settings, such as
+    "raise concurrency as advised", do not count. If the finding is about objects that are still stuck, the instructions
+    of the report's ongoing reasons (failures that Kubernetes or the operator has stated) count after its own.
+    """
+    first_finding = report.findings[0]
+    instructions = list_steps(first_finding.next_steps)
+    if first_finding.until is None and rule_for(first_finding.code).is_about_stuck_objects:
+        instructions += [reason.next_step for reason in report.reasons if reason.is_ongoing]
+    sentence = next((instruction for instruction in instructions if not is_command(instruction)), "")
+    command = next((instruction for instruction in instructions if is_command(instruction)), "")
+    return sentence, command
+
+
+def has_own_instruction(report: Report) -> bool:
+    """Whether the first finding has a sentence or a command that says more than to apply the recommended settings."""
+    sentence, command = find_own_instruction(report)
+    return bool(sentence or command)
+
+
+def must_explain_setting(report: Report) -> bool:
+    """Whether the action should say why the setting that could fix the first finding gets no other value.
+
+    The result is False if the first finding names no problem, or if no setting can fix it. Otherwise it is True, with
+    two exceptions in which the explanation would mislead:
+
+    - An incident lasts, and its finding is about the CPU limit or QPS, or has no instruction of its own. The reason for
+      keeping the value may come from an earlier load, and would then deny the present cause: "CPU is not the limit"
+      beside "the CPU limit throttles the operator". The result is then True only if no value can be given at all.
+    - The finding is over, and has an instruction of its own, which may be to raise that setting. Why the setting stays
+      now would be no answer to that, so the result is False.
+    """
+    first_finding = report.findings[0]
+    setting = get_fixing_setting(report)
+    if not is_cause(first_finding) or not setting:
+        return False
+    if get_lasting_incident(report) is not None:
+        may_deny_present_cause = setting in ("cpu_cores", "qps") or not has_own_instruction(report)
+        if may_deny_present_cause:
+            return getattr(report.advice, setting).direction is Direction.NO_NUMBER
+    return first_finding.until is None or not has_own_instruction(report)
+
+
+def is_beyond_settings(report: Report) -> bool:
+    """Whether it is known that no setting of the operator helps against the report's first finding.
+
+    That is so for a problem that no setting fixes by its rule, such as failing writes. There are two exceptions. More
+    workers may help behind a slow API server, as long as its capacity has not been measured; only a step can show that.
+    And while the recommendation asks for values that loads need, the result is False whatever the finding.
+    """
+    first_finding = report.findings[0]
+    rule = rule_for(first_finding.code)
+    if not is_cause(first_finding) or rule.fixed_by is not None or rule.has_own_setting:
+        return False
+    recommendation = report.recommendation
+    if recommendation is None:
+        return True
+    may_more_workers_help = rule.is_about_capacity and recommendation.met_capacity is None
+    asks_for_needed_values = bool(recommendation.needed) and report.advice.changes_settings
+    return not may_more_workers_help and not asks_for_needed_values
+
+
+def find_forbidden_setting(report: Report) -> str:
+    """Return the name of a setting that needs a higher value, while a finding forbids the needed values for now.
+
+    That is the case only if the recommendation's state is `HELD`. The result is then the first setting whose needed
+    value is above its present value. Otherwise the result is "".
+    """
+    if report.recommendation is None or not has_state(report, RecommendationState.HELD):
+        return ""
+    needed = report.recommendation.needed
+    for name, present_value in get_present_values(report.advice).items():
+        if name in needed and needed[name] > present_value:
+            return name
+    return ""
+
+
+def find_applied_values(report: Report) -> dict[str, float]:
+    """Return the present values of the settings that were raised since the load that caused the first finding.
+
+    Suppose that the first finding is about a burst that was late with 2 workers last night, and 8 workers run now. The
+    result is {"concurrency": 8}, and there is nothing more to do. The result is empty if the finding is not over, if no
+    kept load has that finding as its cause, if the recommendation still asks for a change, or if a load misses the
+    objective even with the present values.
+    """
+    first_finding = report.findings[0]
+    recommendation = report.recommendation
+    if first_finding.until is None or recommendation is None or recommendation.meets_objective is False:
+        return {}
+    if recommendation.status not in (Status.SUFFICES, Status.UNKNOWN):
+        return {}
+    load = next((load for load in recommendation.loads if load.cause is first_finding.code), None)
+    if load is None:
+        return {}
+    old_values = load.worst.settings
+    present_values = get_present_values(report.advice)
+    return {name: value for name, value in present_values.items() if value > old_values.get(name, value)}
+
+
+def find_earlier_late_load(report: Report) -> HardLoad | None:
+    """Return the hardest kept load that was late, so that a report without a problem can say what its settings are for.
+
+    The result is None if the first finding is a warning or critical, since the settings are then for that finding. It
+    is also None if no kept load was late.
+    """
+    if report.recommendation is None or report.findings[0].severity is not Severity.INFO:
+        return None
+    return next((load for load in report.recommendation.loads if load.worst.is_late), None)
+
+
+def classify_other_settings(action: Action, report: Report) -> OtherSettings | None:
+    """Return what the recommended settings are for, if an incident lasts and its action is something else.
+
+    The user then sees two things to do, and has to know whether the second helps now. The result is `PRESENT_BACKLOG`
+    if the action is to fix something, while requests wait in the queue and the settings were sized for that backlog.
+    Otherwise it is `EARLIER_TIME`: the settings follow from an earlier load.
+
+    The result is None if no incident lasts, if the action already is to change the settings, or if the recommendation
+    asks for no values that a load needs.
+    """
+    recommendation = report.recommendation
+    incident = report.ongoing_incident
+    if recommendation is None or incident is None or action.changes_settings:
+        return None
+    if recommendation.status is not Status.CHANGE or not recommendation.needed:
+        return None
+    do_requests_queue = incident.leading_phase.kind is PhaseKind.QUEUE
+    are_settings_for_backlog = recommendation.is_provisional and report.advice.changes_settings
+    if action.kind is ActionKind.FIX and do_requests_queue and are_settings_for_backlog:
+        return OtherSettings.PRESENT_BACKLOG
+    return OtherSettings.EARLIER_TIME
+
+
+def find_holding(report: Report) -> Holding | None:
+    """Return the way in which a few objects occupy the reconcile workers during an incident, while all others wait.
+
+    The first of these objects decides. If its time goes into creating many Pods, that is one `LARGE_SCALE_UP`, or
+    `REPEATED_SCALE_UPS` if it took ten reconciles or more. Anything else is `SLOW_RECONCILES`. The result is None if no
+    incident lasts, if the incident names no such objects, or if the problem began with a change of settings.
+    """
+    incident = get_lasting_incident(report)
+    if incident is None or not incident.holders or report.change is not None:
+        return None
+    _kind, _, full_name = incident.holders[0].partition(" ")  # as in "RayCluster namespace/name"
+    keys_of_holder = (key for key in report.keys if key.full_name == full_name)
+    scaling_key = next((key for key in keys_of_holder if is_scaling_up(key)), None)
+    if scaling_key is None:
+        return Holding.SLOW_RECONCILES
+    if (scaling_key.hot_reconciles or 0) >= _MIN_REPEATED_RECONCILES:
+        return Holding.REPEATED_SCALE_UPS
+    return Holding.LARGE_SCALE_UP
