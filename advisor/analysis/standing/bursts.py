@@ -1,10 +1,19 @@
-"""What a burst consists of: its kind, category and size."""
+"""Decides whether a time window is a burst, and says what the burst consists of: its kind, category and size.
+
+A burst is a time in which the operator creates or deletes far more objects than usual. Its size is the number of
+creations beyond the usual ones. That number is the same under any settings, so a burst is recognised by it later.
+
+Suppose that the operator usually creates 0.5 objects a second, and creates 900 within 200 s. The usual ones are 100, so
+this is a burst of size 800. If the requests of that time are known, the sort that brought most creations gives the
+kind: 60 new RayJobs make it a burst of 60 RayJobs. From metrics alone, the series that count Ray objects give the kind.
+If they show no rise, it is a burst of Pods whose number is unknown.
+"""
 
 import math
 from collections import Counter
 from collections.abc import Sequence
 from statistics import quantiles
-from typing import Final
+from typing import Final, NamedTuple
 
 from advisor.model.advice import HardLoad, LoadKind, Occurrence
 from advisor.model.incident import Category, Request, RequestKind
@@ -24,14 +33,28 @@ _OBJECT_KINDS: Final = {
     "RayCluster": LoadKind.RAYCLUSTERS,
 }
 _MAX_CREATIONS_PER_OBJECT: Final = 100.0
-"""With more for each new object, a burst is one of Pods."""
+"""New Ray objects explain a burst only if it has at most this many creations for each of them. So 3,000 creations with
+12 new RayJobs are a burst of Pods, such as a scale-up, and not a burst of RayJobs."""
 _MIN_BUNCHED_COUNT: Final = 50
-_BUNCHED_SHARE: Final = 0.2
-"""At an even pace, the middle half of so many requests comes within half of the time, and never within this share."""
+"""It takes at least this many requests to tell from their times whether they arrived together, or at an even pace."""
+_MAX_BUNCHED_SHARE: Final = 0.2
+"""Requests arrived together if the middle half of them came within less than this share of the window. At an even pace,
+the middle half takes about half of the window. With 50 requests or more, chance does not bring that down to a fifth."""
+
+
+class _Content(NamedTuple):
+    """What a burst consists of."""
+
+    kind: LoadKind
+    category: Category
+    object_count: int | None  # the new Ray objects, or the Pods of scale-ups; None if nothing has counted them
 
 
 class Bursts:
-    """The bursts of creations and of deletions in an observation."""
+    """Recognises bursts of creations and of deletions in the samples of one operator.
+
+    `windows` has the times of the bursts of creations that the metrics show, in order of time.
+    """
 
     def __init__(self, observed: Observations) -> None:
         self._observed = observed
@@ -40,48 +63,81 @@ class Bursts:
         self.windows = self.creations.list_bursts()
 
     def describe(self, occurrence: Occurrence, requests: Sequence[Request]) -> HardLoad | None:
-        """Return the load of a time with these requests; None if it is no burst."""
+        """Return the burst that took place in the time of `occurrence`, as a load with that one occurrence.
+
+        `requests` are the requests of that time; there are none if only metrics were seen. A burst of creations is
+        looked for first. A burst of only deletions is returned as a clean-up of Pods. The result is None if the time
+        had neither.
+        """
         window = Window(occurrence.since, occurrence.until)
         if size := self.count_creations(window, requests):
-            kind, category, count = _count_requested(requests) or self._count_new(window, size)
+            content = _find_content_in_requests(requests) or self._find_content_in_metrics(window, size)
         elif size := self._deletions.count_excess(window):
-            kind, category, count = LoadKind.PODS, Category.CLEANUP, None
+            content = _Content(LoadKind.PODS, Category.CLEANUP, None)
         else:
             return None
-        return HardLoad(kind=kind, category=category, size=round(size), object_count=count, occurrences=(occurrence,))
+        return HardLoad(
+            kind=content.kind,
+            category=content.category,
+            size=round(size),
+            object_count=content.object_count,
+            occurrences=(occurrence,),
+        )
 
     def count_creations(self, window: Window, requests: Sequence[Request]) -> float:
-        """Return the creations of a burst; 0 if a time with these requests is none.
+        """Return the size of the burst in a window: its creations beyond the usual ones; 0 if the window is no burst.
 
-        A backlog that fills the data leaves no usual rate to compare with. But its requests came close together.
+        If a backlog fills all of the data, there is no quiet time from which to learn the usual rate. The `requests` of
+        the window can still show a burst: at least 50 arrived, and the middle half of them within less than a fifth of
+        the window. All creations of the window count then.
         """
-        if excess := self.creations.count_excess(window):
-            return excess
-        starts = [
-            request.list_turns(math.inf)[0][0] for request in requests if request.category is not Category.CLEANUP
-        ]
-        if len(starts) < _MIN_BUNCHED_COUNT:
+        if excess_count := self.creations.count_excess(window):
+            return excess_count
+        arrival_times = [_get_arrival_time(request) for request in requests if request.category is not Category.CLEANUP]
+        if len(arrival_times) < _MIN_BUNCHED_COUNT:
             return 0.0
-        first, _, third = quantiles(starts, n=4)
-        return self.creations.count(window) if third - first < _BUNCHED_SHARE * window.seconds else 0.0
+        first_quartile, _, third_quartile = quantiles(arrival_times, n=4)
+        have_arrived_together = third_quartile - first_quartile < _MAX_BUNCHED_SHARE * window.seconds
+        return self.creations.count(window) if have_arrived_together else 0.0
 
-    def _count_new(self, window: Window, creations: float) -> tuple[LoadKind, Category, int | None]:
-        """Return the kind of object that a burst brought, and their number, by the series that count objects."""
-        counts = self._observed.count_new_objects(window)
-        # Each RayJob and RayService brings a RayCluster.
-        counts["RayCluster"] -= counts["RayJob"] + counts["RayService"]
-        name = max(counts, key=counts.__getitem__)
-        # A few new objects come at any time, also during a scale-up of others.
-        if counts[name] < MIN_RUN_COUNT or counts[name] * _MAX_CREATIONS_PER_OBJECT < creations:
-            return LoadKind.PODS, Category.START, None
-        return _OBJECT_KINDS[name], Category.START, round(counts[name])
+    def _find_content_in_metrics(self, window: Window, creation_count: float) -> _Content:
+        """Return the kind of Ray object whose number rose most during a burst, and by how much it rose.
+
+        A few new objects come at any time, also while other clusters scale up. So the result is Pods, without a number,
+        if fewer than 10 objects are new, or if there are more than 100 creations for each new object.
+        """
+        new_counts = self._observed.count_new_objects(window)
+        # Each RayJob and each RayService brings its own RayCluster, which must not be counted a second time.
+        new_counts["RayCluster"] -= new_counts["RayJob"] + new_counts["RayService"]
+        commonest_kind = max(new_counts, key=lambda kind: new_counts[kind])
+        object_count = new_counts[commonest_kind]
+        if object_count < MIN_RUN_COUNT or object_count * _MAX_CREATIONS_PER_OBJECT < creation_count:
+            return _Content(LoadKind.PODS, Category.START, None)
+        return _Content(_OBJECT_KINDS[commonest_kind], Category.START, round(object_count))
 
 
-def _count_requested(requests: Sequence[Request]) -> tuple[LoadKind, Category, int] | None:
-    """Return the sort of request that brought most creations, and its objects or Pods; None without any."""
-    work, counts = Counter[tuple[LoadKind, Category]](), Counter[tuple[LoadKind, Category]]()
+def _get_arrival_time(request: Request) -> float:
+    """Return the Unix time at which a request first waited for the operator. The request must have waited."""
+    start, _end = request.list_turns(math.inf)[0]
+    return start
+
+
+def _find_content_in_requests(requests: Sequence[Request]) -> _Content | None:
+    """Return the kind and category of the requests that brought most creations, and how many objects these were.
+
+    Each request counts as one creation, plus one for each of its Pods. So one scale-up by 500 Pods outweighs 20 RayJobs
+    of 4 Pods each. For scale-ups, the number in the result is that of their Pods. Deletions do not count, and the
+    result is None if there are no other requests.
+    """
+    creation_counts = Counter[tuple[LoadKind, Category]]()
+    object_counts = Counter[tuple[LoadKind, Category]]()
     for request in requests:
-        if (kind := _REQUEST_KINDS.get(request.kind)) is not None:
-            work[kind, request.category] += 1 + request.pod_count
-            counts[kind, request.category] += request.pod_count if kind is LoadKind.PODS else 1
-    return next(((*sort, counts[sort]) for sort, _ in work.most_common(1)), None)
+        kind = _REQUEST_KINDS.get(request.kind)
+        if kind is None:
+            continue
+        creation_counts[kind, request.category] += 1 + request.pod_count
+        object_counts[kind, request.category] += request.pod_count if kind is LoadKind.PODS else 1
+    if not creation_counts:
+        return None
+    kind, category = max(creation_counts, key=lambda sort: creation_counts[sort])
+    return _Content(kind, category, object_counts[kind, category])

@@ -1,4 +1,17 @@
-"""Collects the loads that the advice is for: those that earlier analyses have kept, and the new ones."""
+"""Collects the loads that the recommendation is made for: those that earlier analyses have kept, and the new ones.
+
+A load is a piece of work that the operator has had to do, such as a burst of RayJobs. The service analyses the recent
+samples every few minutes, so most loads are seen several times and then drop out of the samples. `Standing` carries the
+hardest loads from one analysis to the next, together with the times up to which loads have been taken already.
+
+Suppose that requests are late behind a burst from 02:00 to 02:04:
+
+- The analysis at 02:03 sees only a part of the burst. `add_provisional` gives that part to this one recommendation, but
+  does not keep it, since its size is not known yet.
+- The analysis at 02:08 sees the whole burst. `collect_loads` keeps it, and notes that late requests up to 02:04 have
+  been taken. The following analyses still have the burst in their samples, but do not count it again.
+- At noon the samples are long gone, but the burst is still among the loads. It is forgotten 14 days after it last came.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
@@ -25,84 +38,137 @@ if TYPE_CHECKING:
 
 
 class Standing(msgspec.Struct, frozen=True, kw_only=True):
-    """What one analysis hands on to the next besides its report. It is stored as JSON, so new fields need a default."""
+    """What one analysis hands on to the next besides its report: above all the hardest loads of the last 14 days.
+
+    It is stored as JSON, so a new field needs a default.
+    """
 
     loads: tuple[KeptLoad, ...] = ()  # the hardest first
-    seen: Seen = Seen()
-    objective: Objective | None = None  # by which the loads are judged
-    stated: dict[str, float] = {}  # the settings of the last analysis that no series shows
-    forecast: Choice | None = None
-    needed: dict[str, Knob] = {}  # a copy from the recommendation, which only earlier releases read
+    seen: Seen = Seen()  # the times up to which loads have been taken, so that none is counted twice
+    objective: Objective | None = None  # the objective by which the loads were judged to be late or in time
+    # The last known values of the settings that no metric shows, such as a QPS from the operator's arguments.
+    stated: dict[str, float] = {}
+    forecast: Choice | None = None  # the values chosen for these loads; used again while its inputs stay the same
+    needed: dict[str, Knob] = {}  # a copy of the recommendation's needed values, which only earlier releases read
 
 
 def follow_changes(standing: Standing, loaded: LoadedInput, options: Options, change: "LastChange | None") -> Standing:
-    """Take in a new objective and new stated settings; ``change`` is the newest recorded."""
+    """Bring `standing` up to date with a changed objective and changed settings, before new loads are collected.
+
+    If the objective has changed, the kept loads are judged again as late or in time. If a setting has changed that no
+    metric shows, the loads from before that change that have not been taken yet are skipped, because their settings are
+    no longer known. `change` is the newest change of settings that the service has recorded, if there is one.
+    """
     observed = loaded.observed
     assert isinstance(observed, Observations)
     settings = observed.settings(loaded.info.window)
-    return _follow_stated(_follow_objective(standing, options.objective), settings, observed.starts, change)
+    standing = _follow_objective(standing, options.objective)
+    return _follow_stated_settings(standing, settings, observed.starts, change)
 
 
 def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options) -> Standing:
-    """Add the loads that earlier analyses have not seen, and forget the old ones."""
-    observed, whole = loaded.observed, loaded.info.window
+    """Return `standing` with the loads that no earlier analysis has taken, and without those that are too old.
+
+    Only the four hardest loads are kept, and a load is forgotten 14 days after it last came. If later analyses follow,
+    the simulator is fitted to every new load now. If none follows, it is fitted only to the loads that can decide this
+    one recommendation, which saves time.
+    """
+    observed = loaded.observed
     assert isinstance(observed, Observations)
+    whole = loaded.info.window
     sightings, seen = finder.list_sightings(standing.seen)
-    kept = hardest.forget_old(standing.loads, whole.end)
-    picks = hardest.pick_hardest(kept, sightings)
-    if loaded.read_closely is not None:
-        picks = hardest.pick_from_close(kept, picks, loaded.read_closely, options)
+    kept_loads = hardest.forget_old(standing.loads, whole.end)
+    picks = hardest.pick_hardest(kept_loads, sightings)
+    if loaded.read_closely is not None:  # the samples are coarse, but parts of them can be read again in full
+        picks = hardest.pick_at_full_resolution(kept_loads, picks, loaded.read_closely, options)
+
     if finder.is_last:
-        loads = _simulate_deciding(picks, get_known_values(observed.settings(whole)))
-    else:  # any of them may decide once the settings change, when its samples are gone
-        loads = tuple(hardest.make_kept(pick, simulates=True) for pick in picks)
+        loads = _simulate_only_deciding(picks, get_known_values(observed.settings(whole)))
+    else:
+        # Any of these loads may decide the recommendation after the settings have changed. By then its samples are
+        # gone, and the simulator could no longer be fitted to it.
+        loads = tuple(hardest.make_kept(pick, may_simulate=True) for pick in picks)
     return replace(standing, loads=loads, seen=seen)
 
 
 def add_provisional(standing: Standing, finder: LoadFinder, since: float) -> tuple[KeptLoad, ...]:
-    """Return the kept loads with the late ones that go on after a time. These are neither simulated nor handed on."""
-    late = (sighting for sighting in finder.list_provisional(standing.seen) if sighting.window.end > since)
-    picks = hardest.pick_hardest(standing.loads, late)
-    return tuple(hardest.make_kept(pick, simulates=False) for pick in picks)
+    """Return the hardest among the kept loads and the late loads that have not been kept yet, such as an ongoing one.
+
+    Only late loads that end after the Unix time `since` are added. They count for the present recommendation only:
+    they are not simulated, and `standing` is not changed, so a later analysis can still take them whole.
+    """
+    late_sightings = (sighting for sighting in finder.list_provisional(standing.seen) if sighting.window.end > since)
+    picks = hardest.pick_hardest(standing.loads, late_sightings)
+    return tuple(hardest.make_kept(pick, may_simulate=False) for pick in picks)
 
 
-def _simulate_deciding(picks: Sequence[hardest.Pick], present: Mapping[str, float]) -> tuple[KeptLoad, ...]:
-    """Return the loads, and save the calibration of those that cannot decide with the present settings."""
-    loads = [hardest.make_kept(pick, simulates=False) for pick in picks]
-    late = [known.model for known in loads if known.load.worst.is_late]
-    deciding = [known for known in loads if known.model in late and not is_minor(known.model, late)]
-    if not deciding:
-        queued = (known for known in loads if known.model.queued_seconds and not known.model.is_cleanup)
-        queued = (known for known in queued if is_at_least(known.modelled.settings, present))
-        deciding = sorted(queued, key=lambda known: known.model.queued_seconds, reverse=True)[:1]
-    deciding += [known for known in loads if not is_at_least(present, known.modelled.settings)]
+def _simulate_only_deciding(picks: Sequence[hardest.Pick], present: Mapping[str, float]) -> tuple[KeptLoad, ...]:
+    """Return all picked loads with their models, but fit the simulator only to those that can decide the values.
+
+    Fitting takes seconds for each load. `present` has the settings that run now.
+    """
+    loads = [hardest.make_kept(pick, may_simulate=False) for pick in picks]
+    deciding_loads = _list_deciding(loads, present)
     return tuple(
-        hardest.make_kept(pick, simulates=True) if known in deciding else known
-        for pick, known in zip(picks, loads, strict=True)
+        hardest.make_kept(pick, may_simulate=True) if kept in deciding_loads else kept
+        for pick, kept in zip(picks, loads, strict=True)
     )
 
 
+def _list_deciding(loads: Sequence[KeptLoad], present: Mapping[str, float]) -> list[KeptLoad]:
+    """Return the loads that can decide which values are recommended, given the `present` settings.
+
+    These are the late loads, except one that lost less than half as much time as another late load with the same
+    settings. If no load was late, it is the one whose objects queued longest, among those that are no clean-up and ran
+    with at least the present settings. In both cases a load is added if a setting has been lowered since it ran,
+    because that load may be late now.
+    """
+    late_models = [kept.model for kept in loads if kept.load.worst.is_late]
+    deciding_loads = [kept for kept in loads if kept.model in late_models and not is_minor(kept.model, late_models)]
+    if not deciding_loads:
+        queued_loads = [kept for kept in loads if kept.model.queued_seconds and not kept.model.is_cleanup]
+        # A load that queued only with lower settings than the present ones is no reason to raise them further.
+        queued_loads = [kept for kept in queued_loads if is_at_least(kept.modelled.settings, present)]
+        if queued_loads:
+            deciding_loads.append(max(queued_loads, key=lambda kept: kept.model.queued_seconds))
+    deciding_loads += [kept for kept in loads if not is_at_least(present, kept.modelled.settings)]
+    return deciding_loads
+
+
 def _follow_objective(standing: Standing, objective: Objective) -> Standing:
-    """Judge the loads anew if the objective has changed."""
-    if standing.objective in (None, objective):
+    """Store the present objective. If it differs from the stored one, judge each kept load again as late or in time."""
+    has_changed = standing.objective is not None and standing.objective != objective
+    if not has_changed:
         return replace(standing, objective=objective)
-    loads = tuple(hardest.judge_again(known, objective) for known in standing.loads)
+    loads = tuple(hardest.judge_again(kept, objective) for kept in standing.loads)
     return replace(standing, objective=objective, loads=loads)
 
 
-def _follow_stated(
+def _follow_stated_settings(
     standing: Standing, settings: Settings, starts: Sequence[float], change: "LastChange | None"
 ) -> Standing:
-    """Pass over the loads from before a stated setting changed: they would get its new value.
+    """Skip the new loads from before the change of a stated setting, and store the stated settings' present values.
 
-    Only the recorded ``change`` shows a value that has come and gone since the last regular analysis.
+    A *stated* setting is one that no metric shows, such as a QPS from the operator's arguments. Only its present value
+    is known. Suppose that a burst was late with QPS 5, and that the operator was restarted with QPS 100 before the
+    burst was taken as a load. The burst would now be kept as "late with QPS 100". So all loads from before that restart
+    are skipped; the loads that are kept already stay. `starts` are the Unix times of the operator's starts.
+
+    A value can also come and go between two analyses that collect loads, such as QPS 100, 5, and 100 again. Only the
+    newest `change` that the service has recorded shows that, so it is looked at too.
     """
-    measured = get_measured_values(settings)
-    stated = {name: value for name, value in get_known_values(settings).items() if name not in measured}
-    recorded = {} if change is None else get_new_values(change.settings)
+    measured_values = get_measured_values(settings)
+    stated_values = {name: value for name, value in get_known_values(settings).items() if name not in measured_values}
+    recorded_values = {} if change is None else get_new_values(change.settings)
+
+    earlier_values = (*standing.stated.items(), *recorded_values.items())
+    has_changed_since = any(stated_values.get(name, value) != value for name, value in earlier_values)
+    is_recorded_change_stated = any(name in stated_values for name in recorded_values)
     seen = standing.seen
-    if any(stated.get(name, value) != value for name, value in (*standing.stated.items(), *recorded.items())):
+    if has_changed_since:
+        # It is not known at which start the value changed, so only the time since the last start is safe.
         seen = seen.skip_to(max(starts, default=0.0))
-    elif change is not None and recorded.keys() & stated:
-        seen = seen.skip_to(max((start for start in starts if start <= change.time), default=0.0))
-    return replace(standing, stated=standing.stated | stated, seen=seen)
+    elif change is not None and is_recorded_change_stated:
+        starts_up_to_change = [start for start in starts if start <= change.time]
+        seen = seen.skip_to(max(starts_up_to_change, default=0.0))
+    return replace(standing, stated=standing.stated | stated_values, seen=seen)

@@ -1,4 +1,11 @@
-"""The share of one observation's requests that met the objective, day by day; a service has it in its record."""
+"""Calculates for each day of one observation which share of the requests was served within the objective.
+
+Days are those of UTC. If 200 requests began on a day, and 6 of them were late, the day's share is 1 - 6 / 200 = 0.97.
+Metrics show no single requests, so from metrics the share is one of time: if a request would have been late during 1 of
+the 20 hours that were observed, the share is 0.95.
+
+The service normally takes its days from its own record instead, which reaches further back than one observation.
+"""
 
 import math
 from collections import Counter
@@ -13,34 +20,70 @@ from advisor.signals.requests.estimate import sum_late_seconds
 
 
 def list_days(measure: Measure, start: float) -> tuple[Day, ...]:
-    """Return the last days from a Unix time on, without those on which nothing was observed or requested."""
-    first = math.floor((measure.now - KEPT_SECONDS) / DAY_SECONDS) * DAY_SECONDS
-    parts = _cut_at_midnight(Window(max(start, first), measure.now))
-    return tuple(day for part in parts if (day := _count(measure, part)) is not None)
+    """Return how well the objective was met on each day from the Unix time `start` until now, the oldest day first.
+
+    The result reaches back at most to the beginning of the day that was 14 days ago. A day is left out if it had no
+    requests or, where only metrics were seen, no samples.
+    """
+    oldest_midnight = math.floor((measure.now - KEPT_SECONDS) / DAY_SECONDS) * DAY_SECONDS
+    window = Window(max(start, oldest_midnight), measure.now)
+    days = []
+    for part in _cut_at_midnight(window):
+        if measure.delay.origin is DelayOrigin.METRICS:
+            day = _rate_by_time(measure, part)
+        else:
+            day = _rate_by_requests(measure, part)
+        if day is not None:
+            days.append(day)
+    return tuple(days)
 
 
 def _cut_at_midnight(window: Window) -> Iterator[Window]:
-    for number in range(math.floor(window.start / DAY_SECONDS), math.ceil(window.end / DAY_SECONDS)):
-        yield Window(max(window.start, number * DAY_SECONDS), min(window.end, (number + 1) * DAY_SECONDS))
+    """Yield the parts of a window that each lie within one day of UTC, in order of time."""
+    for day_number in range(math.floor(window.start / DAY_SECONDS), math.ceil(window.end / DAY_SECONDS)):
+        yield Window(max(window.start, day_number * DAY_SECONDS), min(window.end, (day_number + 1) * DAY_SECONDS))
 
 
-def _count(measure: Measure, part: Window) -> Day | None:
-    day = format_instant(part.start).partition("T")[0]
-    if measure.delay.origin is DelayOrigin.METRICS:
-        seconds = sum(part.overlap(window.start, window.end) for window in measure.observed)
-        late_seconds = min(seconds, sum_late_seconds(measure.late, part))
-        return Day(day=day, met_ratio=round(1.0 - late_seconds / seconds, 5)) if seconds else None
-    # A request at the very end belongs to the next part.
-    end = math.nextafter(part.end, 0.0)
-    count = round(measure.count_requests(part.start, end))
-    if not count:
+def _rate_by_time(measure: Measure, part: Window) -> Day | None:
+    """Return the share of a day's observed time in which a request would have been in time; None if none was observed.
+
+    `part` is the part of that day that is to be rated.
+    """
+    observed_seconds = sum(part.overlap(window.start, window.end) for window in measure.observed)
+    if not observed_seconds:
         return None
-    waits = (wait for wait in measure.late if wait.request is not None and part.start <= wait.since <= end)
-    late_counts = Counter(wait.category for wait in waits)
-    shares = (
-        CategoryShare(category=category, request_count=total, late_count=late_counts[category])
-        for category, begins in measure.begins.items()
-        if (total := sum(part.start <= begin <= end for begin in begins))
+    late_seconds = min(observed_seconds, sum_late_seconds(measure.late, part))
+    return Day(day=_format_date(part.start), met_ratio=round(1.0 - late_seconds / observed_seconds, 5))
+
+
+def _rate_by_requests(measure: Measure, part: Window) -> Day | None:
+    """Return the share of a day's requests that were in time; None if no request began in this `part` of the day.
+
+    The result also names the category of requests (starts, repairs or clean-ups) that had the smallest share in time.
+    """
+    # A request that begins exactly at midnight belongs to the next day, and must not be counted on both days.
+    end = math.nextafter(part.end, 0.0)
+    request_count = round(measure.count_requests(part.start, end))
+    if not request_count:
+        return None
+    waits_of_requests = (wait for wait in measure.late if wait.request is not None)
+    late_counts = Counter(wait.category for wait in waits_of_requests if part.start <= wait.since <= end)
+
+    shares = []
+    for category, begins in measure.begins.items():
+        category_count = sum(1 for begin in begins if part.start <= begin <= end)
+        if category_count:
+            shares.append(
+                CategoryShare(category=category, request_count=category_count, late_count=late_counts[category])
+            )
+    return Day(
+        day=_format_date(part.start),
+        met_ratio=round(1.0 - late_counts.total() / request_count, 5),
+        request_count=request_count,
+        worst=min(shares, key=lambda share: share.met_ratio, default=None),
     )
-    worst = min(shares, key=lambda share: share.met_ratio, default=None)
-    return Day(day=day, met_ratio=round(1.0 - late_counts.total() / count, 5), request_count=count, worst=worst)
+
+
+def _format_date(time: float) -> str:
+    """Return the date of a Unix time in UTC, such as 2026-01-31."""
+    return format_instant(time).partition("T")[0]

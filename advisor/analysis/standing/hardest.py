@@ -1,4 +1,21 @@
-"""Keeps the few hardest loads of each kind, and recognises one that comes again."""
+"""Keeps the four hardest loads of an operator, and recognises a load that comes again.
+
+A load is a piece of work that the operator has had to do, such as a nightly burst of RayJobs. Each time that it comes
+is an *occurrence*. An occurrence that no outage and no slow API server has disturbed is a *trial* of the settings that
+ran then. One occurrence of each kept load is *modelled*: its figures predict the load under other settings.
+
+Loads of one kind are the same load if their sizes are within a factor of 1.5. Suppose that these bursts of RayJobs come
+on five nights, with their sizes in creations:
+
+    1. size 700, late with 1 worker      is kept, and modelled
+    2. size 900, late with 1 worker      is the same load; its count is 2, and its model stays
+    3. size 600, in time with 4 workers  is the same load; it now has a trial that shows 4 workers to suffice
+    4. size 2,000, late with 4 workers   is harder, and takes the place of that load
+    5. size 700, in time with 4 workers  is dropped, since settings that serve 2,000 also serve 700
+
+A model is not replaced without a reason, so that the recommendation does not move with the noise of each night. Bursts
+under different settings also show the API server's capacity, which is stored with the loads that have met it.
+"""
 
 import math
 from collections.abc import Callable, Iterable, Sequence
@@ -19,250 +36,453 @@ from advisor.model.incident import Category, Objective
 from advisor.model.signal import Window
 
 MAX_LOADS: Final = 4
-"""Each costs its own simulations in every search."""
-_SAME_FACTOR: Final = 1.5
-"""Loads whose sizes differ by less are the same, as in comparisons (`ComparisonRules.load_factor`)."""
-_REFIT_FACTOR: Final = 2.0
-"""A model of a load has its delay within this factor, and so does not reproduce a longer one."""
+"""At most this many loads are kept, because each load needs its own simulations in every search for settings."""
+_MAX_SAME_SIZE_FACTOR: Final = 1.5
+"""Two loads have the same size if the larger is at most this many times the smaller, such as 700 and 1,000 creations.
+Comparisons of two reports use the same factor (`ComparisonRules.load_factor`)."""
+_MAX_MODEL_DELAY_FACTOR: Final = 2.0
+"""The model of a load reproduces the delay of its occurrence within this factor. If the load comes again and is late by
+more than twice that delay, the old model cannot explain it, so the new occurrence is modelled instead."""
 _MAX_OCCURRENCES: Final = 8
+"""A kept load remembers at most this many occurrences: its worst one, and the seven most recent ones."""
 _MARGIN_SECONDS: Final = 600.0
-"""Read before and after a load: coarse samples show its ends only roughly, and this time shows the usual arrivals."""
+"""When a load is read again at full resolution, this much time before and after it is read too. Coarse samples show the
+load's beginning and end only roughly, and the time around the load shows the usual arrivals."""
 
 
 class Pick(NamedTuple):
-    """A load that is to be kept; a new one has no model yet, which takes a calibration."""
+    """A load that has been picked to be kept. A new load has no model yet, since making one can take seconds."""
 
-    load: HardLoad
-    modelled: Occurrence
-    origin: KeptLoad | Sighting
+    load: HardLoad  # with all of its occurrences so far
+    modelled: Occurrence  # the occurrence that the load's model is made from
+    origin: KeptLoad | Sighting  # the kept load that has the model already, or the sighting to make the model from
 
 
 def pick_hardest(kept: Iterable[KeptLoad], sightings: Iterable[Sighting]) -> list[Pick]:
-    """Return the loads to keep, the hardest first."""
-    picks = [Pick(known.load, known.modelled, known) for known in kept]
+    """Return the loads to keep, the hardest first, after new `sightings` have been added to the `kept` loads.
+
+    The sightings must be in order of time. Each is counted as another occurrence of a kept load, or takes the place of
+    easier loads of its kind, or becomes a further load, or is dropped. At most four loads remain. Late loads rank
+    first, by their delay, and the others follow by their size.
+    """
+    picks = [_pick_kept(kept_load) for kept_load in kept]
     for sighting in sightings:
-        seen = _mark(sighting, picks)
-        new = Pick(replace(sighting.load, occurrences=(seen,)), seen, sighting)
-        picks = _add(picks, new) if seen.is_disturbed else _add_trial(picks, new, sighting)
+        occurrence = _mark_if_disturbed(sighting, picks)
+        new = Pick(replace(sighting.load, occurrences=(occurrence,)), occurrence, sighting)
+        if occurrence.is_disturbed:
+            picks = _add(picks, new)
+        else:
+            picks = _add_trial(picks, new, sighting)
     return picks
 
 
-def _mark(sighting: Sighting, picks: Iterable[Pick]) -> Occurrence:
-    """Return the occurrence of a sighting, marked if it is a burst that met a slow API server."""
-    load, seen = sighting.load, sighting.load.occurrences[0]
-    if seen.is_disturbed or not load.is_burst:
-        return seen
-    alike = (pick.load for pick in picks if _has_alike_writes(pick.load, load))
-    # A burst that goes on may grow to the size of any larger one.
-    same = (other for other in alike if _has_same_size(other, load) or (sighting.goes_on and other.size > load.size))
-    return mark_disturbed(seen, [earlier for other in same for earlier in other.occurrences], sighting.around)
+def _pick_kept(kept: KeptLoad) -> Pick:
+    return Pick(kept.load, kept.modelled, kept)
+
+
+def _mark_if_disturbed(sighting: Sighting, picks: Iterable[Pick]) -> Occurrence:
+    """Return the occurrence of a sighting, marked as disturbed if it is a late burst that met a slow API server.
+
+    The burst's writes are compared with those of earlier bursts of the same size. If the writes were slower than these
+    explain, the burst is no trial of its settings. An occurrence that is no burst is returned unchanged.
+    """
+    load = sighting.load
+    occurrence = load.occurrences[0]
+    if occurrence.is_disturbed or not load.is_burst:
+        return occurrence
+    earlier_occurrences: list[Occurrence] = []
+    for pick in picks:
+        if not _have_comparable_writes(pick.load, load):
+            continue
+        # A burst that still goes on may grow to the size of any larger burst, so it is compared with those too.
+        if _have_same_size(pick.load, load) or (sighting.is_ongoing and pick.load.size > load.size):
+            earlier_occurrences += pick.load.occurrences
+    return mark_disturbed(occurrence, earlier_occurrences, sighting.around)
 
 
 def _add_trial(picks: Sequence[Pick], new: Pick, sighting: Sighting) -> list[Pick]:
-    """Add a trial, and what it shows of the API server's capacity."""
+    """Return the picks with an undisturbed occurrence, and with what its writes show of the API server's capacity.
+
+    If the new burst has met a capacity, every kept burst with comparable writes gets that capacity. If it shows more
+    capacity than a kept burst has met, that burst's old capacity is dropped.
+
+    Two kinds of sighting are treated differently, unless their own parallel writes have made writes fail. A failed
+    sighting is dropped, since it was an outage. An ongoing one is added, but changes no capacity, because the first
+    writes of a burst are often its slowest.
+    """
     capacity = _find_capacity(sighting, picks)
-    is_overload = capacity is not None and has_new_failures(capacity.before, capacity.after)
-    if sighting.has_failed and not is_overload:
+    has_overloaded_server = capacity is not None and has_new_failures(capacity.before, capacity.after)
+    if sighting.has_failed and not has_overloaded_server:
         return list(picks)
-    if sighting.goes_on and not is_overload:  # the first writes of a burst are often its slowest
+    if sighting.is_ongoing and not has_overloaded_server:
         return _add(picks, new)
-    picks = _add([_drop_capacity(pick, new) if _shows_more(new, pick) else pick for pick in picks], new)
+
+    updated_picks = [_drop_capacity(pick, new) if _shows_more_capacity(new, pick) else pick for pick in picks]
+    updated_picks = _add(updated_picks, new)
+    if capacity is None:
+        return updated_picks
     return [
         pick._replace(load=replace(pick.load, capacity=capacity))
-        if capacity is not None and _has_alike_writes(pick.load, new.load)
+        if _have_comparable_writes(pick.load, new.load)
         else pick
-        for pick in picks
+        for pick in updated_picks
     ]
 
 
-def _has_alike_writes(load: HardLoad, other: HardLoad) -> bool:
-    """Whether two loads are bursts of one kind, or of one size: metrics may give the same burst another kind."""
-    return load.is_burst and other.is_burst and (load.kind is other.kind or _has_same_size(load, other))
+def _have_comparable_writes(load: HardLoad, other: HardLoad) -> bool:
+    """Whether two loads are bursts whose writes can be compared: bursts of the same kind, or of the same size.
+
+    The same size is enough, because metrics may show a burst as RayJobs on one night, and as Pods on the next.
+    """
+    if not load.is_burst or not other.is_burst:
+        return False
+    return load.kind is other.kind or _have_same_size(load, other)
 
 
-def _is_same_kind(load: HardLoad, other: HardLoad) -> bool:
-    """Whether two loads are of one kind. A burst whose objects no series has counted may be any of its size."""
-    is_uncounted = any(one.kind is LoadKind.PODS and one.object_count is None for one in (load, other))
-    return load.kind is other.kind or (is_uncounted and _has_alike_writes(load, other))
+def _have_same_kind(load: HardLoad, other: HardLoad) -> bool:
+    """Whether two loads are of the same kind, such as two bursts of RayJobs.
+
+    A burst whose objects no metric has counted has the kind Pods, but may really consist of anything. So it counts as
+    being of the same kind as any burst of its size.
+    """
+    if load.kind is other.kind:
+        return True
+    is_one_uncounted = _is_uncounted(load) or _is_uncounted(other)
+    return is_one_uncounted and _have_comparable_writes(load, other)
 
 
-def _has_same_size(load: HardLoad, other: HardLoad) -> bool:
-    return max(load.size, other.size) <= _SAME_FACTOR * min(load.size, other.size)
+def _is_uncounted(load: HardLoad) -> bool:
+    return load.kind is LoadKind.PODS and load.object_count is None
+
+
+def _have_same_size(load: HardLoad, other: HardLoad) -> bool:
+    """Whether the larger of two loads is at most 1.5 times as large as the smaller."""
+    return max(load.size, other.size) <= _MAX_SAME_SIZE_FACTOR * min(load.size, other.size)
 
 
 def _find_capacity(sighting: Sighting, picks: Iterable[Pick]) -> Capacity | None:
-    """Compare the writes of a burst with those of earlier ones. Without a burst, slow writes have another cause."""
+    """Return the API server's capacity that a burst has met, by comparing its writes with those of earlier bursts.
+
+    The result is None if the writes stayed quick, or if there is nothing to compare them with. It is also None for a
+    load that is no burst: such a load does not fill the API server, so its slow writes have another cause.
+    """
     load = sighting.load
-    earlier = [seen for pick in picks if _has_alike_writes(pick.load, load) for seen in pick.load.occurrences]
-    return measure_capacity(load.occurrences[0], earlier, sighting.around) if load.is_burst else None
+    if not load.is_burst:
+        return None
+    comparable_loads = [pick.load for pick in picks if _have_comparable_writes(pick.load, load)]
+    earlier_occurrences = [occurrence for other in comparable_loads for occurrence in other.occurrences]
+    return measure_capacity(load.occurrences[0], earlier_occurrences, sighting.around)
 
 
-def _shows_more(new: Pick, known: Pick) -> bool:
-    """Whether a new burst shows more capacity than a kept load has met."""
-    load = known.load
-    # A much smaller burst may be the load's own tail, whose writes are not Pods and pass no webhook.
-    is_comparable = _has_alike_writes(load, new.load) and _SAME_FACTOR * new.load.size >= load.size
-    return is_comparable and load.capacity is not None and has_risen(load.capacity, new.modelled, load.trials)
+def _shows_more_capacity(new: Pick, kept: Pick) -> bool:
+    """Whether the writes of a new burst show that the API server now has more capacity than a kept load has met.
+
+    The result is False if the kept load has met no capacity. It is also False if the new burst has less than two thirds
+    of the kept load's size. Such a burst may be the tail of that load, whose writes are quick because they create no
+    Pods, and so pass no webhook.
+    """
+    load = kept.load
+    if load.capacity is None or not _have_comparable_writes(load, new.load):
+        return False
+    is_large_enough = _MAX_SAME_SIZE_FACTOR * new.load.size >= load.size
+    return is_large_enough and has_risen(load.capacity, new.modelled, load.trials)
 
 
-def _drop_capacity(known: Pick, new: Pick) -> Pick:
-    """Return a load without its capacity, and without the trials of more workers, whose writes queued at that."""
-    load, workers = known.load, new.modelled.settings.get("concurrency", math.inf)
-    valid = tuple(seen for seen in load.occurrences if seen.settings.get("concurrency", 0.0) <= workers)
-    load = replace(load, capacity=None, capacity_rose_at=new.modelled.since, occurrences=valid or load.occurrences)
-    return known._replace(load=load)
+def _drop_capacity(kept: Pick, new: Pick) -> Pick:
+    """Return a kept load without its capacity, after the `new` burst has shown that the API server can do more now.
+
+    The load also loses its occurrences with more workers than the new burst had, unless it has no others. Their writes
+    queued at the old capacity, so they no longer say what that many workers would do.
+    """
+    load = kept.load
+    new_workers = new.modelled.settings.get("concurrency", math.inf)
+    valid_occurrences = tuple(
+        occurrence for occurrence in load.occurrences if occurrence.settings.get("concurrency", 0.0) <= new_workers
+    )
+    load = replace(
+        load, capacity=None, capacity_rose_at=new.modelled.since, occurrences=valid_occurrences or load.occurrences
+    )
+    return kept._replace(load=load)
 
 
-def pick_from_close(
+def pick_at_full_resolution(
     kept: Iterable[KeptLoad],
-    coarse: Sequence[Pick],
+    coarse_picks: Sequence[Pick],
     read_closely: Callable[[Window], LoadedInput],
     options: Options,
 ) -> list[Pick]:
-    """Read the loads that coarse samples show at full resolution, and pick again.
+    """Read the new loads that coarse samples have shown once more at full resolution, and pick the hardest again.
 
-    Of each, that is the occurrence that stands for it, and the last one if it had other settings.
+    A long range of a Prometheus is first read with coarse samples, which are enough to find the loads but not to model
+    them. Of each new load among `coarse_picks`, the modelled occurrence is read again by `read_closely`. So is its last
+    trial, if that had other settings. The result still counts the occurrences that were not read again.
     """
     sightings = []
-    for pick in (pick for pick in coarse if isinstance(pick.origin, Sighting)):
-        last = pick.load.trials[-1]
-        for seen in (pick.modelled,) if is_same(last.settings, pick.modelled.settings) else (pick.modelled, last):
-            around = Window(seen.since - _MARGIN_SECONDS, seen.until + _MARGIN_SECONDS)
-            close = read_closely(around)
-            finder = LoadFinder(close, diagnose_input(close, options), options, is_last=True)
-            sightings += finder.list_sightings(Seen())[0]
+    for pick in coarse_picks:
+        if not isinstance(pick.origin, Sighting):
+            continue
+        occurrences = [pick.modelled]
+        last_trial = pick.load.trials[-1]
+        if not is_same(last_trial.settings, pick.modelled.settings):
+            occurrences.append(last_trial)
+        for occurrence in occurrences:
+            loaded = read_closely(Window(occurrence.since - _MARGIN_SECONDS, occurrence.until + _MARGIN_SECONDS))
+            finder = LoadFinder(loaded, diagnose_input(loaded, options), options, is_last=True)
+            close_sightings, _seen = finder.list_sightings(Seen())
+            sightings += close_sightings
     picks = pick_hardest(kept, sorted(sightings, key=lambda sighting: sighting.window.start))
-    return [pick._replace(load=replace(pick.load, count=_count_all(pick, coarse))) for pick in picks]
+    return [pick._replace(load=replace(pick.load, count=_find_highest_count(pick, coarse_picks))) for pick in picks]
 
 
-def _count_all(close: Pick, coarse: Sequence[Pick]) -> int:
-    """Return how often a load came, also at the times that were not read closely."""
-    same = (pick for pick in coarse if _is_same_kind(pick.load, close.load) and _repeats(pick, close))
-    return max((close.load.count, *(pick.load.count for pick in same)))
+def _find_highest_count(pick: Pick, others: Sequence[Pick]) -> int:
+    """Return how often a load has come: its own count, or that of the same load among `others` if that is higher.
+
+    A load that was put together again from a few of its occurrences has too low a count. `others` have the full counts.
+    """
+    same_loads = [other for other in others if _have_same_kind(other.load, pick.load) and _is_repeat_of(other, pick)]
+    return max((pick.load.count, *(other.load.count for other in same_loads)))
 
 
 def join_loads(*parts: Sequence[KeptLoad]) -> tuple[KeptLoad, ...]:
-    """Return the hardest of the loads that were collected apart, as if they had been seen in order of time."""
+    """Return the hardest of several lists of kept loads, as if all their occurrences had been seen in order of time.
+
+    The service uses this to add the loads of a past time to those that it has collected itself. A load that is in
+    several lists comes out once, with the occurrences from all lists. Joining the same list again changes nothing.
+    """
+    all_loads = [kept for part in parts for kept in part]
+    single_occurrences = [
+        Pick(replace(kept.load, count=1, occurrences=(occurrence,)), occurrence, kept)
+        for kept in all_loads
+        for occurrence in kept.load.occurrences
+    ]
     picks: list[Pick] = []
-    repeats = [(seen, known) for part in parts for known in part for seen in known.load.occurrences]
-    for seen, known in sorted(repeats, key=lambda repeat: repeat[0].since):
-        picks = _add(picks, Pick(replace(known.load, count=1, occurrences=(seen,)), seen, known))
-    everything = [Pick(known.load, known.modelled, known) for part in parts for known in part]
+    for new in sorted(single_occurrences, key=lambda pick: pick.modelled.since):
+        picks = _add(picks, new)
+
+    original_picks = [_pick_kept(kept) for kept in all_loads]
     return tuple(
-        replace(pick.origin, load=replace(pick.load, count=_count_all(pick, everything)))
+        replace(pick.origin, load=replace(pick.load, count=_find_highest_count(pick, original_picks)))
         for pick in picks
         if isinstance(pick.origin, KeptLoad)
     )
 
 
-def make_kept(pick: Pick, *, simulates: bool) -> KeptLoad:
-    """Return a picked load with its model; a new one is calibrated if it ``simulates``."""
-    if isinstance(sighting := pick.origin, KeptLoad):
-        return replace(sighting, load=pick.load)
-    model = sighting.make_model(simulates=simulates)
+def make_kept(pick: Pick, *, may_simulate: bool) -> KeptLoad:
+    """Return a picked load together with its model, in the form in which it is stored.
+
+    A load that was kept before keeps its model. For a new load the model is made now, and the simulator is fitted to
+    the load if `may_simulate` is true.
+    """
+    if isinstance(pick.origin, KeptLoad):
+        return replace(pick.origin, load=pick.load)
+    sighting = pick.origin
+    model = sighting.make_model(may_simulate=may_simulate)
     return KeptLoad(load=sighting.reader.name_busiest(pick.load, sighting.window), modelled=pick.modelled, model=model)
 
 
 def forget_old(kept: Iterable[KeptLoad], now: float) -> list[KeptLoad]:
-    """Return the loads without the occurrences that no longer count, and without those that have no other trial."""
-    left = []
-    for known in kept:
-        recent = tuple(seen for seen in known.load.occurrences if now - seen.until < KEPT_SECONDS)
-        if (load := replace(known.load, occurrences=recent)).trials:
-            left.append(replace(known, load=load))
-    return left
+    """Return the kept loads without their occurrences that ended 14 days or more before the Unix time `now`.
+
+    A load is dropped if none of its occurrences remains, or if only disturbed ones do.
+    """
+    remaining_loads = []
+    for kept_load in kept:
+        occurrences = kept_load.load.occurrences
+        recent_occurrences = tuple(occurrence for occurrence in occurrences if now - occurrence.until < KEPT_SECONDS)
+        load = replace(kept_load.load, occurrences=recent_occurrences)
+        if load.trials:
+            remaining_loads.append(replace(kept_load, load=load))
+    return remaining_loads
 
 
-def judge_again(known: KeptLoad, objective: Objective) -> KeptLoad:
-    """Return a load as another objective rates it, by the delay of its slow requests."""
-    category = Category.CLEANUP if known.model.is_cleanup else Category.START
-    allowed_seconds = objective.get_allowed_seconds(known.model.pod_count, category)
+def judge_again(kept: KeptLoad, objective: Objective) -> KeptLoad:
+    """Return a kept load with each occurrence judged as late or in time by a new objective.
 
-    def judge(seen: Occurrence) -> Occurrence:
-        seconds = seen.slow_seconds or seen.delay_seconds
-        return seen if seconds is None else replace(seen, is_late=seconds > allowed_seconds)
+    The single requests are gone by now. So an occurrence is late if the delay of its slow requests (the 95th percentile
+    by default) is more than the new objective allows. If that delay is unknown, the median delay is taken. An
+    occurrence with neither figure stays as it is.
+    """
+    category = Category.CLEANUP if kept.model.is_cleanup else Category.START
+    allowed_seconds = objective.get_allowed_seconds(kept.model.pod_count, category)
 
-    load = replace(known.load, occurrences=tuple(map(judge, known.load.occurrences)))
-    return replace(known, load=load, modelled=judge(known.modelled))
+    def judge(occurrence: Occurrence) -> Occurrence:
+        delay_seconds = occurrence.slow_seconds or occurrence.delay_seconds
+        if delay_seconds is None:
+            return occurrence
+        return replace(occurrence, is_late=delay_seconds > allowed_seconds)
+
+    load = replace(kept.load, occurrences=tuple(judge(occurrence) for occurrence in kept.load.occurrences))
+    return replace(kept, load=load, modelled=judge(kept.modelled))
 
 
 def _add(picks: Sequence[Pick], new: Pick) -> list[Pick]:
-    if new.modelled.is_disturbed:  # it is shown beside the trials of its load, and stands for none
-        is_same_load = (_is_same_kind(pick.load, new.load) and _repeats(new, pick) for pick in picks)
-        return [_add_repeat(pick, new) if is_own else pick for pick, is_own in zip(picks, is_same_load, strict=True)]
-    covering = [pick for pick in picks if _covers(pick, new)]
-    if covering:
-        return [_add_repeat(pick, new) if pick in covering and _repeats(new, pick) else pick for pick in picks]
-    replaced = [pick for pick in picks if _is_no_harder(pick.load, new.load)]
-    for pick in replaced:
-        rose_at = new.load.capacity_rose_at or pick.load.capacity_rose_at
-        learnt = replace(new.load, capacity=new.load.capacity or pick.load.capacity, capacity_rose_at=rose_at)
-        new = new._replace(load=learnt)
-        if _repeats(pick, new) or _overlaps(pick.load.occurrences[-1], new.modelled):
-            new = _add_repeat(new._replace(load=_take_history(new.load, pick.load)), new)
-    others = [pick for pick in picks if pick not in replaced]
-    return sorted((*others, new), key=lambda pick: _rank(pick.load), reverse=True)[:MAX_LOADS]
+    """Return the picks after a new occurrence of a load, in one of three ways.
+
+    1. The occurrence is disturbed. It never becomes a load of its own. If it repeats a kept load, it is added to that
+       load, so that the user sees it beside the trials.
+    2. A kept load stands for the new one. The new occurrence is added to that load if it repeats it, and is dropped if
+       it is clearly smaller or came much more slowly.
+    3. Otherwise the new load is added. It takes the place of the kept loads of its kind that are no harder, and only
+       the four hardest loads remain.
+    """
+    if new.modelled.is_disturbed:
+        return _add_to_repeated(picks, [pick for pick in picks if _have_same_kind(pick.load, new.load)], new)
+    covering_picks = [pick for pick in picks if _stands_for(pick, new)]
+    if covering_picks:
+        return _add_to_repeated(picks, covering_picks, new)
+
+    replaced_picks = [pick for pick in picks if _is_no_harder(pick.load, new.load)]
+    for replaced in replaced_picks:
+        new = _inherit(new, replaced)
+    other_picks = [pick for pick in picks if pick not in replaced_picks]
+    return sorted((*other_picks, new), key=lambda pick: _rank_by_hardness(pick.load), reverse=True)[:MAX_LOADS]
 
 
-def _take_history(load: HardLoad, earlier: HardLoad) -> HardLoad:
-    return replace(load, count=earlier.count, occurrences=earlier.occurrences)
+def _add_to_repeated(picks: Sequence[Pick], candidates: Sequence[Pick], new: Pick) -> list[Pick]:
+    """Return all picks, with the new occurrence added to each of the `candidates` that it is a repeat of."""
+    updated_picks = []
+    for pick in picks:
+        is_repeated = pick in candidates and _is_repeat_of(new, pick)
+        updated_picks.append(_add_occurrence(pick, new) if is_repeated else pick)
+    return updated_picks
 
 
-def _covers(known: Pick, new: Pick) -> bool:
-    """Whether a kept load stands for a new one, so that the recommendation has no reason to move."""
-    if not _is_no_harder(new.load, known.load):
+def _inherit(new: Pick, replaced: Pick) -> Pick:
+    """Return a new load with what it takes over from the kept load that it replaces.
+
+    The new load takes over the API server's capacity, unless it has its own. It takes over the earlier occurrences and
+    their count only if it is the same load: one of the same size, or one whose last occurrence was only the beginning
+    of the new one. The trials of a clearly smaller load say nothing about the larger one.
+    """
+    load = replace(
+        new.load,
+        capacity=new.load.capacity or replaced.load.capacity,
+        capacity_rose_at=new.load.capacity_rose_at or replaced.load.capacity_rose_at,
+    )
+    new = new._replace(load=load)
+    is_same_load = _is_repeat_of(replaced, new) or _overlap(replaced.load.occurrences[-1], new.modelled)
+    if not is_same_load:
+        return new
+    load_with_history = replace(load, count=replaced.load.count, occurrences=replaced.load.occurrences)
+    return _add_occurrence(new._replace(load=load_with_history), new)
+
+
+def _stands_for(kept: Pick, new: Pick) -> bool:
+    """Whether a kept load and its model can stand for a new load, so that the recommendation has no reason to move.
+
+    The kept load must be of the same kind and at least about as hard. Even then, the result is False in three cases:
+
+    - The kept load is clearly larger, and last came more than 7 days ago. It will soon be forgotten, and the smaller
+      load must have its own place by then.
+    - The new load is late with other settings than the modelled ones, or with more than twice the modelled delay.
+    - The new load is late, and the kept model is from before the API server's capacity rose.
+    """
+    if not _is_no_harder(new.load, kept.load):
         return False
-    # A smaller load must have its own place before the larger one is forgotten.
-    is_fading = new.modelled.until - known.load.occurrences[-1].until > KEPT_SECONDS / 2.0
-    if is_fading and known.load.size > _SAME_FACTOR * new.load.size:
+    seconds_since_kept_came = new.modelled.until - kept.load.occurrences[-1].until
+    will_soon_be_forgotten = seconds_since_kept_came > KEPT_SECONDS / 2.0
+    if will_soon_be_forgotten and kept.load.size > _MAX_SAME_SIZE_FACTOR * new.load.size:
         return False
-    is_outdated = known.modelled.since < (known.load.capacity_rose_at or 0.0)
-    return not (_needs_own_model(new.modelled, known.modelled) or (is_outdated and new.modelled.is_late))
+    if _needs_own_model(new.modelled, kept.modelled):
+        return False
+    is_model_outdated = kept.modelled.since < (kept.load.capacity_rose_at or 0.0)
+    return not (is_model_outdated and new.modelled.is_late)
 
 
 def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
-    """Whether a late occurrence shows what the model was not fitted to: other settings, or a much longer delay."""
-    is_much_later = (latest.delay_seconds or 0.0) > _REFIT_FACTOR * (modelled.delay_seconds or math.inf)
-    return latest.is_late and (is_much_later or not is_same(latest.settings, modelled.settings))
+    """Whether the latest occurrence of a load is late in a way that the load's model was not fitted to.
+
+    That is so if it is late with other settings than the `modelled` occurrence had, or with more than twice that
+    occurrence's delay. An occurrence that is in time never needs a model of its own.
+    """
+    if not latest.is_late:
+        return False
+    latest_seconds = latest.delay_seconds or 0.0
+    modelled_seconds = modelled.delay_seconds or math.inf
+    is_much_later = latest_seconds > _MAX_MODEL_DELAY_FACTOR * modelled_seconds
+    return is_much_later or not is_same(latest.settings, modelled.settings)
 
 
 def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
-    is_same_category = (load.category is Category.CLEANUP) == (other.category is Category.CLEANUP)
-    is_no_larger = _is_same_kind(load, other) and is_same_category and load.size <= _SAME_FACTOR * other.size
+    """Whether `load` is of the same kind as `other`, at most 1.5 times as large, and not late unless `other` is too.
+
+    The result is False if only one of the two is a clean-up. Two late bursts of RayJobs with 700 and 900 creations are
+    each no harder than the other.
+    """
+    is_cleanup = load.category is Category.CLEANUP
+    is_other_cleanup = other.category is Category.CLEANUP
+    if is_cleanup != is_other_cleanup or not _have_same_kind(load, other):
+        return False
+    is_no_larger = load.size <= _MAX_SAME_SIZE_FACTOR * other.size
     return is_no_larger and (other.worst.is_late or not load.worst.is_late)
 
 
-def _repeats(new: Pick, known: Pick) -> bool:
-    """Whether two loads of one kind are the same. A burst that was timely because it came more slowly is another."""
-    seconds, known_seconds = (pick.modelled.until - pick.modelled.since for pick in (new, known))
-    is_spread_out = new.load.is_burst and seconds > _SAME_FACTOR * known_seconds + CALM_SECONDS
-    return _has_same_size(new.load, known.load) and (new.modelled.is_late or not is_spread_out)
+def _is_repeat_of(repeat: Pick, original: Pick) -> bool:
+    """Whether a load is another occurrence of a load of the same kind: their sizes are within a factor of 1.5.
 
-
-def _add_repeat(known: Pick, new: Pick) -> Pick:
-    """Count another occurrence.
-
-    Among those with its settings, it takes the place of one that went alike, was disturbed, or was only its beginning.
+    Suppose that 700 creations came within 100 s and were late. If 700 come within 600 s and are in time, that does not
+    show that the settings serve the quick burst. So a burst that was in time is no repeat if it took more than 1.5
+    times as long as the original, plus 80 s.
     """
-    seen, load = new.modelled, known.load
+    if not _have_same_size(repeat.load, original.load):
+        return False
+    repeat_seconds = repeat.modelled.until - repeat.modelled.since
+    original_seconds = original.modelled.until - original.modelled.since
+    is_spread_out = repeat.load.is_burst and repeat_seconds > _MAX_SAME_SIZE_FACTOR * original_seconds + CALM_SECONDS
+    return repeat.modelled.is_late or not is_spread_out
 
-    def gives_way(other: Occurrence) -> bool:
-        is_told_again = other.is_late is seen.is_late or (seen.is_late and _overlaps(other, seen))
-        is_needless = other.is_disturbed or (is_told_again and not seen.is_disturbed)
-        return is_needless and is_same(other.settings, seen.settings)
 
-    occurrences = (*(other for other in load.occurrences if not gives_way(other)), seen)
+def _add_occurrence(kept: Pick, new: Pick) -> Pick:
+    """Return a kept load with the occurrence of `new` as its latest, and usually with a count that is one higher.
+
+    Earlier occurrences that the new one makes needless are dropped. If more than eight remain, the load keeps its worst
+    occurrence and the seven most recent. The count stays the same for steady work, which never stops, and for an
+    occurrence that overlaps the previous one, which is only a longer view of the same time.
+    """
+    load = kept.load
+    latest = new.modelled
+    occurrences = (*(earlier for earlier in load.occurrences if not _is_superseded(earlier, latest)), latest)
     if len(occurrences) > _MAX_OCCURRENCES:
-        occurrences = (load.worst, *(other for other in occurrences[1 - _MAX_OCCURRENCES :] if other != load.worst))
-    goes_on = load.kind is LoadKind.STEADY or _overlaps(load.occurrences[-1], seen)
-    return known._replace(load=replace(load, count=load.count + (not goes_on), occurrences=occurrences))
+        worst = load.worst
+        most_recent = occurrences[-(_MAX_OCCURRENCES - 1) :]
+        occurrences = (worst, *(occurrence for occurrence in most_recent if occurrence != worst))
+
+    is_continuation = load.kind is LoadKind.STEADY or _overlap(load.occurrences[-1], latest)
+    count = load.count if is_continuation else load.count + 1
+    return kept._replace(load=replace(load, count=count, occurrences=occurrences))
 
 
-def _overlaps(first: Occurrence, second: Occurrence) -> bool:
+def _is_superseded(earlier: Occurrence, latest: Occurrence) -> bool:
+    """Whether the latest occurrence of a load makes an earlier one needless. Both must have had the same settings.
+
+    A disturbed occurrence gives way to any later one. An undisturbed one gives way only to another undisturbed one: if
+    both were late or both in time, or if the earlier one was only the timely beginning of the latest, which was late.
+    So a load keeps its last late and its last timely trial for each set of settings.
+    """
+    if not is_same(earlier.settings, latest.settings):
+        return False
+    if earlier.is_disturbed:
+        return True
+    if latest.is_disturbed:
+        return False
+    has_same_result = earlier.is_late is latest.is_late
+    was_only_its_beginning = latest.is_late and _overlap(earlier, latest)
+    return has_same_result or was_only_its_beginning
+
+
+def _overlap(first: Occurrence, second: Occurrence) -> bool:
+    """Whether two occurrences share some time. Two that only touch, with one ending as the other begins, do not."""
     return first.since < second.until and second.since < first.until
 
 
-def _rank(load: HardLoad) -> tuple[bool, float]:
-    """Rank late loads by their delay, and after them the others by their size, which puts bursts first."""
+def _rank_by_hardness(load: HardLoad) -> tuple[bool, float]:
+    """Return a sort key that is higher for a harder load.
+
+    Every late load is harder than every load that was always in time. Late loads are ordered by their worst delay, and
+    the others by their size. That usually puts bursts before steady work: a burst's size is a hundred creations or
+    more, and the size of steady work is the few objects that are in work at a time.
+    """
     worst = load.worst
-    return worst.is_late, (worst.delay_seconds or 0.0) if worst.is_late else load.size
+    if worst.is_late:
+        return True, worst.delay_seconds or 0.0
+    return False, load.size

@@ -1,4 +1,17 @@
-"""Reads the load of a window: what it consists of, how it went, and its model for the advice."""
+"""Reads the load in a time window: what the work consisted of, how well it was served, and its model.
+
+`sightings.py` chooses the windows. For each window, `LoadReader.describe` gives a short description that is cheap to
+make. Only the few loads that are kept also get a model (`LoadReader.make_model`), with which other settings are tried.
+
+Suppose that 60 RayJobs arrive within a window of 200 s while the operator has 2 workers. The operator creates 800
+objects more than usual, and only 20 of the 60 requests are served in time, where the objective asks for 95%. The load
+is then a burst of 60 RayJobs of size 800, with one occurrence: late with 2 workers, with the median delay of these
+requests, and with the time that a write to the API server took.
+
+Metrics show no single requests. From metrics, the load is late only if the caller has found an incident or another run
+of late requests in the window. Without such a run, a burst whose queues may have made a request late is *doubtful*: it
+proves neither that the settings suffice, nor that they do not.
+"""
 
 from bisect import bisect_left
 from collections.abc import Sequence
@@ -27,20 +40,28 @@ from advisor.signals.requests.loads import get_slow_seconds, is_late_load
 from advisor.signals.samples.curves import select_scrapes
 from advisor.signals.settings import get_known_values
 
-_MIN_PASSES: Final = 2
-"""A start passes the queue for its Pods, and again for its status."""
-_MAX_NAMED: Final = 3
-_CORE_SHARE: Final = 0.9
-"""If one episode has this share of a load's waiting, only that episode is simulated."""
+_MIN_QUEUE_PASSES: Final = 2
+"""A new cluster waits in a controller's queue at least twice: once to get its Pods, and again to get its status."""
+_MAX_NAMED_OBJECTS: Final = 3
+"""A kept load names at most this many of the objects that kept the workers busiest, and as many namespaces."""
+_MIN_CORE_SHARE: Final = 0.9
+"""If one episode within a load has more than this share of the load's time in the queue, the model is made from that
+episode alone. The usual work before and after it would blur the simulator's fit."""
+_MIN_CPU_BOUND_CORE_SHARE: Final = 0.5
+"""If an episode within a load reached the CPU limit, more than this share of the load's time in the queue is enough to
+make the model from that episode alone. The mean CPU use of the whole load would hide that the limit was reached."""
 
 
 class LoadReader:
-    """Reads the load of any window of one observation."""
+    """Reads the load in any time window of one operator's observation."""
 
     def __init__(self, loaded: LoadedInput, diagnosed: Diagnosed, options: Options) -> None:
         assert isinstance(loaded.observed, Observations)
-        self._loaded, self._observed, self._whole = loaded, loaded.observed, loaded.info.window
-        self._diagnosed, self._options = diagnosed, options
+        self._loaded = loaded
+        self._observed = loaded.observed
+        self._whole = loaded.info.window
+        self._diagnosed = diagnosed
+        self._options = options
         self._diagnoses = {diagnosis.case.episode.window: diagnosis for diagnosis in diagnosed.diagnoses}
         self._episodes = [diagnosis.case.episode for diagnosis in diagnosed.diagnoses]
         self._now = self._whole.end if diagnosed.measure is None else diagnosed.measure.now
@@ -49,137 +70,220 @@ class LoadReader:
         self.outages = find_outages(self._observed, diagnosed)
 
     def describe(self, window: Window, run: Incident | None = None) -> HardLoad | None:
-        """Return the load of a window, judged by its own requests; None if loops did most of its work."""
+        """Return the load in a window, with one occurrence that says how well the operator served it.
+
+        The load is a burst if the window has one, and otherwise steady work. `run` is the run of late requests that the
+        window was chosen for, if there is one. The result is None if loops took more than half of the reconcile time. A
+        loop is a correction that the operator repeats on one object without progress, and no setting is sized for that.
+        """
         looped_seconds = sum((loop.busy_share or 0.0) * window.overlap(loop.since, loop.last) for loop in self._loops)
-        requests, objective = self.list_requests(window), self._options.objective
         if 2.0 * looped_seconds > window.seconds:
             return None
-        delays = [request.get_delay_seconds(self._now) for request in requests]
-        estimated_seconds = None if run is None else run.delay_seconds
+        requests = self.list_requests(window)
+        occurrence = self._describe_occurrence(window, requests, run)
+        burst = self.bursts.describe(occurrence, requests)
+        if burst is not None:
+            return burst
+        size = _count_objects_in_work(self.diagnose(window).case)
+        return HardLoad(kind=LoadKind.STEADY, size=size, occurrences=(occurrence,))
+
+    def _describe_occurrence(self, window: Window, requests: Sequence[Request], run: Incident | None) -> Occurrence:
+        """Return how the operator served the work in a window, and with which settings.
+
+        If the window has `requests`, they alone decide whether the work was late. Without requests, the work was late
+        if the caller has found a `run` of late requests in the metrics. Without either, the work counts as in time, but
+        it is marked as doubtful if it was a burst in which a request may have been late.
+        """
+        objective = self._options.objective
         writes = self._describe_writes(window, requests)
-        may_be_late = _estimate_longest_delay(self.diagnose(window).case) >= objective.delay_seconds
-        may_be_late |= writes is not None and writes.failed_count > 0  # no queue shows the back-off after a failure
-        occurrence = Occurrence(
+        is_doubtful = False
+        delay_seconds: float | None = None
+        if requests:
+            is_late = is_late_load(requests, self._now, objective)
+            delay_seconds = _find_median_delay(requests, self._now)
+        elif run is not None:
+            is_late = True
+            delay_seconds = run.delay_seconds
+        else:
+            is_late = False
+            is_doubtful = self._may_have_been_late(window, writes) and self.has_new_objects(window)
+
+        delays = [request.get_delay_seconds(self._now) for request in requests]
+        return Occurrence(
             since=window.start,
             until=window.end,
             settings=get_known_values(self._observed.settings(window)),
-            is_late=is_late_load(requests, self._now, objective) if requests else run is not None,
-            delay_seconds=_find_usual_delay(requests, self._now) if requests else estimated_seconds,
+            is_late=is_late,
+            delay_seconds=delay_seconds,
             slow_seconds=get_slow_seconds(delays, objective),
-            is_doubtful=may_be_late and not requests and run is None and self.has_new_objects(window),
+            is_doubtful=is_doubtful,
             writes=writes,
             is_disturbed=run is not None and writes is not None and writes.has_outage,
         )
-        if (burst := self.bursts.describe(occurrence, requests)) is not None:
-            return burst
-        size = _count_in_work(self.diagnose(window).case)
-        return HardLoad(kind=LoadKind.STEADY, size=size, occurrences=(occurrence,))
 
-    def make_model(self, load: HardLoad, window: Window, *, simulates: bool) -> Load:
-        """Return a load as the advice needs it; one that can be simulated takes a calibration."""
-        is_late = load.worst.is_late
+    def _may_have_been_late(self, window: Window, writes: Writes | None) -> bool:
+        """Whether the metrics of a window leave open that a request was late.
+
+        They do if a request that met the longest waits would have missed the objective. They also do if any creation
+        failed, because the object then waits for its retry, and no metric of the queue shows that wait.
+        """
+        if writes is not None and writes.failed_count > 0:
+            return True
+        return _estimate_longest_delay(self.diagnose(window).case) >= self._options.objective.delay_seconds
+
+    def make_model(self, load: HardLoad, window: Window, *, may_simulate: bool) -> Load:
+        """Return the model of the load in a window: all that is needed to predict the load with other settings.
+
+        If `may_simulate` is true, the simulator is fitted to the load, which takes seconds. Otherwise the model has
+        only the figures for formulas. A clean-up that made no other request late is never simulated.
+        """
         requests = self.list_requests(window)
-        others = [request for request in requests if request.category is not Category.CLEANUP]
-        is_cleanup = load.category is Category.CLEANUP
-        # Metrics show what a start would have waited behind it.
-        is_cleanup &= not (is_late_load(others, self._now, self._options.objective) if requests else is_late)
-        simulates &= not is_cleanup
+        is_cleanup = load.category is Category.CLEANUP and not self._were_others_late(load, requests)
+        is_simulated = may_simulate and not is_cleanup
         core = self._find_core(window)
         model = make_load(
             self.diagnose(core),
             self._options.policy,
-            points=list_operating_points(self._loaded, self._episodes, core) if simulates else (),
+            points=list_operating_points(self._loaded, self._episodes, core) if is_simulated else (),
             requests=requests,
-            is_late=is_late,
+            is_late=load.worst.is_late,
             has_new_objects=self.has_new_objects(window),
-            random=Random if simulates else None,
+            random=Random if is_simulated else None,
         )
         return replace(model, is_cleanup=is_cleanup)
 
+    def _were_others_late(self, cleanup: HardLoad, requests: Sequence[Request]) -> bool:
+        """Whether starts or repairs missed the objective during a burst of deletions.
+
+        Without `requests`, the result is whether the burst itself was late. A delay that is estimated from metrics is
+        always what a start would have waited at that time.
+        """
+        if not requests:
+            return cleanup.worst.is_late
+        other_requests = [request for request in requests if request.category is not Category.CLEANUP]
+        return is_late_load(other_requests, self._now, self._options.objective)
+
     def name_busiest(self, load: HardLoad, window: Window) -> HardLoad:
-        """Return a load with the keys and namespaces that kept the workers busiest in a window."""
+        """Return the load with up to three objects, and three namespaces, that kept the workers busiest in a window."""
         signals = self.diagnose(window).case.signals
-        return replace(load, keys=signals.keys[:_MAX_NAMED], namespaces=signals.namespaces[:_MAX_NAMED])
+        return replace(load, keys=signals.keys[:_MAX_NAMED_OBJECTS], namespaces=signals.namespaces[:_MAX_NAMED_OBJECTS])
 
     def is_near_end(self, window: Window) -> bool:
-        """Whether a window ends with the last scrapes."""
+        """Whether a window ends at most one scrape interval before the end of the data."""
         return window.end + self._observed.usual_pause_seconds >= self._whole.end
 
     def has_new_objects(self, window: Window) -> bool:
-        """Whether a window has a burst of creations."""
+        """Whether the operator had a burst of creations in a window. A burst of only deletions does not count."""
         return self.bursts.count_creations(window, self.list_requests(window)) > 0.0
 
     def measure_writes(self, window: Window) -> Writes | None:
-        """Return the writes of a window as the metrics show them; None if there were too few."""
+        """Return how the API server answered the operator's creations in a window; None if there were too few."""
         return self._observed.activity.measure_writes(select_scrapes(self._observed.scrapes, window))
 
     def list_requests(self, window: Window) -> list[Request]:
-        """Return the requests that waited longest in a window; the last steps of a burst make no load after it."""
+        """Return the requests that belong to a window: those whose longest wait for the operator overlaps the window.
+
+        A request waits several times, for example for its Pods, and minutes later for its status. If every wait
+        counted, the short last waits of a burst would look like another late load after the burst. If the window ends
+        where an outage begins, the requests are cut off there, so that the outage does not count as their delay.
+        """
         requests = self._requests
         if any(outage.start == window.end for outage in self.outages):
-            requests = list(filter(None, (cut_request(request, window.end) for request in requests)))
-        turns = ((request, request.get_longest_turn(self._now)) for request in requests)
-        return [request for request, (start, end) in turns if start < window.end and end >= window.start]
+            cut_requests = (cut_request(request, window.end) for request in requests)
+            requests = [request for request in cut_requests if request is not None]
+        selected = []
+        for request in requests:
+            start, end = request.get_longest_turn(self._now)
+            if start < window.end and end >= window.start:
+                selected.append(request)
+        return selected
 
     def diagnose(self, window: Window) -> Diagnosis:
-        """Return the diagnosis of a window, which need not be an episode of the report."""
+        """Return the diagnosis of any window. For an episode of the report, that is the existing diagnosis."""
         return self._diagnoses.get(window) or self._diagnosed.diagnose(window)
 
     def _describe_writes(self, window: Window, requests: Sequence[Request]) -> Writes | None:
-        """Return the writes of a load, with what its diagnosis and its requests show of them."""
-        if (writes := self.measure_writes(window)) is None:
+        """Return how the API server answered the operator's creations in a window; None if there were too few to tell.
+
+        Beyond what the metrics show, the result says which share of the creations were Pods. It is also marked as
+        distorted if the operator's own CPU limit or client limiter may have made the writes look slow. Otherwise that
+        slowness would be taken for the API server's capacity.
+        """
+        writes = self.measure_writes(window)
+        if writes is None:
             return None
         writes = refine_writes(writes, self.diagnose(window).case, is_burst=self.has_new_objects(window))
+        # A short burst can reach the CPU limit although the mean use of the whole window stays far below it.
         is_distorted = writes.is_distorted or bool(causes.cpu_bound(self.diagnose(self._find_core(window)).case))
         pod_count = sum(request.pod_count for request in requests if request.category is not Category.CLEANUP)
-        return replace(writes, is_distorted=is_distorted, pod_share=round(min(1.0, pod_count / writes.count), 2))
+        pod_share = round(min(1.0, pod_count / writes.count), 2)
+        return replace(writes, is_distorted=is_distorted, pod_share=pod_share)
 
     def _find_core(self, window: Window) -> Window:
-        """Return the episode within a load that has nearly all its waiting; the usual work around it blurs a fit.
+        """Return the episode within a window in which nearly all of its queueing took place; without one, the window.
 
-        That work also hides a CPU limit in the mean use, so most of the waiting suffices where one was reached.
+        An episode is a period of the report with one kind of load. It must have more than 90% of the time that objects
+        waited for a worker in the window, or more than half of that time if the episode reached the CPU limit. The
+        usual work around such an episode would blur the simulator's fit, and hide the CPU limit in the mean use.
         """
-        seconds = self.diagnose(window).case.backlog_key_seconds
-        for case in (diagnosis.case for diagnosis in self._diagnosed.diagnoses):
-            if (core := case.episode.window).start not in window or core.end not in window:
+        queued_seconds = self.diagnose(window).case.backlog_key_seconds
+        for diagnosis in self._diagnosed.diagnoses:
+            case = diagnosis.case
+            episode_window = case.episode.window
+            if episode_window.start not in window or episode_window.end not in window:
                 continue
-            if case.backlog_key_seconds > (0.5 if causes.cpu_bound(case) else _CORE_SHARE) * seconds:
-                return core
+            min_share = _MIN_CPU_BOUND_CORE_SHARE if causes.cpu_bound(case) else _MIN_CORE_SHARE
+            if case.backlog_key_seconds > min_share * queued_seconds:
+                return episode_window
         return window
 
     @cached_property
     def _requests(self) -> list[Request]:
-        """The requests that waited for the operator, without those of loops."""
-        return [
-            request
-            for request in self._observed.requests
-            if (turns := request.list_turns(self._now))
-            and not any(loop.covers(request.subject, turns[0][0]) for loop in self._loops)
-        ]
+        """All requests that have waited for the operator, without those that began during a loop on their object."""
+        requests = []
+        for request in self._observed.requests:
+            turns = request.list_turns(self._now)
+            if not turns:
+                continue
+            arrival_time = turns[0][0]
+            if not any(loop.covers(request.subject, arrival_time) for loop in self._loops):
+                requests.append(request)
+        return requests
 
 
-def _find_usual_delay(requests: Sequence[Request], now: float) -> float:
-    """Return the median delay by Pods, so that the small requests around a burst do not hide its own."""
-    awaited = [request for request in requests if request.category is not Category.CLEANUP] or requests
-    pairs = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in awaited)
-    totals = list(accumulate(weight for _, weight in pairs))
-    return round(pairs[bisect_left(totals, totals[-1] / 2.0)][0], 3)
+def _find_median_delay(requests: Sequence[Request], now: float) -> float:
+    """Return the median operator delay of some requests, in seconds, where each request weighs 1 plus its Pods.
+
+    Without the weights, the small requests around a burst would hide its delay. If one request for 500 Pods waited 90 s
+    and ten requests for 2 Pods waited 1 s, the result is 90 s. Clean-ups count only if there are no other requests.
+    """
+    counted_requests = [request for request in requests if request.category is not Category.CLEANUP] or requests
+    weighted_delays = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in counted_requests)
+    running_weights = list(accumulate(weight for _, weight in weighted_delays))
+    median_index = bisect_left(running_weights, running_weights[-1] / 2.0)
+    median_seconds, _weight = weighted_delays[median_index]
+    return round(median_seconds, 3)
 
 
 def _estimate_longest_delay(case: Case) -> float:
-    """Return the seconds that a request may have waited if it met each queue and reconcile at its longest."""
-    seconds = 0.0
-    for queue in case.served:
-        # Scrapes can miss the whole backlog. The last key of a burst waits twice as long as the mean.
-        wait_seconds = max(
-            queue.oldest_wait_seconds_peak.or_else(0.0), 2.0 * queue.queue_wait_seconds_mean.or_else(0.0)
-        )
-        # They can also miss every running reconcile.
-        work_seconds = max(queue.longest_running_seconds.or_else(0.0), queue.reconcile_seconds_mean.or_else(0.0))
-        seconds += _MIN_PASSES * wait_seconds + work_seconds
-    return seconds
+    """Return how many seconds a request may have waited, if it met every controller at that controller's slowest.
+
+    Each controller adds twice its longest queue wait, since a request passes its queue twice, and once its longest
+    reconcile. One controller with waits of up to 4 s and reconciles of up to 1 s gives 2 x 4 + 1 = 9 s.
+    """
+    total_seconds = 0.0
+    for controller in case.served:
+        # A short backlog can come and go between two scrapes, so that no scrape shows its oldest wait. The mean wait
+        # still includes it, and the last object of a burst waits twice as long as the mean.
+        oldest_wait_seconds = controller.oldest_wait_seconds_peak.or_else(0.0)
+        wait_seconds = max(oldest_wait_seconds, 2.0 * controller.queue_wait_seconds_mean.or_else(0.0))
+        # The scrapes can also miss every running reconcile. The mean time of a reconcile is then the best figure.
+        longest_running_seconds = controller.longest_running_seconds.or_else(0.0)
+        reconcile_seconds = max(longest_running_seconds, controller.reconcile_seconds_mean.or_else(0.0))
+        total_seconds += _MIN_QUEUE_PASSES * wait_seconds + reconcile_seconds
+    return total_seconds
 
 
-def _count_in_work(case: Case) -> float:
-    """Return the mean number of objects that are reconciled or wait for a worker."""
+def _count_objects_in_work(case: Case) -> float:
+    """Return the mean number of objects that were reconciled or waited for a worker: the size of a steady load."""
     return round(case.worker_bound_seconds / case.episode.window.seconds, 3)

@@ -1,11 +1,21 @@
-"""Finds the loads in an observation: runs of late requests, bursts, other times with a queue, and the usual work.
+"""Finds the loads in one operator's observation. Each time that a load is found is a *sighting* of that load.
 
-A platform with running jobs is never idle, and a burst that is served in time hardly shows in the queues. So a load has
-a window of its own, unless an episode of the report is about the same.
+A load is a piece of work that settings can be judged by. There are four sorts:
+
+- the work behind a *run* of late requests, which is an incident or a series of late requests too mild to be one;
+- a burst of creations that has no such run;
+- any other *episode* (a period of the report with one kind of load) in which objects queued;
+- the ordinary work: the busiest five minutes apart from all bursts and late requests.
+
+The report's episodes alone would not do. A platform with running jobs is never idle, and a burst that is served in time
+hardly shows in the queues. So each load gets its own window, unless an episode covers about the same time.
+
+Suppose that the samples reach from 09:00 to 10:00. A burst at 09:10 was served in time, and requests were late from
+09:30 to 09:36. That gives three sightings: the burst, the late run, and five ordinary minutes. The next analysis has
+most of these samples again. `Seen` tells it up to when each sort of load has been taken, so that none is counted twice.
 """
 
 import dataclasses
-from bisect import bisect_left, bisect_right
 from functools import cached_property
 from itertools import pairwise
 from typing import Final
@@ -20,6 +30,7 @@ from advisor.analysis.diagnosing import Diagnosed
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.standing.reading import LoadReader
+from advisor.analysis.standing.run_windows import RunWindows
 from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS
 from advisor.diagnosis import causes
 from advisor.diagnosis.engine import rule_for
@@ -28,33 +39,38 @@ from advisor.model.advice import HardLoad, LoadKind, Writes
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
 from advisor.model.signal import Window
-from advisor.model.signals import EpisodeKind
 from advisor.signals.observations import Observations
 from advisor.signals.requests.estimate import list_observed
 from advisor.signals.samples.curves import select_scrapes
 
-LASTING_SECONDS: Final = 600.0
-"""An incident of this length is a load without its begin or its end. A shorter one fits whole into the 15 minutes
-that a sidecar holds, with the calm time that ends it."""
-_HANDOVER_SECONDS: Final = 17.0
-"""A new process may wait 15 s for the old one's lease, and asks for it every 2 s."""
+_MIN_LASTING_SECONDS: Final = 600.0
+"""A run of late requests, or a time with a queue, is normally taken as a load only when it is over. Once this much of
+it is in the data, it is taken although its beginning or its end is missing. A shorter run fits whole into the 15
+minutes that a watcher holds, together with the calm time that ends it."""
+_AROUND_BURST_SECONDS: Final = 600.0
+"""The operator's writes are also measured for this long before and after a burst. If they were slow or failed then too,
+the API server had a problem of its own, and the burst was not its cause."""
 _CAUSE_KINDS: Final = {
     FindingCode.EXTERNAL_CALL_SLOW: LoadKind.HELD_WORKERS,
     FindingCode.HOT_KEY: LoadKind.HELD_WORKERS,
     FindingCode.API_SERVER_SLOW: LoadKind.SLOW_API_SERVER,
 }
+"""The kind of a late load that is no burst, by the cause of its late requests. With any other cause it is steady."""
 
 
 class Seen(msgspec.Struct, frozen=True, kw_only=True):
-    """The Unix times up to which earlier analyses have taken the loads of each sort."""
+    """For each sort of load, the Unix time up to which earlier analyses have taken such loads; 0 if none was taken.
 
-    incidents: float = 0.0
-    bursts: float = 0.0
-    ordinary: float = 0.0
-    episodes: float = 0.0
+    Consecutive analyses have mostly the same samples. These times keep them from counting one load again and again.
+    """
+
+    incidents: float = 0.0  # the runs of late requests
+    bursts: float = 0.0  # the bursts without such a run
+    ordinary: float = 0.0  # the ordinary work
+    episodes: float = 0.0  # the other times in which objects queued
 
     def skip_to(self, time: float) -> "Seen":
-        """Return the times with which no load before a Unix time is taken any more."""
+        """Return the times with which all loads before a Unix time count as taken. A later time stays as it is."""
         return Seen(
             incidents=max(self.incidents, time),
             bursts=max(self.bursts, time),
@@ -65,236 +81,314 @@ class Seen(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Sighting:
-    """One occurrence of a load, and the data that shows it."""
+    """One occurrence of a load in the present samples, with the reader that can make the load's model from them."""
 
-    load: HardLoad
+    load: HardLoad  # has exactly this one occurrence
     reader: LoadReader
-    is_provisional: bool = False  # whether a later analysis will take it whole
-    # Whether writes failed. That is an outage and no load, unless its own parallel writes made them fail.
+    # Whether it counts only for the present recommendation. A later analysis will take the load whole, and keep it.
+    is_provisional: bool = False
+    # Whether it is a late burst that higher settings would not have helped, usually because its writes failed. That is
+    # an outage and no load, unless the burst's own parallel writes made them fail. `hardest.py` tells the two apart.
     has_failed: bool = False
-    around: tuple[Writes, ...] = ()  # the writes before and after a burst, where there were enough
+    # For a burst, the writes in the ten minutes before it and in those after it. A side with too few is left out.
+    around: tuple[Writes, ...] = ()
 
     @property
-    def goes_on(self) -> bool:
-        """Whether the data ends in it, so that its size is not known yet."""
+    def is_ongoing(self) -> bool:
+        """Whether the sighting is provisional and reaches the end of the data, so that the load may still grow."""
         return self.is_provisional and self.reader.is_near_end(self.window)
 
     @property
     def window(self) -> Window:
-        """When it was."""
+        """The time in which the load was measured."""
         return Window(self.load.occurrences[0].since, self.load.occurrences[0].until)
 
-    def make_model(self, *, simulates: bool) -> Load:
-        """Return it as the advice needs it. Writes that failed are not simulated."""
-        model = self.reader.make_model(self.load, self.window, simulates=simulates and not self.has_failed)
+    def make_model(self, *, may_simulate: bool) -> Load:
+        """Return the model of the load, with which it is predicted under other settings.
+
+        The simulator is fitted to the load only if `may_simulate` is true and the sighting has not failed. The model of
+        a provisional sighting is marked as having just begun, so that its size is not trusted.
+        """
+        model = self.reader.make_model(self.load, self.window, may_simulate=may_simulate and not self.has_failed)
         return replace(model, has_just_begun=model.has_just_begun or self.is_provisional)
 
 
 class LoadFinder:
-    """Finds the loads of one observation, from before and after its rollouts."""
+    """Finds the loads in one operator's observation, including those from before a rollout of other settings.
+
+    `is_last` means that no later analysis will see these samples, as when a recording is analysed. A load that the end
+    of the data cuts off is then taken as it is. Otherwise such a load is left to a later analysis, which sees it whole.
+    """
 
     def __init__(self, loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *, is_last: bool) -> None:
-        """``is_last`` means that no later analysis follows, so that a part of a load is better than none."""
         assert isinstance(loaded.observed, Observations)
-        self._loaded, self._observed, self._whole = loaded, loaded.observed, loaded.info.window
-        self._diagnosed, self._options, self.is_last = diagnosed, options, is_last
+        self.is_last = is_last
+        self._loaded = loaded
+        self._observed = loaded.observed
+        self._whole = loaded.info.window
+        self._diagnosed = diagnosed
+        self._options = options
         self._episodes = [diagnosis.case.episode for diagnosis in diagnosed.diagnoses]
         self._reader = LoadReader(loaded, diagnosed, options)
-        self._bursts, self.outages = self._reader.bursts, self._reader.outages
+        self._windows = RunWindows(self._observed, self._episodes, self._reader)
         self._runs = [] if diagnosed.measure is None else diagnosed.measure.list_late_runs()
 
     def list_sightings(self, seen: Seen) -> tuple[list[Sighting], Seen]:
-        """Return the loads that are new, in order of time, and up to when all are seen now."""
-        runs = [run for run in self._runs if self._can_size(run) and not self._is_seen(run, seen)]
-        bursts = [burst for burst in self._own_bursts if burst.start >= seen.bursts]
-        episodes = self._find_queued(max(seen.incidents, seen.bursts, seen.episodes))
-        ordinary = self._find_ordinary(seen.ordinary)
-        loads = [
-            *map(self._reader.describe, dict.fromkeys((*map(self._fit_to_episode, bursts), *episodes))),
-            *map(self._describe_ordinary, ordinary),
-        ]
-        now_seen = Seen(
+        """Return the loads that no earlier analysis has taken, in order of time, and the `Seen` for the next analysis.
+
+        `seen` says up to when earlier analyses have taken loads. Unless this is the last analysis, a run of late
+        requests that still goes on is left out until it has lasted for ten minutes.
+        """
+        runs = [run for run in self._runs if self._can_be_kept(run) and not self._was_taken(run, seen)]
+        bursts = [burst for burst in self._bursts_without_run if burst.start >= seen.bursts]
+        queued_windows = self._find_queued_windows(max(seen.incidents, seen.bursts, seen.episodes))
+        ordinary_windows = self._find_ordinary_windows(seen.ordinary)
+
+        # Two bursts can be fitted to the same episode, which must then be described only once.
+        burst_windows = [self._windows.fit_to_episode(burst) for burst in bursts]
+        distinct_windows = dict.fromkeys((*burst_windows, *queued_windows))
+        other_loads = [self._reader.describe(window) for window in distinct_windows]
+        other_loads += [self._describe_ordinary_work(window) for window in ordinary_windows]
+
+        late_sightings = [self._make_late_sighting(run) for run in runs]
+        sightings = [sighting for sighting in late_sightings if sighting is not None]
+        sightings += [self._make_sighting(load) for load in other_loads if load is not None]
+        next_seen = Seen(
             incidents=max((seen.incidents, *(run.last_late for run in runs))),
             bursts=max((seen.bursts, *(burst.end for burst in bursts))),
-            ordinary=max((seen.ordinary, *(window.end for window in ordinary))),
-            episodes=max((seen.episodes, *(window.end for window in episodes))),
+            ordinary=max((seen.ordinary, *(window.end for window in ordinary_windows))),
+            episodes=max((seen.episodes, *(window.end for window in queued_windows))),
         )
-        sightings = (*filter(None, map(self._sight_late, runs)), *map(self._sight, filter(None, loads)))
-        return sorted(sightings, key=lambda sighting: sighting.window.start), now_seen
+        return sorted(sightings, key=lambda sighting: sighting.window.start), next_seen
 
     def list_provisional(self, seen: Seen) -> list[Sighting]:
-        """Return the late loads that no analysis has taken yet, as far as they have come."""
-        sightings = (self._sight_late(run) for run in self._runs if not self._is_seen(run, seen))
-        return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting]
+        """Return the loads behind the runs of late requests that no analysis has taken yet, marked as provisional.
 
-    def _sight(self, load: HardLoad) -> Sighting:
-        since, until = load.worst.since, load.worst.until
-        sides = (
-            (Window(since - LASTING_SECONDS, since), Window(until, until + LASTING_SECONDS)) if load.is_burst else ()
-        )
-        return Sighting(load, self._reader, around=tuple(filter(None, map(self._reader.measure_writes, sides))))
+        Unlike `list_sightings`, this includes a run that has only just begun, as far as it has come.
+        """
+        sightings = (self._make_late_sighting(run) for run in self._runs if not self._was_taken(run, seen))
+        return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting is not None]
 
-    def _is_seen(self, run: Incident, seen: Seen) -> bool:
-        """Whether an earlier analysis has taken a late run, and it has not gone on since."""
-        is_of_new_process = any(seen.incidents <= start < run.since for start in self._observed.starts)
-        # While it goes on, its first minute is left to the verdict on the change, which may be to go back.
-        if is_of_new_process and run.until is not None:
+    def _make_sighting(self, load: HardLoad) -> Sighting:
+        """Return the sighting of a load. For a burst, it has the writes of the ten minutes before and after as well."""
+        if not load.is_burst:
+            return Sighting(load, self._reader)
+        occurrence = load.worst
+        before = Window(occurrence.since - _AROUND_BURST_SECONDS, occurrence.since)
+        after = Window(occurrence.until, occurrence.until + _AROUND_BURST_SECONDS)
+        measured = (self._reader.measure_writes(side) for side in (before, after))
+        return Sighting(load, self._reader, around=tuple(writes for writes in measured if writes is not None))
+
+    def _was_taken(self, run: Incident, seen: Seen) -> bool:
+        """Whether a run of late requests counts as taken by an earlier analysis.
+
+        It does unless it reaches at least 80 s beyond the last late request that was taken. There is one exception: a
+        run that began after a restart since then is new however short it is, as soon as it is over. While such a short
+        run still goes on, it counts as taken. The verdict on the change comes first then, which may be to go back.
+        """
+        began_after_restart = any(seen.incidents <= start < run.since for start in self._observed.starts)
+        is_over = run.until is not None
+        if began_after_restart and is_over:
             return False
         return run.last_late < seen.incidents + CALM_SECONDS
 
-    def _can_size(self, run: Incident) -> bool:
-        """Whether a run of late requests is over or has lasted, or no more of it will be seen."""
+    def _can_be_kept(self, run: Incident) -> bool:
+        """Whether enough is known of a run of late requests to keep its load.
+
+        That is so if the run is over, if ten minutes of it are in the data, or if no later analysis follows.
+        """
         is_over = run.until is not None
-        return is_over or self.is_last or self._whole.overlap(run.since, run.last_late) >= LASTING_SECONDS
+        return is_over or self.is_last or self._whole.overlap(run.since, run.last_late) >= _MIN_LASTING_SECONDS
 
     @cached_property
-    def _own_bursts(self) -> list[Window]:
-        """The complete bursts that count as loads without a run of late requests."""
-        whole = filter(self._is_whole, self._bursts.windows)
-        return [burst for burst in whole if self._stands_alone(burst) or self._is_hidden_by_restart(burst)]
+    def _bursts_without_run(self) -> list[Window]:
+        """The times of the complete bursts that are loads of their own, because no run of late requests covers them.
 
-    def _is_whole(self, burst: Window) -> bool:
-        return self._whole.start < burst.start and (self.is_last or burst.end + CALM_SECONDS <= self._whole.end)
+        A burst that coincides with a start of the operator is among them only if it may have been late.
+        """
+        complete_bursts = [burst for burst in self._reader.bursts.windows if self._is_complete(burst)]
+        return [burst for burst in complete_bursts if self._is_untroubled(burst) or self._is_hidden_by_restart(burst)]
 
-    def _stands_alone(self, burst: Window) -> bool:
-        return not any(burst.overlap(*bounds) for bounds in self._troubles)
+    def _is_complete(self, burst: Window) -> bool:
+        """Whether a burst began after the data did, and ended at least 80 s before the data does.
+
+        If no later analysis follows, the burst's end does not matter.
+        """
+        has_beginning = self._whole.start < burst.start
+        has_end = burst.end + CALM_SECONDS <= self._whole.end
+        return has_beginning and (has_end or self.is_last)
+
+    def _is_untroubled(self, burst: Window) -> bool:
+        """Whether a burst overlaps neither a run of late requests nor a start of the operator."""
+        return not any(burst.overlap(start, end) for start, end in self._troubled_times)
 
     def _is_hidden_by_restart(self, burst: Window) -> bool:
-        """Whether a burst may have been late, and nothing troubled it but a restart.
+        """Whether a burst at a start of the operator may have been late, although the metrics show no late requests.
 
-        Metrics mix the waits of its objects with those of the initial list, and so prove neither answer. What piles up
-        during an outage is no such burst.
+        A new process first goes through all existing objects. Metrics mix the waits of these objects with those of the
+        burst, and so prove neither that the burst was late nor that it was in time. Such a burst is kept as doubtful.
+        The result is False for a burst that overlaps a run of late requests, since the run stands for that burst. It is
+        also False for a burst during an outage or in the 80 s after it, which is only the work that has piled up.
         """
-        runs = ((run.since, run.last_late) for run in self._runs)
+        if any(burst.overlap(run.since, run.last_late) for run in self._runs):
+            return False
         outages = (episode.window for episode in self._episodes if episode.is_outage)
-        recoveries = ((outage.start, outage.end + CALM_SECONDS) for outage in outages)
-        if any(burst.overlap(*bounds) for bounds in (*runs, *recoveries)):
+        if any(burst.overlap(outage.start, outage.end + CALM_SECONDS) for outage in outages):
             return False
         load = self._reader.describe(burst)
         return load is not None and load.worst.is_doubtful
 
     @cached_property
-    def _troubles(self) -> list[tuple[float, float]]:
-        """Begin and end of each run of late requests, and of the scrapes around each start of the operator."""
-        runs = ((run.since, run.last_late) for run in self._runs)
+    def _troubled_times(self) -> list[tuple[float, float]]:
+        """The start and end of each run of late requests, and of one scrape interval on both sides of each restart."""
         pause_seconds = self._observed.usual_pause_seconds
-        return [*runs, *((start - pause_seconds, start + pause_seconds) for start in self._observed.starts)]
+        runs = [(run.since, run.last_late) for run in self._runs]
+        starts = [(start - pause_seconds, start + pause_seconds) for start in self._observed.starts]
+        return runs + starts
 
-    def _find_queued(self, since: float) -> list[Window]:
-        """Return the episodes from a time on in which keys queued, although they have no burst and no late run."""
-        taken = [run.window for run in self._runs]
-        taken += self._own_bursts
+    def _find_queued_windows(self, since: float) -> list[Window]:
+        """Return the episodes after a Unix time in which objects queued, although no burst or late run overlaps them.
+
+        An episode is taken if all of it lies after `since` and it is over, or no later analysis follows. Otherwise its
+        part after `since` is taken if that is at least ten minutes long. Starts of the operator and resyncs are left
+        out, unless theirs is the episode whose findings bound the recommendation.
+        """
+        other_loads = [run.window for run in self._runs] + self._bursts_without_run
         windows = []
-        for diagnosis in filter(has_queued, self._diagnosed.diagnoses):
-            whole = diagnosis.case.episode.window
-            window = Window(min(max(since, whole.start), whole.end), whole.end)
-            is_whole = window == whole and (self.is_last or whole.end < self._whole.end)
-            is_own = not any(window.overlap(other.start, other.end) for other in taken)
-            counts = diagnosis is self._diagnosed.decisive or is_users_work(diagnosis)
-            if is_own and counts and (is_whole or window.seconds >= LASTING_SECONDS):
-                windows.append(window)
+        for diagnosis in self._diagnosed.diagnoses:
+            if not has_queued(diagnosis):
+                continue
+            if diagnosis is not self._diagnosed.decisive and not is_users_work(diagnosis):
+                continue
+            episode = diagnosis.case.episode.window
+            new_part = Window(min(max(since, episode.start), episode.end), episode.end)
+            if any(new_part.overlap(other.start, other.end) for other in other_loads):
+                continue
+            will_not_grow = self.is_last or episode.end < self._whole.end
+            is_complete = new_part == episode and will_not_grow
+            if is_complete or new_part.seconds >= _MIN_LASTING_SECONDS:
+                windows.append(new_part)
         return windows
 
-    def _fit_to_episode(self, window: Window) -> Window:
-        """Return the episode that has all the work of a window and little else; without one, the window."""
-        busy = [episode.window for episode in self._episodes if episode.kind is not EpisodeKind.QUIET]
-        shared = [other for other in busy if other.overlap(window.start, window.end)]
-        if len(shared) != 1 or any(start in shared[0] for start in self._observed.starts):
-            return window
-        return shared[0] if abs(shared[0].seconds - window.seconds) <= CALM_SECONDS else window
+    def _find_ordinary_windows(self, since: float) -> list[Window]:
+        """Return the five minutes of ordinary work after a Unix time that had most creations, as a list of one window.
 
-    def _find_ordinary(self, since: float) -> list[Window]:
-        """Return the five minutes with most creations that are apart from all bursts, troubles and gaps, if any are."""
-        free, reached = list[Window](), max(since, self._whole.start)
-        bursts = ((burst.start, burst.end) for burst in self._bursts.windows)
-        gaps = ((before.end, after.start) for before, after in pairwise(list_observed(self._observed.scrapes)))
-        measure = self._diagnosed.measure
-        late = () if measure is None else ((wait.since, wait.until) for wait in measure.late)
-        taken = sorted((*self._troubles, *late, *bursts, *gaps))
-        for start, end in (*taken, (self._whole.end - CALM_SECONDS, self._whole.end)):
-            while reached + MIN_OBSERVED_SECONDS <= start:
-                free.append(Window(reached, reached + MIN_OBSERVED_SECONDS))
-                reached += MIN_OBSERVED_SECONDS
-            reached = max(reached, end + CALM_SECONDS)
-        return sorted(free, key=self._bursts.creations.count)[-1:]
-
-    def _sight_late(self, run: Incident) -> Sighting | None:
-        """Return the load behind late requests. An outage in the middle of a backlog leaves the time before it."""
-        whole = self._sight_part(run, self._find_running_part(run))
-        if whole is not None and not (whole.has_failed or whole.load.worst.is_disturbed):
-            return whole
-        begins = (outage.start for outage in self.outages if outage.end > run.since)
-        if not run.since + CALM_SECONDS <= (cut := min(begins, default=run.since)) < run.last_late:
-            return whole
-        before = replace(run, last_late=cut, until=cut)
-        times = select_scrapes(self._observed.scrapes, Window(run.since - self._observed.usual_pause_seconds, cut))
-        return self._sight_part(before, Window(times[0], cut) if times[1:] else None) or whole
-
-    def _sight_part(self, run: Incident, window: Window | None) -> Sighting | None:
-        """Return the load of a late run's window; None for a loop, a stop, and whatever else no setting decides."""
-        if window is None or (load := self._reader.describe(window, run)) is None:
-            return None
-        diagnosis = self._reader.diagnose(window)
-        (explained,), _ = explain_incidents((run,), (diagnosis,), self._loaded.reasons)
-        cause = explained.incident.cause
-        is_stuck = explained.reason is not None or (cause is not None and rule_for(cause).is_about_stuck_objects)
-        is_stuck |= load.worst.writes is not None and is_outage(load.worst.writes)
-        model = make_load(diagnosis, self._options.policy, requests=self._reader.list_requests(window), is_late=True)
-        workers = model.rulings.concurrency
-        depends_on_settings = bool(model.can_size or model.queued_seconds or workers.lower_value or workers.is_untried)
-        if not load.is_burst:
-            kind = _CAUSE_KINDS.get(cause, LoadKind.STEADY) if cause is not None else LoadKind.STEADY
-            load = replace(load, kind=LoadKind.HELD_WORKERS if explained.incident.holders else kind, cause=cause)
-            return Sighting(load, self._reader) if depends_on_settings and not is_stuck else None
-        # A burst that queued is late whatever the finding, and the figures of a short one may prove no shortage.
-        has_backlog = diagnosis.case.backlogged and not causes.server_sheds_load(diagnosis.case)
-        has_failed = is_stuck or not (depends_on_settings or workers.may_help or has_backlog)
-        return dataclasses.replace(self._sight(replace(load, cause=cause)), has_failed=has_failed)
-
-    def _find_running_part(self, run: Incident) -> Window | None:
-        """Return the longest part of a late run with one process; None if that was mostly not working.
-
-        A rollout in the middle of a backlog ends the load. The new settings have inherited that backlog, so its delay
-        says nothing about them. The rollout's trial judges them instead.
+        Work is ordinary outside of bursts, late requests, starts of the operator and gaps in the samples, and from 80 s
+        after each of these on. The list is empty if the data has no five such minutes in a row.
         """
-        scrapes = self._observed.scrapes
-        first = scrapes[max(0, bisect_right(scrapes, run.since) - 1)]
-        last = scrapes[min(len(scrapes) - 1, bisect_left(scrapes, run.last_late))]
-        # The first and the last requests of a burst may be in time.
-        for burst in [burst for burst in self._bursts.windows if burst.overlap(first, last)]:
-            first, last = min(first, burst.start), max(last, burst.end)
-        inherited_after = max(first, run.since) + _HANDOVER_SECONDS
-        rollouts = (time for time in self._observed.all_rollouts if inherited_after < time <= last)
-        last = min(rollouts, default=last)
-        restarts = (start for start in self._observed.starts if first < start <= last)
-        parts = (Window(*bounds) for bounds in pairwise((first, *restarts, last)))
-        part = max(parts, key=lambda part: part.overlap(run.since, run.last_late))
-        times = [time for time in select_scrapes(scrapes, part) if time < part.end or time not in self._observed.starts]
-        if not times[1:]:
-            return None
-        window = Window(times[0], times[-1])
-        is_running = not self._is_mostly_stopped(part) or self._has_worked_through(run, window)
-        return self._fit_to_episode(window) if is_running else None
+        special_times = [*self._troubled_times]
+        if self._diagnosed.measure is not None:
+            special_times += [(wait.since, wait.until) for wait in self._diagnosed.measure.late]
+        special_times += [(burst.start, burst.end) for burst in self._reader.bursts.windows]
+        observed_windows = list_observed(self._observed.scrapes)
+        special_times += [(before.end, after.start) for before, after in pairwise(observed_windows)]
+        # The last 80 s are left out too: they may be the beginning of a burst or an incident that does not show yet.
+        end_of_data = (self._whole.end - CALM_SECONDS, self._whole.end)
 
-    def _is_mostly_stopped(self, window: Window) -> bool:
-        """Whether the operator was down or starting for most of a time."""
-        stops = (episode for episode in self._episodes if episode.is_outage or episode.kind is EpisodeKind.STARTUP)
-        stopped_seconds = sum(window.overlap(stop.window.start, stop.window.end) for stop in stops)
-        handover_seconds = sum(window.overlap(start, start + _HANDOVER_SECONDS) for start in self._observed.starts)
-        return 2.0 * max(stopped_seconds, handover_seconds) >= window.seconds
+        # Fill the time before each special time with windows of five minutes, and then go on after that special time.
+        candidates = []
+        next_start = max(since, self._whole.start)
+        for special_start, special_end in (*sorted(special_times), end_of_data):
+            while next_start + MIN_OBSERVED_SECONDS <= special_start:
+                candidates.append(Window(next_start, next_start + MIN_OBSERVED_SECONDS))
+                next_start += MIN_OBSERVED_SECONDS
+            next_start = max(next_start, special_end + CALM_SECONDS)
+        return sorted(candidates, key=self._reader.bursts.creations.count)[-1:]
 
-    def _has_worked_through(self, run: Incident, window: Window) -> bool:
-        """Whether requests waited mostly for busy workers, and not for a process or its lease."""
-        controllers = self._reader.diagnose(window).case.signals.controllers
-        utilisation = max((controller.utilisation.or_else(0.0) for controller in controllers), default=0.0)
-        has_requests = bool(run.request_count) or self._reader.has_new_objects(window)
-        return has_requests and 2.0 * utilisation * window.seconds > run.last_late - run.since
-
-    def _describe_ordinary(self, window: Window) -> HardLoad | None:
-        """Return the ordinary work of a window; None if the operator was idle."""
+    def _describe_ordinary_work(self, window: Window) -> HardLoad | None:
+        """Return the load between a window's first and last scrape; None without two scrapes, or if it was idle."""
         times = select_scrapes(self._observed.scrapes, window)
-        if not times[1:]:
+        if len(times) < 2:
             return None
         window = Window(times[0], times[-1])
         is_idle = self._reader.diagnose(window).case.busy_workers < self._options.cut_rules.busy_workers
         return None if is_idle else self._reader.describe(window)
+
+    def _make_late_sighting(self, run: Incident) -> Sighting | None:
+        """Return the load behind a run of late requests; None if the run says nothing about the settings.
+
+        Suppose that a backlog has lasted for five minutes when a webhook goes down. The whole run is then spoilt by the
+        outage, but its first five minutes still show that the settings were too low. So if the whole run gives no
+        usable load, and an outage began at least 80 s into the run, the time before the outage is taken instead.
+        """
+        sighting = self._make_sighting_in_window(run, self._windows.find_window(run))
+        if sighting is not None and not sighting.has_failed and not sighting.load.worst.is_disturbed:
+            return sighting
+        return self._make_sighting_before_outage(run) or sighting
+
+    def _make_sighting_before_outage(self, run: Incident) -> Sighting | None:
+        """Return the load of the part of a run that came before the run's first outage.
+
+        The result is None if no outage began during the run, if the first one began before the run was 80 s old, or if
+        that part of the run gives no load.
+        """
+        outage_starts = [outage.start for outage in self._reader.outages if outage.end > run.since]
+        if not outage_starts:
+            return None
+        outage_start = min(outage_starts)
+        if not run.since + CALM_SECONDS <= outage_start < run.last_late:
+            return None
+        before_outage = Window(run.since - self._observed.usual_pause_seconds, outage_start)
+        times = select_scrapes(self._observed.scrapes, before_outage)
+        if len(times) < 2:
+            return None
+        shortened_run = replace(run, last_late=outage_start, until=outage_start)
+        return self._make_sighting_in_window(shortened_run, Window(times[0], outage_start))
+
+    def _make_sighting_in_window(self, run: Incident, window: Window | None) -> Sighting | None:
+        """Return the load in the window of a run of late requests, with the cause of these late requests.
+
+        The result is None without a window, or if loops did most of the work. Other work may also be late for a reason
+        that no setting changes: its objects are stuck, its writes fail, or no finding points to a setting. If that work
+        is no burst, the result is None too. If it is a burst, the sighting is returned with `has_failed` set, because
+        the burst's own parallel writes may have caused the failures.
+        """
+        if window is None:
+            return None
+        load = self._reader.describe(window, run)
+        if load is None:
+            return None
+        diagnosis = self._reader.diagnose(window)
+        (explained,), _ = explain_incidents((run,), (diagnosis,), self._loaded.reasons)
+        cause = explained.incident.cause
+        load = replace(load, cause=cause)
+
+        has_stated_failure = explained.reason is not None
+        has_stuck_objects = cause is not None and rule_for(cause).is_about_stuck_objects
+        have_writes_failed = load.worst.writes is not None and is_outage(load.worst.writes)
+        is_stuck = has_stated_failure or has_stuck_objects or have_writes_failed
+
+        model = make_load(diagnosis, self._options.policy, requests=self._reader.list_requests(window), is_late=True)
+        if not load.is_burst:
+            if is_stuck or not _depends_on_settings(model):
+                return None
+            return Sighting(replace(load, kind=_classify_lasting_load(explained.incident)), self._reader)
+
+        # The figures of a short burst may be too few for a finding that calls for a setting. So a burst counts whenever
+        # more workers may help it, or its objects queued while the API server was not refusing API requests with 429.
+        has_backlog = diagnosis.case.backlogged and not causes.server_sheds_load(diagnosis.case)
+        may_settings_help = _depends_on_settings(model) or model.rulings.concurrency.may_help or has_backlog
+        return dataclasses.replace(self._make_sighting(load), has_failed=is_stuck or not may_settings_help)
+
+
+def _depends_on_settings(model: Load) -> bool:
+    """Whether other settings may change how a load goes.
+
+    They may if its findings call for a higher setting or for fewer workers, if its objects lost time in the queue, or
+    if its workers waited for slow writes, so that only a step can show what more workers would do.
+    """
+    workers_ruling = model.rulings.concurrency
+    return bool(model.can_size or model.queued_seconds or workers_ruling.lower_value or workers_ruling.is_untried)
+
+
+def _classify_lasting_load(incident: Incident) -> LoadKind:
+    """Return the kind of a late load that is no burst, by the explanation of its late requests.
+
+    The kind is `HELD_WORKERS` if a few objects occupied the workers, or if the cause is a hot object or slow calls to
+    other services. It is `SLOW_API_SERVER` if that is the cause, and `STEADY` with any other cause or without one.
+    """
+    if incident.holders:
+        return LoadKind.HELD_WORKERS
+    if incident.cause is None:
+        return LoadKind.STEADY
+    return _CAUSE_KINDS.get(incident.cause, LoadKind.STEADY)
