@@ -1,7 +1,13 @@
-"""Possible causes that the figures neither prove nor exclude.
+"""Candidates: causes that remain possible, because the figures neither prove nor exclude them.
 
-Weights order the causes and decide whether a finding by exclusion is certain enough. They are estimates of what is
-usual, and never prove or exclude a cause.
+Each candidate has a weight, which is a rough estimate of how likely the cause is. Weights order the candidates in a
+report, and decide whether a finding that needs their absence is certain enough. They never prove or exclude a cause.
+
+Suppose that all workers are busy, and nothing is known about the operator's CPU. If the rule ``cpu-limited`` gives its
+candidate the weight `SLIGHT`, 0.2, the report still says that workers are lacking, but with medium confidence. With the
+weight `EVEN`, 0.5, it lists both causes as possible, and asks for the CPU figures. `engine` has the limits.
+
+All weights are assumed, not measured.
 """
 
 import enum
@@ -11,32 +17,42 @@ from advisor.diagnosis.case import Case
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signals import ControllerSignals
 
-# The weights are assumed. A finding is a guess if the weights of its open rivals add up to about a half (engine.py).
 LIKELY = 0.8
-"""A figure points to this cause more than to any other."""
+"""The weight of a possible cause to which a figure points more than to any other cause."""
 EVEN = 0.5
-"""A figure fits this cause as well as another. One such rival is enough to prevent a claim."""
+"""The weight of a possible cause that fits a figure as well as another cause does. A single candidate of this weight is
+enough to keep the diagnosis from naming a cause which the candidate would refute."""
 SLIGHT = 0.2
-"""No figure points to this cause, but it is common."""
+"""The weight of a possible cause to which no figure points, but which is common."""
 REMOTE = 0.1
-"""No figure points to this cause, and another explains the figures better."""
+"""The weight of a possible cause to which no figure points, while another cause explains the figures better."""
 LONG_RECONCILE_SECONDS = 10.0
-"""A reconcile this long waits for another service: CPU and API server seldom take so long. Assumed."""
+"""A reconcile that takes this long probably waits for another service, such as Ray's dashboard, because computing and
+API requests seldom take so long. The value is assumed."""
 USUAL_CALLS = 5.0
-"""Usual largest number of requests of a reconcile, if unknown. Assumed; a RayCluster without workers needs three."""
+"""How many API requests a reconcile is taken to make if no figure gives the number. The value is assumed, and meant to
+be on the high side: a RayCluster without worker Pods needs three."""
 
 
 class Support(enum.Enum):
     """What points to a possible cause."""
 
-    FIGURE = enum.auto()
-    SETTING = enum.auto()  # the settings would make it the first limit under load
-    NONE = enum.auto()  # it is only not excluded
+    FIGURE = enum.auto()  # a measured or stated figure
+    SETTING = enum.auto()  # only the operator's settings, which would make this cause the first limit under load
+    NONE = enum.auto()  # nothing; the cause is possible only because no figure excludes it
 
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """A possible cause; ``figures`` are the facts that would prove or exclude it, the best first."""
+    """A cause that the figures neither prove nor exclude.
+
+    Attributes:
+        code: The finding that would be reported if the cause were proven.
+        weight: How likely the cause is, from 0 to 1.
+        reason: Why the cause is possible, in words for the report.
+        figures: The names of the figures that would prove or exclude the cause, the most useful first.
+        support: What points to the cause.
+    """
 
     code: FindingCode
     weight: float
@@ -46,39 +62,57 @@ class Candidate:
 
 
 def get_support(weight: float) -> Support:
-    """Return the support of a cause whose weight stays slight unless a figure points to it."""
+    """Return ``Support.FIGURE`` for a weight above `SLIGHT` (0.2), and ``Support.NONE`` for any other weight.
+
+    This is for rules that give a possible cause a higher weight only when a figure points to that cause.
+    """
     return Support.FIGURE if weight > SLIGHT else Support.NONE
 
 
 def get_main_controller(case: Case) -> ControllerSignals | None:
-    """Return the controller whose keys wait longest; else, of those that may wait, the busiest or smallest."""
+    """Return the controller that most probably delays objects, so that questions to the user are about that controller.
+
+    If queue waits are long enough for a warning, it is the controller with the largest sum of waits. Otherwise it is
+    the best guess, for which a controller that reconciles is preferred to an idle one. Return None if there is no
+    controller, or only controllers whose workers have never started.
+    """
     if case.longest_waiting is not None and case.harm is not Severity.INFO:
         return case.longest_waiting
+
+    def rank_controller(controller: ControllerSignals) -> tuple[int, bool, float, float, float, float]:
+        """Return a sort key that is lowest for the most suspicious controller. Later entries only break ties."""
+        return (
+            case.harm_of(controller).rank,  # the most severe queue wait
+            controller.queue_wait_seconds_mean.known,  # an unknown wait, which may be long, before a known one
+            -controller.utilisation.or_else(0.0),  # the largest share of busy workers
+            -controller.busy_workers_mean.or_else(0.0),  # the most busy workers
+            controller.max_concurrent_reconciles.or_else(1.0),  # the fewest workers
+            -controller.counted_reconciles.or_else(0.0),  # the most reconciles
+        )
+
     active = [controller for controller in case.served if controller.reconciles_per_second.value != 0.0]
-    return min(
-        active or case.served,
-        key=lambda controller: (
-            case.harm_of(controller).rank,
-            controller.queue_wait_seconds_mean.known,
-            -controller.utilisation.or_else(0.0),
-            -controller.busy_workers_mean.or_else(0.0),
-            controller.max_concurrent_reconciles.or_else(1.0),
-            -controller.counted_reconciles.or_else(0.0),
-        ),
-        default=None,
-    )
+    return min(active or case.served, key=rank_controller, default=None)
 
 
 def name_figures(case: Case, *names: str) -> tuple[str, ...]:
-    """Return the full names of figures of the main controller."""
-    main = get_main_controller(case)
-    return tuple(f"controllers.{main.controller}.{name}" for name in names) if main is not None else ()
+    """Return the full names that some figures have for the controller which most probably delays objects.
+
+    For example, "utilisation" becomes "controllers.rayjob.utilisation". The result is empty without such a controller.
+    """
+    main_controller = get_main_controller(case)
+    if main_controller is None:
+        return ()
+    return tuple(f"controllers.{main_controller.controller}.{name}" for name in names)
 
 
 def estimate_request_seconds(case: Case) -> float:
-    """Return the time per request of the slowest controller's reconciles; 0 if unknown."""
-    times = (
+    """Return how long an API request would take if reconciles spent all their time on API requests; 0 if unknown.
+
+    A reconcile of 2 s with 4 API requests gives 0.5 s. If the number of API requests is unknown, 5 are assumed. Of
+    several controllers, the highest result counts.
+    """
+    request_seconds = (
         controller.work_seconds_mean.or_else(0.0) / (controller.api_calls_per_reconcile.value or USUAL_CALLS)
         for controller in case.signals.controllers
     )
-    return max(times, default=0.0)
+    return max(request_seconds, default=0.0)

@@ -1,4 +1,25 @@
-"""Cases: one episode with the derived figures that several rules need."""
+"""A case: the figures of one episode, and what follows from them for several rules.
+
+An episode is a stretch of time in which the operator starts up, works under load, or is quiet. Each controller of the
+operator has its own workers, and its own queue of keys. A key is the namespace and name of an object to reconcile.
+
+A queued key waits for one of two things. If all workers are busy, the key is in the backlog, and another worker would
+help. If a worker is still reconciling the same key, the key is blocked, and no number of workers would help.
+
+Suppose that an episode lasts 100 s, and a controller's only worker is busy throughout. On average 21 keys are queued,
+of which 20 are in the backlog. Then `backlog_key_seconds` is 2,000, `blocked_key_seconds` is 100, `busy_seconds` is
+100, and `operator_seconds` is their sum, 2,200. If a key waits 6 s on average, the `harm` is critical, because the
+target for a queue wait is 5 s.
+
+The figures come from one of two kinds of input:
+
+- Samples are the operator's metrics over time, from a Prometheus, the watcher or a recording.
+- Facts are single figures without a course over time. Somebody has written them into a facts file, or they are the
+  totals of an excerpt: saved scrapes of the metrics, or a piece of the log. For facts, `Case.scrapes` is None.
+
+Any figure can be unknown. `Signal.at_least` and `Signal.below` are then both False, so ``not signal.below(1.0)`` means
+"at least 1, or unknown". The numbers in the docstrings of this package are the defaults of `Thresholds`.
+"""
 
 import math
 from dataclasses import dataclass
@@ -12,64 +33,104 @@ from advisor.signals.laws import Ranges, derive_ranges
 from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0
-"""A reconcile this long may never end. Assumed: no client is set to wait ten minutes for an answer."""
-_ROLLOUT_SECONDS = 120.0
-"""How long the initial list after a rollout may take before its waits count as harm. Assumed."""
+"""A reconcile that has run for this long is taken to hang. The value is assumed: no client is set to wait ten minutes
+for an answer."""
+_MAX_ROLLOUT_SECONDS = 120.0
+"""After a rollout, the new operator process reconciles every existing object once, so objects queue. If that start-up
+takes no longer than this, its waits do not count as harm. The value is assumed."""
 MANY_RESTARTS = 3.0
-"""As in the alert KubeRayOperatorRestartsOften; a container that keeps exiting has as many within two minutes."""
+"""An operator with at least this many restarts in the observed time counts as one that keeps restarting. The alert
+KubeRayOperatorRestartsOften uses the same number. A container that keeps exiting reaches it within two minutes."""
 _FEW_OBJECTS = 10.0
-"""Fewer objects than this are no load for any setting. Assumed."""
+"""Fewer objects than this are too few to overload the operator, whatever its settings are. The value is assumed."""
 
 
 @dataclass(frozen=True)
 class Case:
-    """One episode to diagnose; ``whole`` has the signals of the entire observation."""
+    """The input of every rule: the figures of one episode, which is a stretch of time with one kind of load.
+
+    Attributes:
+        signals: The figures of the episode.
+        whole: The figures of the entire observation, of which the episode is a part.
+        episode: The time of the episode, and its kind: start-up, load or quiet.
+        scrapes: How often the metrics were read in the entire observation. It is None for facts, that is, for single
+            figures from a facts file, from saved scrapes or from a log.
+        thresholds: The limits at which findings are reported.
+        is_operator_hidden: Whether Ray objects were observed, but not the operator's Pod, metrics or log.
+    """
 
     signals: OperatorSignals
     whole: OperatorSignals
     episode: Episode
-    scrapes: int | None  # scrapes of the whole observation; None for figures from a facts file
+    scrapes: int | None
     thresholds: Thresholds
-    is_operator_hidden: bool = False  # Ray objects were observed, but not its Pod, metrics or log
+    is_operator_hidden: bool = False
 
     @property
     def too_few_scrapes(self) -> bool:
-        """Whether there are too few scrapes for rates and means."""
+        """Whether the metrics were read fewer than 4 times, so that rates and means are unreliable.
+
+        False for facts, such as the figures of a facts file, which have no number of scrapes.
+        """
         return self.scrapes is not None and self.scrapes < self.thresholds.fewest_scrapes
 
     @cached_property
     def ranges(self) -> Ranges:
-        """The certain range of each quantity, derived also where no figure gives it."""
-        return derive_ranges(self.signals)[0]
+        """The range in which each quantity certainly lies, by the name of the quantity.
+
+        A quantity that was not measured gets its range from other figures, through laws such as Little's. If no law
+        applies either, its range is unbounded.
+        """
+        ranges, _ = derive_ranges(self.signals)
+        return ranges
 
     @cached_property
     def is_standby(self) -> bool:
-        """Whether this replica is known not to lead, and did no work."""
-        is_mostly_follower = self.signals.process.leader.below(0.5)  # the share of the time in which it led
-        return is_mostly_follower and self.reconciles <= 0.0
+        """Whether this replica was the leader for less than half of the episode, and reconciled nothing.
+
+        False if the figures do not say whether it was the leader.
+        """
+        leading_share = self.signals.process.leader
+        return leading_share.below(0.5) and self.reconciles <= 0.0
 
     @property
     def keeps_restarting(self) -> bool:
-        """Whether the operator restarted more often than rollouts and drains of its node explain."""
+        """Whether the operator restarted at least 3 times in the entire observation, not only in this episode.
+
+        That is more often than rollouts and drains of its node explain. False if the restarts are unknown.
+        """
         return self.whole.process.restarts.at_least(MANY_RESTARTS)
 
     @property
     def is_excerpt(self) -> bool:
-        """Whether the figures are totals of saved scrapes or of a log, which show no peaks."""
+        """Whether the figures are totals that were counted in saved scrapes or in a log. Such totals show no peaks.
+
+        False for metrics that were sampled over time, and for a facts file that somebody wrote.
+        """
         return any(controller.counted_reconciles.known for controller in self.signals.controllers)
 
     def is_known_controller(self, controller: ControllerSignals) -> bool:
-        """Whether the operator's profile describes what this controller does."""
+        """Whether the advisor knows which API requests this controller's reconciles make.
+
+        It knows that for KubeRay's controllers, and for no controller of another operator.
+        """
         return self.signals.profile.program(controller.controller) is not None
 
     def count_reconciles(self, controller: ControllerSignals) -> float | None:
-        """Return the reconciles that were really counted; None for facts, whose hour is only nominal."""
+        """Return how many reconciles of a controller were really counted, in samples, saved scrapes or a log.
+
+        Return None if none were counted. That is so for a facts file: it states only a rate, and its number of
+        reconciles is that rate times an hour which nobody has observed.
+        """
         if self.scrapes is None:
             return controller.counted_reconciles.value
         return controller.reconciles.value
 
     def count_objects(self, controller: ControllerSignals) -> float | None:
-        """Return the objects of a controller: of its own kind if that is known, else of all; None if unknown."""
+        """Return how many objects a controller has, or None if that is unknown.
+
+        If the figures have no entry for the controller's own kind, the objects of all kinds together stand in for it.
+        """
         objects = self.signals.demand.objects
         if controller.controller in objects:
             return objects[controller.controller].value
@@ -77,42 +138,57 @@ class Case:
 
     @property
     def all_objects(self) -> float:
-        """Objects of all kinds; 0 if unknown."""
+        """The number of objects of all kinds together; 0 if no count is known."""
         return sum(count.or_else(0.0) for count in self.signals.demand.objects.values())
 
     @cached_property
     def unserved(self) -> tuple[ControllerSignals, ...]:
-        """Controllers with waiting keys, of which no worker has taken any."""
+        """The controllers that have queued keys, but whose workers have not started a single reconcile."""
         return tuple(filter(self._is_unserved, self.signals.controllers))
 
     def _is_unserved(self, controller: ControllerSignals) -> bool:
-        keys_still_wait = controller.depth_mean.at_least(1.0) and not controller.depth_end.below(1.0)
-        # One reconcile in any episode shows that its workers have started.
+        has_waiting_keys = controller.depth_mean.at_least(1.0) and not controller.depth_end.below(1.0)
+        # A single reconcile in any episode shows that the workers have started, so look at the entire observation.
         over_all_episodes = self.whole.controller(controller.controller) or controller
-        return keys_still_wait and _never_ran(over_all_episodes)
+        return has_waiting_keys and _has_never_run(over_all_episodes)
 
     @cached_property
     def served(self) -> tuple[ControllerSignals, ...]:
-        """All other controllers: only their keys wait for a busy worker."""
-        names = {controller.controller for controller in self.unserved}
-        return tuple(controller for controller in self.signals.controllers if controller.controller not in names)
+        """All controllers, including idle ones, except those whose keys wait for workers that have never started.
+
+        Only in these controllers can a long queue mean that the workers are too busy.
+        """
+        unserved_names = {controller.controller for controller in self.unserved}
+        return tuple(
+            controller for controller in self.signals.controllers if controller.controller not in unserved_names
+        )
 
     @property
     def is_usual_rollout(self) -> bool:
-        """Whether this is the short start-up after a change of settings, in which waits are to be expected."""
+        """Whether the episode is the start-up after a change of settings, took at most 120 s, and had no restart.
+
+        A new process reconciles every existing object once, so waits are to be expected in such an episode.
+        """
         episode = self.episode
-        is_short = episode.kind is EpisodeKind.STARTUP and episode.window.seconds <= _ROLLOUT_SECONDS
-        return episode.is_rollout and is_short and not self.signals.process.restarts.at_least(1.0)
+        is_short_startup = episode.kind is EpisodeKind.STARTUP and episode.window.seconds <= _MAX_ROLLOUT_SECONDS
+        has_restarted = self.signals.process.restarts.at_least(1.0)
+        return episode.is_rollout and is_short_startup and not has_restarted
 
     @cached_property
     def longest_waiting(self) -> ControllerSignals | None:
-        """The controller whose keys waited longest in total; None if none waited."""
-        waited = [controller for controller in self.served if controller.waiting_key_seconds.or_else(0.0) > 0.0]
-        return max(waited, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
+        """The controller with the largest sum of queue waits; None if no key is known to have waited.
+
+        Controllers whose workers have never started are left out.
+        """
+        with_waits = [controller for controller in self.served if controller.waiting_key_seconds.or_else(0.0) > 0.0]
+        return max(with_waits, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
 
     @cached_property
     def backlog_key_seconds(self) -> float:
-        """How long keys waited for a worker, over all controllers."""
+        """How long keys waited for a free worker, added up over all keys and controllers; 0 if unknown.
+
+        For example, 20 keys that wait for 100 s give 2,000.
+        """
         seconds = self.signals.window.seconds
         return sum(
             min(controller.waiting_key_seconds.or_else(0.0), controller.backlog_mean.or_else(0.0) * seconds)
@@ -121,7 +197,10 @@ class Case:
 
     @cached_property
     def blocked_key_seconds(self) -> float:
-        """How long keys waited behind their own reconcile."""
+        """How long keys waited for the end of their own running reconcile, added up over all keys and controllers.
+
+        This is all time in the queue that the backlog, the keys which wait for a free worker, does not explain.
+        """
         seconds = self.signals.window.seconds
         return sum(
             max(0.0, controller.waiting_key_seconds.or_else(0.0) - controller.backlog_mean.or_else(0.0) * seconds)
@@ -130,32 +209,41 @@ class Case:
 
     @cached_property
     def busy_seconds(self) -> float:
-        """Busy worker seconds of all controllers."""
+        """How long workers were busy, added up over all workers of all controllers. Unknown times count as 0."""
         return sum(controller.busy_worker_seconds.or_else(0.0) for controller in self.signals.controllers)
 
     @property
     def worker_bound_seconds(self) -> float:
-        """Time that quicker reconciles would shorten: that of busy workers, and of keys that wait for one."""
+        """The time that quicker reconciles would shorten: the workers' busy time, plus keys' waits for a worker."""
         return self.backlog_key_seconds + self.busy_seconds
 
     @cached_property
     def busy_workers(self) -> float:
-        """Mean busy workers of all controllers."""
+        """How many workers were busy on average, in all controllers together; 0 if unknown."""
         return self.busy_seconds / self.signals.window.seconds
 
     @cached_property
     def holding_server(self) -> ApiServerSignals | None:
-        """The API server's own signals if its writes account for the busy workers; else these wait elsewhere."""
-        server, limits = self.signals.api_server, self.thresholds
-        if server is None or server.write_seconds_mean.below(limits.usual_write_seconds):
-            return None  # many quick writes are those of other clients
-        # A worker has at most one request in flight.
-        holds_most_workers = server.writes_in_flight.at_least(limits.api_share * self.busy_workers)
-        return server if holds_most_workers else None
+        """The API server's own figures, if its writes can be what the operator's workers wait for.
+
+        Those figures cover the writes of all clients. A worker has at most one API request in flight. So if 10 workers
+        are busy, at least 5 writes must be in flight for the API server to hold half of them. The result is None if
+        fewer are in flight, if a write takes less than 30 ms, or if the API server's metrics were not read.
+        """
+        server = self.signals.api_server
+        if server is None:
+            return None
+        if server.write_seconds_mean.below(self.thresholds.usual_write_seconds):
+            return None  # if many quick writes are in flight, they come from other clients
+        can_hold_most_workers = server.writes_in_flight.at_least(self.thresholds.api_share * self.busy_workers)
+        return server if can_hold_most_workers else None
 
     @property
     def has_slow_untimed_writes(self) -> bool:
-        """Whether the workers' busy time shows slow writes, and the client does not measure where they wait."""
+        """Whether the operator does not time its writes, and its workers' busy time implies 0.1 s or more for each.
+
+        Such a write may wait at the API server or in the operator's own rate limiter; the busy time does not say which.
+        """
         client = self.signals.client
         if client.write_api_seconds_mean.known:
             return False
@@ -163,203 +251,278 @@ class Case:
 
     @property
     def has_fairness_queue(self) -> bool:
-        """Whether requests of service accounts wait in the API server's priority and fairness queues."""
+        """Whether API requests wait 30 ms or more on average in the queues of API Priority and Fairness.
+
+        The wait is that of the operator's priority level. False if the API server's metrics were not read.
+        """
         server = self.signals.api_server
         return server is not None and server.fairness_wait_seconds_mean.at_least(self.thresholds.usual_write_seconds)
 
     @property
     def queueing_seconds(self) -> Signal:
-        """Added time of a request with many in flight, by the client's series, or else the API server's."""
-        own, server = self.signals.client.queueing_seconds_mean, self.holding_server
-        return own if own.known or server is None else server.queueing_seconds_mean
+        """How much longer an API request takes while many are in flight than while few are.
+
+        The operator's own metrics are preferred. If they lack the figure, the API server's metrics give it, provided
+        that the workers wait for the API server (`holding_server`). Otherwise the signal is unknown.
+        """
+        by_client = self.signals.client.queueing_seconds_mean
+        server = self.holding_server
+        if by_client.known or server is None:
+            return by_client
+        return server.queueing_seconds_mean
 
     @property
     def update_seconds(self) -> Signal:
-        """Time of an update, by the times of objects, or else the API server's series."""
-        own, server = self.signals.client.update_seconds_median, self.holding_server
-        return own if own.known or server is None else server.update_seconds_mean
+        """How long the API server takes for an update, such as that of a status.
+
+        The time that follows from the timestamps of objects is preferred. Without it, the API server's metrics give the
+        figure, provided that the workers wait for the API server (`holding_server`). Otherwise the signal is unknown.
+        """
+        by_objects = self.signals.client.update_seconds_median
+        server = self.holding_server
+        if by_objects.known or server is None:
+            return by_objects
+        return server.update_seconds_mean
 
     @cached_property
     def idle(self) -> bool:
-        """Whether workers are known to be idle and no key waits for one."""
+        """Whether less than half a worker is busy on average, in all controllers together, and no key waits for one.
+
+        False if the busy workers are unknown for every controller, or for any controller that has keys.
+        """
         controllers = self.signals.controllers
-        is_any_known = any(controller.busy_workers_mean.known for controller in controllers)
-        # The sum of busy workers leaves out what is unknown, so one quiet controller must not speak for the others.
-        is_work_unseen = any(map(_works_unmeasured, controllers))
-        if not is_any_known or is_work_unseen:
+        if not any(controller.busy_workers_mean.known for controller in controllers):
+            return False
+        # `busy_workers` counts an unknown figure as 0. Without this check, one quiet controller that is measured would
+        # make the operator look idle while another controller works hard.
+        if any(map(_has_unmeasured_work, controllers)):
             return False
         return self.busy_workers < self.thresholds.idle_workers and not self.backlogged
 
     @cached_property
     def backlogged(self) -> bool:
-        """Whether keys waited for a worker, which they only do while every worker is busy."""
+        """Whether keys of any controller waited for a free worker at some time in the episode."""
         return any(self.has_backlog(controller) for controller in self.signals.controllers)
 
     @property
     def waiting_peak(self) -> float:
-        """The most keys that waited for a worker at the same time."""
+        """The most keys of one controller that waited for a free worker at the same time; 0 if unknown."""
         return max((controller.backlog_peak.or_else(0.0) for controller in self.signals.controllers), default=0.0)
 
     def has_backlog(self, controller: ControllerSignals) -> bool:
-        """Whether keys of a controller waited for a worker, measured or by long waits and busy workers."""
-        limits, backlog = self.thresholds, controller.backlog_peak
+        """Whether at least one key of a controller waited, at some time, because all its workers were busy.
+
+        If that was not measured, it is assumed when keys waited 1 s or more on average and the workers were at least
+        70% busy. False for a controller whose workers have never started.
+        """
         if controller in self.unserved:
             return False
-        if backlog.known:
-            return backlog.at_least(1.0)
-        # A long wait alone is not enough: a key also waits for its own running reconcile.
-        is_wait_long = controller.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds)
-        return is_wait_long and controller.utilisation.at_least(limits.target_utilisation)
+        if controller.backlog_peak.known:
+            return controller.backlog_peak.at_least(1.0)
+        # A long wait alone is not enough, because a key also waits while its own previous reconcile still runs.
+        is_wait_long = controller.queue_wait_seconds_mean.at_least(self.thresholds.wait_warning_seconds)
+        return is_wait_long and controller.utilisation.at_least(self.thresholds.target_utilisation)
 
     @cached_property
     def operator_seconds(self) -> float:
-        """Time of waiting keys and busy workers."""
+        """All time that keys spent in the operator: their queue waits plus the workers' busy time, added up."""
         waiting_seconds = sum(controller.waiting_key_seconds.or_else(0.0) for controller in self.signals.controllers)
         return waiting_seconds + self.busy_seconds
 
     @cached_property
     def lost_seconds(self) -> float:
-        """Lost time: that of the operator, or of clusters that are not ready if that is more."""
+        """The time that was lost in the episode, by which episodes are compared.
+
+        It is the larger of two sums: the time that keys spent in the operator, queued or being reconciled, and the
+        time for which RayClusters were not ready.
+        """
         return max(self.operator_seconds, self.signals.demand.unready_cluster_seconds.or_else(0.0))
 
     @cached_property
     def harm(self) -> Severity:
-        """Severity of the queue wait, for the controller whose keys wait longest."""
+        """The highest severity that the queue wait of any controller has (see `harm_of`); info without controllers."""
         return get_highest_severity(map(self.harm_of, self.signals.controllers))
 
     @property
     def effect(self) -> Severity:
-        """Severity of a proven cause: that of the queue wait, or a warning if keys may wait unseen."""
+        """The severity for a finding whose cause is proven. Usually it is the severity of the queue waits, `harm`.
+
+        If the waits are unknown and the operator is not idle, keys may wait without any figure showing it. The result
+        is then at least a warning.
+        """
         may_wait_unseen = not self.waiting_is_known and not self.idle
         if self.harm is Severity.INFO and may_wait_unseen:
             return Severity.WARNING
         return self.harm
 
     def harm_of(self, controller: ControllerSignals) -> Severity:
-        """Severity of one controller's queue wait; a lasting backlog of unknown wait is a warning."""
-        # These waits are for a start, which no setting shortens.
-        if self.is_usual_rollout or controller in self.unserved or self.waited_for_start(controller):
+        """Return how severe the queue wait of one controller is.
+
+        A mean wait of 5 s or more is critical. A mean wait of 1 s or more is a warning, and so is a single wait of 5 s.
+        A lasting backlog whose wait is unknown is a warning too. Anything else is only information.
+
+        Waits for the operator's start are always only information, however long they are, because no setting shortens
+        them. They are the waits in the short start-up after a rollout, and the waits for workers that had not started.
+        """
+        is_wait_for_start = self.is_usual_rollout or controller in self.unserved or self.waited_for_start(controller)
+        if is_wait_for_start:
             return Severity.INFO
 
-        limits = self.thresholds
+        thresholds = self.thresholds
         backlog = controller.backlog_mean if controller.backlog_mean.known else controller.backlog_peak
-        has_lasting_backlog = backlog.at_least(1.0) and self.signals.window.seconds >= limits.wait_target_seconds
+        has_lasting_backlog = backlog.at_least(1.0) and self.signals.window.seconds >= thresholds.wait_target_seconds
         if has_lasting_backlog and self.has_unmeasured_queue(controller):
             return Severity.WARNING
 
         mean_seconds = controller.queue_wait_seconds_mean.or_else(0.0)
         oldest_seconds = controller.oldest_wait_seconds_peak.or_else(0.0)
-        if mean_seconds >= limits.wait_target_seconds:
+        if mean_seconds >= thresholds.wait_target_seconds:
             return Severity.CRITICAL
-        if mean_seconds >= limits.wait_warning_seconds or oldest_seconds >= limits.wait_target_seconds:
+        if mean_seconds >= thresholds.wait_warning_seconds or oldest_seconds >= thresholds.wait_target_seconds:
             return Severity.WARNING
         return Severity.INFO
 
     def has_unmeasured_queue(self, controller: ControllerSignals) -> bool:
-        """Whether keys are queued, and no figure says how long they wait.
+        """Whether keys of a controller are queued, and no figure says how long they wait.
 
-        A key's wait is counted only when a worker takes the key. Samples over minutes see most waits end, but a saved
-        scrape does not: after 8 waits of 0.8 s, 100 keys may still be queued. So a short mean in saved scrapes stands
-        for the queued keys only if the queue is short too.
+        The metrics count a key's wait only when a worker takes the key. Samples over minutes see most waits end, so
+        their mean wait is trusted. A saved scrape does not: after 8 waits of 0.8 s, 100 keys may still be queued. So in
+        saved scrapes, a mean wait below 1 s is trusted only if the queue is short too.
         """
-        queued = (controller.depth_mean, controller.backlog_mean, controller.backlog_peak)
-        if not any(keys.at_least(1.0) for keys in queued):
+        queue_lengths = (controller.depth_mean, controller.backlog_mean, controller.backlog_peak)
+        if not any(length.at_least(1.0) for length in queue_lengths):
             return False
-        wait = controller.queue_wait_seconds_mean
-        if not wait.known:
+        mean_wait = controller.queue_wait_seconds_mean
+        if not mean_wait.known:
             return True
-        if self.signals.saved_metrics is None or wait.at_least(self.thresholds.wait_warning_seconds):
+        if self.signals.saved_metrics is None or mean_wait.at_least(self.thresholds.wait_warning_seconds):
             return False
         return not self._is_queue_short(controller)
 
     def _is_queue_short(self, controller: ControllerSignals) -> bool:
-        """Whether few keys are queued, and the last of them is taken in time; unknown workers count as one."""
-        keys = max(controller.depth_mean.or_else(0.0), controller.depth_peak.or_else(0.0))
+        """Whether fewer than 10 keys are queued, and the workers need less than 5 s for all of them.
+
+        If the number of workers is unknown, one worker is assumed. False if the duration of a reconcile is unknown.
+        """
+        key_count = max(controller.depth_mean.or_else(0.0), controller.depth_peak.or_else(0.0))
         workers = controller.max_concurrent_reconciles.or_else(1.0)
-        drain_seconds = keys * controller.work_seconds_mean.or_else(math.inf) / workers
-        return keys < _FEW_OBJECTS and drain_seconds < self.thresholds.wait_target_seconds
+        drain_seconds = key_count * controller.work_seconds_mean.or_else(math.inf) / workers
+        return key_count < _FEW_OBJECTS and drain_seconds < self.thresholds.wait_target_seconds
 
     @staticmethod
     def waited_for_start(controller: ControllerSignals) -> bool:
-        """Whether a queue is empty now and its keys waited longer than all reconciles took: for the workers' start."""
-        count, work = controller.counted_reconciles.value, controller.work_seconds_mean.value
-        if not count or work is None or not controller.depth_mean.below(1.0):
+        """Whether the waits in saved scrapes were for the start of the workers, and not for busy workers.
+
+        Suppose that the queue is empty now, all 10 reconciles so far took 1 s together, and the mean wait was 15 s. No
+        key can have waited that long behind those reconciles, so the keys were queued before the workers started.
+
+        False if keys are still queued, or if there is no total of reconciles from saved scrapes or a log.
+        """
+        reconcile_count = controller.counted_reconciles.value
+        work_seconds = controller.work_seconds_mean.value
+        is_queue_empty = controller.depth_mean.below(1.0)
+        if not reconcile_count or work_seconds is None or not is_queue_empty:
             return False
-        return controller.queue_wait_seconds_mean.or_else(0.0) > count * work
+        return controller.queue_wait_seconds_mean.or_else(0.0) > reconcile_count * work_seconds
 
     def cannot_queue(self, controller: ControllerSignals) -> bool:
-        """Whether a controller's keys are too few to wait noticeably for each other."""
-        stated_keys = controller.distinct_keys.or_else(0.0) if self.scrapes is None else 0.0
-        own_objects = self.signals.demand.objects.get(controller.controller)
-        keys = max(stated_keys, 0.0 if own_objects is None else own_objects.or_else(0.0))
-        if not keys:
+        """Whether a controller has so few objects that they cannot wait noticeably for each other.
+
+        That is so if there is a worker for each object, or if the workers can reconcile all objects in less than 1 s.
+        For example, 2 workers need 0.4 s for 8 objects of 0.1 s each. False if the number of objects is unknown.
+        """
+        stated_key_count = controller.distinct_keys.or_else(0.0) if self.scrapes is None else 0.0
+        objects = self.signals.demand.objects.get(controller.controller)
+        object_count = 0.0 if objects is None else objects.or_else(0.0)
+        key_count = max(stated_key_count, object_count)
+        if not key_count:
             return False
 
-        # At worst all keys come at the same time, and the last waits for all rounds of the workers.
-        rounds = keys / controller.max_concurrent_reconciles.or_else(1.0)
-        if rounds <= 1.0:
+        # In the worst case, all keys are queued at the same time, and the last key waits for all the others.
+        keys_per_worker = key_count / controller.max_concurrent_reconciles.or_else(1.0)
+        if keys_per_worker <= 1.0:
             return True
         work_seconds = controller.work_seconds_mean.value
-        return work_seconds is not None and rounds * work_seconds < self.thresholds.wait_warning_seconds
+        return work_seconds is not None and keys_per_worker * work_seconds < self.thresholds.wait_warning_seconds
 
     @cached_property
     def shows_delay(self) -> bool:
-        """Whether a figure shows that keys wait, that workers are mostly busy, or that a batch takes long."""
-        keys_wait = self.harm is not Severity.INFO or self.backlogged
-        is_batch_slow = self.signals.demand.drain_seconds.at_least(self.thresholds.wait_target_seconds)
-        return keys_wait or is_batch_slow or any(map(self._looks_overloaded, self.served))
+        """Whether any figure suggests that the operator delays its objects.
 
-    def _looks_overloaded(self, controller: ControllerSignals) -> bool:
+        One of these is enough: keys wait noticeably, keys wait for a free worker, a batch of objects takes 5 s or more,
+        a controller's workers are at least 70% busy, or keys are queued for an unknown time.
+        """
+        has_waiting_keys = self.harm is not Severity.INFO or self.backlogged
+        is_batch_slow = self.signals.demand.drain_seconds.at_least(self.thresholds.wait_target_seconds)
+        return has_waiting_keys or is_batch_slow or any(map(self._may_be_overloaded, self.served))
+
+    def _may_be_overloaded(self, controller: ControllerSignals) -> bool:
         is_mostly_busy = controller.utilisation.at_least(self.thresholds.target_utilisation)
         return is_mostly_busy or self.has_unmeasured_queue(controller)
 
     @cached_property
     def seems_idle(self) -> bool:
-        """Whether workers are idle, or saved scrapes show no delay: a long reconcile then points to no cause."""
+        """Whether the workers are measured to be idle, or the input is saved scrapes or a log that show no delay.
+
+        Long reconciles of such an operator hold nobody up, so the rules do not take them for a sign of a cause.
+        """
         return self.idle or (self.is_excerpt and not self.shows_delay)
 
     @cached_property
     def may_be_loaded(self) -> bool:
-        """Whether no figure shows that the operator has little to do: idle workers, or a handful of objects."""
-        objects = self.all_objects + self.signals.demand.items_in_burst.or_else(0.0)
-        has_few_objects = 0.0 < objects < _FEW_OBJECTS  # 0 means unknown
+        """Whether the operator may have much to do. That is assumed unless it seems idle or has fewer than 10 objects.
+
+        So the result is True if nothing is known about the load.
+        """
+        object_count = self.all_objects + self.signals.demand.items_in_burst.or_else(0.0)
+        has_few_objects = 0.0 < object_count < _FEW_OBJECTS  # 0 means unknown
         return not self.seems_idle and not has_few_objects
 
     @property
     def waiting_is_short(self) -> bool:
-        """Whether keys are known to wait only briefly."""
+        """Whether the queue waits of all controllers are known, and none of them is worth a warning."""
         return self.waiting_is_known and self.harm is Severity.INFO
 
     @cached_property
     def waiting_is_known(self) -> bool:
-        """Whether the queue wait of every controller is known, or it had no keys that could wait."""
+        """Whether, for every controller, the figures give the queue wait or show that no key can have waited long.
+
+        False if the figures have no controller at all.
+        """
         controllers = self.signals.controllers
         return bool(controllers) and all(map(self._is_wait_known, controllers))
 
     def _is_wait_known(self, controller: ControllerSignals) -> bool:
         if self.has_unmeasured_queue(controller) and not controller.backlog_peak.known:
-            # Without the backlog, `harm_of` cannot tell waits for a worker from those for a key's own reconcile.
+            # Keys are queued, but no figure says for how long, or whether they wait for a worker or for their own
+            # running reconcile. `harm_of` cannot judge such a queue, so it counts as known only if it is short.
             return self._is_queue_short(controller)
-        if controller.waiting_key_seconds.known or self._is_mean_wait_enough(controller):
+        if controller.waiting_key_seconds.known or self._can_trust_mean_wait(controller):
             return True
         if controller.adds_per_second.value == 0.0:
             return True
-        # Without any series of a queue, no reconcile may also mean that the workers never started.
-        if controller.reconciles.value == 0.0 and self._sees_queues:
+        # A controller without reconciles had nothing to do. But if the input has no queue metrics at all, its workers
+        # may instead never have started, while its keys wait unseen.
+        if controller.reconciles.value == 0.0 and self._has_queue_metrics:
             return True
-        # A key can still wait for its own reconcile, so that has to be quick too.
-        is_quick = controller.work_seconds_mean.below(self.thresholds.wait_warning_seconds)
-        return is_quick and self.cannot_queue(controller)
+        # Even the only key of a controller waits for its own previous reconcile, so reconciles have to be quick too.
+        is_reconcile_quick = controller.work_seconds_mean.below(self.thresholds.wait_warning_seconds)
+        return is_reconcile_quick and self.cannot_queue(controller)
 
-    def _is_mean_wait_enough(self, controller: ControllerSignals) -> bool:
-        """Whether the mean wait is known. In saved scrapes, a short one also needs the depth of the queue."""
-        wait, saved = controller.queue_wait_seconds_mean, self.signals.saved_metrics
-        if saved is not None and "workqueue_depth" not in saved.names:
-            return wait.at_least(self.thresholds.wait_warning_seconds)
-        return wait.known
+    def _can_trust_mean_wait(self, controller: ControllerSignals) -> bool:
+        """Whether the mean queue wait is known, and can stand for the keys that are still queued.
+
+        Saved scrapes that lack ``workqueue_depth`` do not show whether many keys are still queued. Their mean wait is
+        trusted only if it is 1 s or more, which shows a delay in any case.
+        """
+        mean_wait = controller.queue_wait_seconds_mean
+        saved_metrics = self.signals.saved_metrics
+        if saved_metrics is not None and "workqueue_depth" not in saved_metrics.names:
+            return mean_wait.at_least(self.thresholds.wait_warning_seconds)
+        return mean_wait.known
 
     @property
-    def _sees_queues(self) -> bool:
+    def _has_queue_metrics(self) -> bool:
         return any(
             controller.depth_mean.known or controller.adds_per_second.known or controller.queue_wait_seconds_mean.known
             for controller in self.signals.controllers
@@ -367,66 +530,93 @@ class Case:
 
     @property
     def has_external_timeouts(self) -> bool:
-        """Whether calls to other services time out."""
+        """Whether any calls to services other than the API server are known to time out."""
         return self.signals.external.timeouts_per_second.or_else(0.0) > 0.0
 
     @cached_property
     def external_controllers(self) -> tuple[ControllerSignals, ...]:
-        """Controllers that call other services: by the profile, or else by a sign of such calls."""
-        return tuple(filter(self._calls_outside, self.signals.controllers))
+        """The controllers that call services other than the API server, such as Ray's dashboard.
 
-    def _calls_outside(self, controller: ControllerSignals) -> bool:
+        If the advisor's profile of the operator says whether a controller makes such calls, the profile decides. Any
+        other controller is included if the figures have a time or timeouts of such calls, or if its reconciles hang.
+        """
+        return tuple(filter(self._makes_external_calls, self.signals.controllers))
+
+    def _makes_external_calls(self, controller: ControllerSignals) -> bool:
         profile = self.signals.profile
         if controller.controller in profile.known_callers:
             return controller.controller in profile.external_callers
-        are_calls_seen = self.signals.external.call_seconds_mean.known or self.has_external_timeouts
-        return are_calls_seen or _may_hang(controller)
+        has_figures_of_calls = self.signals.external.call_seconds_mean.known or self.has_external_timeouts
+        return has_figures_of_calls or _may_hang(controller)
 
     @cached_property
     def hottest(self) -> KeyLoad | None:
-        """The key that took most busy time, where the log shows keys."""
+        """The key whose reconciles took the most time; None if the input has no figures by key, as without a log."""
         return self.signals.keys[0] if self.signals.keys else None
 
     @cached_property
     def reconciles(self) -> float:
-        """Reconciles of all controllers."""
+        """The number of reconciles in the episode, of all controllers together; 0 if unknown."""
         return sum(controller.reconciles.or_else(0.0) for controller in self.signals.controllers)
 
     @cached_property
     def errors(self) -> float | None:
-        """Failed reconciles of all controllers; None if unknown."""
+        """The number of reconciles that returned an error, including write conflicts.
+
+        It is the sum over the controllers for which it is known, and None if it is known for none.
+        """
         rates = [
             controller.errors_per_second.or_else(0.0)
             for controller in self.signals.controllers
-            if controller.errors_per_second.known and (self.scrapes is not None or controller.error_ratio.known)
+            if self._has_error_rate(controller)
         ]
         if not rates:
             return None
         return sum(rates) * self.signals.window.seconds
 
+    def _has_error_rate(self, controller: ControllerSignals) -> bool:
+        """Whether a controller's errors a second are known. In facts, their share of the reconciles must be too."""
+        if self.scrapes is None and not controller.error_ratio.known:
+            return False
+        return controller.errors_per_second.known
+
     @cached_property
     def conflicts(self) -> float:
-        """Conflicts: from the log where there is one, else refused PUT and PATCH requests."""
+        """The number of write conflicts in the episode; 0 if unknown.
+
+        The log's count is preferred. Without a log, it is the number of PUT and PATCH requests that got a 409.
+        """
         from_log = self.signals.log.conflicts
         from_client = self.signals.client.conflicts_per_second.or_else(0.0) * self.signals.window.seconds
         return from_log.or_else(from_client)
 
     @property
     def has_uncounted_conflicts(self) -> bool:
-        """Whether many updates conflict, but their number is unknown, so that they stay among the failures."""
+        """Whether at least 10% of the updates have a conflict, but the number of conflicts a second is unknown.
+
+        That rate is needed to subtract the conflicts from the failed reconciles, which may therefore look too many.
+        """
         client = self.signals.client
         return client.conflict_ratio.at_least(self.thresholds.conflict_ratio) and not client.conflicts_per_second.known
 
     @cached_property
     def true_errors(self) -> float | None:
-        """Failed reconciles without known conflicts and control flow."""
+        """The number of reconciles that really failed; None if the number of errors is unknown.
+
+        Two harmless kinds of error are subtracted, as far as they were counted: write conflicts, and the errors that
+        KubeRay returns only to get the object queued again.
+        """
         if self.errors is None:
             return None
         return max(0.0, self.errors - self.conflicts - self.signals.log.control_flow_errors.or_else(0.0))
 
     @cached_property
     def failed_ratio(self) -> float | None:
-        """Share of failed reconciles, from the best figures that there are; None if unknown."""
+        """The share of the reconciles that failed, from 0 to 1; 0 if there was no reconcile, and None if unknown.
+
+        If errors and reconciles can be counted, harmless errors such as write conflicts are left out (`true_errors`).
+        Otherwise the share is estimated from the error ratios of the controllers.
+        """
         controllers = self.signals.controllers
         if not controllers:
             return None
@@ -435,22 +625,27 @@ class Case:
         if self.true_errors is not None and self.reconciles:
             return self.true_errors / self.reconciles
 
-        # Saved scrapes have no rates, but their totals can weigh each controller's ratio.
-        counted = [
-            (count, controller.error_ratio.or_else(0.0))
-            for controller in controllers
-            if (count := controller.counted_reconciles.value) and controller.error_ratio.known
-        ]
-        if counted:
-            return sum(count * ratio for count, ratio in counted) / sum(count for count, _ in counted)
+        # Saved scrapes may have no rates. But they have each controller's total of reconciles, to weigh its ratio with.
+        counts_and_ratios = []
+        for controller in controllers:
+            count = controller.counted_reconciles.value
+            ratio = controller.error_ratio.value
+            if count and ratio is not None:
+                counts_and_ratios.append((count, ratio))
+        if counts_and_ratios:
+            failed_count = sum(count * ratio for count, ratio in counts_and_ratios)
+            return failed_count / sum(count for count, _ in counts_and_ratios)
 
-        # Without weights, the worst ratio stands for all.
+        # Without totals, take the highest known ratio: of any controller, or of the calls that another service refused.
         ratios = (*(controller.error_ratio for controller in controllers), self.signals.external.refused_ratio)
-        return max((ratio.value for ratio in ratios if ratio.value is not None), default=None)
+        return max((signal.value for signal in ratios if signal.value is not None), default=None)
 
     @property
     def failures(self) -> str:
-        """Text of how many reconciles failed, for a check."""
+        """A phrase for a report that says how many reconciles failed, or that this is not known.
+
+        Samples give counts, as in "3 of 200 reconciles failed". Facts give a share: "2% of the reconciles failed".
+        """
         if self.scrapes is not None and self.errors is not None and self.true_errors is not None:
             return _describe_counted_failures(round(self.errors), round(self.true_errors), round(self.reconciles))
         is_ratio_known = any(controller.error_ratio.known for controller in self.signals.controllers)
@@ -462,12 +657,15 @@ class Case:
 
     @property
     def are_conflicts_counted(self) -> bool:
-        """Whether the log or the client's series give the number of conflicts."""
+        """Whether the operator's log or its metrics give the number of write conflicts."""
         return self.signals.log.conflicts.known or self.signals.client.conflicts_per_second.known
 
     @property
     def conflicts_text(self) -> str:
-        """Text of how many writes were refused with 409, for a check."""
+        """A phrase for a report that says how many writes were refused with 409, or that this is not known.
+
+        Samples give a count, as in "7 conflicts". Facts give a share: "12% of the updates had a conflict".
+        """
         if self.scrapes is not None and self.are_conflicts_counted:
             count = round(self.conflicts)
             return "1 conflict" if count == 1 else f"{count} conflicts"
@@ -481,27 +679,32 @@ def _describe_counted_failures(errors: int, true_errors: int, reconciles: int) -
     if not reconciles:
         return "no reconcile ended"
     text = f"{errors} of {reconciles} reconciles failed"
-    if harmless := errors - true_errors:
-        text += f", {harmless} of them conflicts or requeues"
+    harmless_errors = errors - true_errors
+    if harmless_errors:
+        text += f", {harmless_errors} of them conflicts or requeues"
     return text
 
 
-def _never_ran(controller: ControllerSignals) -> bool:
-    """Whether no reconcile ended, and it is measured that none runs."""
-    running = (controller.busy_workers_mean, controller.active_workers_peak, controller.longest_running_seconds)
-    # An estimate would only repeat that no reconcile ended, which is also so when one hangs.
-    measured = [signal.value for signal in running if signal.known and signal.quality is not Quality.ESTIMATED]
-    none_runs = bool(measured) and not any(measured)
-    return controller.reconciles_per_second.value == 0.0 and none_runs
+def _has_never_run(controller: ControllerSignals) -> bool:
+    """Whether no reconcile of a controller has ended, and a measurement shows that none is running either.
+
+    An estimate of the busy workers does not count. It would be 0 only because no reconcile has ended, and that is also
+    the case while the first reconcile hangs.
+    """
+    signs_of_work = (controller.busy_workers_mean, controller.active_workers_peak, controller.longest_running_seconds)
+    known_signs = [signal for signal in signs_of_work if signal.known]
+    measured_values = [signal.value for signal in known_signs if signal.quality is not Quality.ESTIMATED]
+    is_nothing_running = bool(measured_values) and not any(measured_values)
+    return controller.reconciles_per_second.value == 0.0 and is_nothing_running
 
 
-def _works_unmeasured(controller: ControllerSignals) -> bool:
-    """Whether a controller is seen to have keys, but not how busy they keep its workers."""
-    signs = (controller.reconciles_per_second, controller.adds_per_second, controller.depth_mean)
-    has_keys = any(sign.or_else(0.0) > 0.0 for sign in signs)
+def _has_unmeasured_work(controller: ControllerSignals) -> bool:
+    """Whether a controller queues or reconciles keys, but no figure says how busy its workers are."""
+    signs_of_keys = (controller.reconciles_per_second, controller.adds_per_second, controller.depth_mean)
+    has_keys = any(sign.or_else(0.0) > 0.0 for sign in signs_of_keys)
     return has_keys and not controller.busy_workers_mean.known
 
 
 def _may_hang(controller: ControllerSignals) -> bool:
-    """Whether no reconcile ends, or one has run for so long that it may never end."""
+    """Whether no reconcile of a controller has ended, or one reconcile has been running for ten minutes or more."""
     return controller.reconciles_per_second.value == 0.0 or controller.longest_running_seconds.at_least(STUCK_SECONDS)

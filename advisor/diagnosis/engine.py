@@ -1,6 +1,21 @@
-"""Diagnosis of an episode: apply every rule, rank the findings, choose the verdict."""
+"""Diagnoses one episode: applies every rule to its figures, ranks the findings, and decides whether the first is sure.
 
-from collections.abc import Iterable, Mapping, Sequence
+An episode is a stretch of time with one kind of load. Its findings are ranked by severity, and then by the waiting that
+each explains. The first finding is the claim: the cause that the diagnosis wants to name.
+
+Some claims are right only if other causes are absent. "All workers are busy, so add workers" is wrong if the workers
+are busy because the CPU limit stops them. When the figures neither prove nor exclude such a rival cause, its rule
+returns it as a candidate with a weight, which says how likely it is. The weights of all rivals add up to the doubt.
+
+Suppose that the claim is ``workers-saturated``. With one rival of weight 0.2, the claim is reported, but only with
+medium confidence. With rivals of 0.2 and 0.5, the doubt is 0.7, which is above the limit of 0.45. The diagnosis then
+names no cause. It lists the claim (with the weight 0.55) and both rivals as possible, and asks for the missing figures.
+
+A finding can also be a refusal, which means that the episode allows no advice on settings. For example, the metrics
+were read only twice, or they come from a replica that is not the leader.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 import msgspec
@@ -15,18 +30,24 @@ from advisor.errors import UnknownNameError, nearest
 from advisor.model.finding import Confidence, Finding, FindingCode, PossibleCause, Question, Severity
 from advisor.model.signals import EpisodeKind
 
-_DOUBT = 0.45
-"""Total weight of the open causes from which a finding that they exclude is a guess, and none is reported."""
+_SERIOUS_DOUBT = 0.45
+"""The first finding may have rivals: possible causes that would refute it, each with a weight for how likely it is. If
+their weights add up to this or more, the finding would be a guess, so the diagnosis names no cause."""
 _SLIGHT_DOUBT = 0.15
-"""Total weight from which such a finding has no high confidence."""
+"""If the weights of the possible causes that would refute the first finding add up to this or more, the finding's
+confidence is at most medium."""
 
 
 @dataclass(frozen=True, slots=True)
 class Diagnosis:
-    """The findings of one episode in rank order; never empty.
+    """The result for one episode, which is a stretch of time with one kind of load.
 
-    Without a proven cause ``open_causes`` are all that are not excluded, the likeliest first, and ``supported`` those
-    of them that a figure points to.
+    Attributes:
+        case: The figures of the episode.
+        findings: The findings, the most important first. There is always at least one.
+        open_causes: If no cause is proven, the causes that remain possible, the likeliest first. Otherwise empty.
+        supported: Those of ``open_causes`` that a figure or a setting points to, or all of them if the figures show a
+            delay. A report lists only these.
     """
 
     case: Case
@@ -36,200 +57,304 @@ class Diagnosis:
 
     @property
     def primary(self) -> Finding:
-        """The finding that explains most."""
+        """The first finding, which is the most important one."""
         return self.findings[0]
 
     @property
     def refuses(self) -> bool:
-        """Whether this episode allows no advice."""
+        """Whether any finding says that this episode allows no advice on settings, as too little data does."""
         return any(finding.refuses for finding in self.findings)
 
     @property
     def is_undecided(self) -> bool:
-        """Whether the data is sufficient but fits several causes."""
+        """Whether the operator was observed well enough, but its figures prove none of the causes that are possible.
+
+        False if the reason is that there are too few scrapes, or no figures of any controller (see `is_blind`).
+        """
         return bool(self.open_causes) and self.primary.code is FindingCode.INSUFFICIENT_DATA and not self.is_blind
 
     @property
     def is_blind(self) -> bool:
-        """Whether too little was observed for any advice."""
+        """Whether too little was observed for any advice: fewer than 4 scrapes, or no figures of any controller."""
         return self.case.too_few_scrapes or not self.case.signals.controllers
 
     @property
     def candidates(self) -> tuple[PossibleCause, ...]:
-        """The possible causes that a figure points to, for a report."""
+        """The possible causes that something points to, in the form that a report stores; empty if one is proven."""
         return tuple(PossibleCause(code=candidate.code, reason=candidate.reason) for candidate in self.supported)
 
     @property
     def questions(self) -> tuple[Question, ...]:
-        """The figures that would decide between the possible causes."""
+        """Up to three unknown figures that would decide between the possible causes; empty if a cause is proven.
+
+        Also empty if metrics were sampled but show no controller, because no single figure makes up for all metrics.
+        """
         if self.case.scrapes is not None and not self.case.signals.controllers:
-            return ()  # no single figure makes up for all metrics
+            return ()
         return best_questions(self.supported, self.case) or best_questions(self.open_causes, self.case)
 
 
 def rule_for(code: str) -> Rule:
-    """Return the rule of a finding code, or raise an UnknownNameError."""
+    """Return the rule of a finding code such as "cpu-limited". Raise UnknownNameError if there is no such finding."""
     for rule in RULES:
         if rule.code == code:
             return rule
-    known = sorted(rule.code for rule in RULES)
-    raise UnknownNameError(f"there is no finding {code!r}", where="explain", hint=nearest(code, known))
+    all_codes = sorted(rule.code for rule in RULES)
+    raise UnknownNameError(f"there is no finding {code!r}", where="explain", hint=nearest(code, all_codes))
 
 
 def diagnose(case: Case) -> Diagnosis:
-    """Return the findings of an episode, ranked by severity and lost time.
+    """Return the findings of an episode, ranked by severity and then by the waiting that each explains.
 
-    A refusal is returned only with what explains it. ``healthy`` is returned only without any problem; without it and
-    without a problem, keys wait for an unknown reason and the diagnosis is undecided.
+    If a finding refuses advice, as for too few scrapes, the result has only the refusals and the findings about missing
+    data. ``healthy`` is never returned beside a problem. If the rules find neither a problem nor that all is well, the
+    first finding is ``insufficient-data``, and the diagnosis lists the causes that remain possible.
     """
-    # Counters across an outage mix its waits into everything else.
+    findings = _apply_rules(case)
+    has_problem = any(is_cause(finding) for finding in findings.values())
+    if has_problem and not case.too_few_scrapes:
+        # The figures of the process alone, such as its memory, can prove a problem without any controller's figures.
+        findings.pop(FindingCode.INSUFFICIENT_DATA, None)
+    if any(finding.refuses for finding in findings.values()):
+        return _make_refusal(case, findings.values())
+
+    is_initial_list_of_rollout = case.is_usual_rollout and FindingCode.RESYNC_LOAD in findings
+    if has_problem or is_initial_list_of_rollout:
+        findings.pop(FindingCode.HEALTHY, None)
+    elif not any(get_role(finding) is Role.ALL_CLEAR for finding in findings.values()):
+        candidates = _list_candidates(case)
+        return _make_undecided(case, findings.values(), candidates, _select_supported(case, candidates))
+
+    claim, *other_findings = sorted(_drop_refined(findings), key=_rank_finding)
+    return _weigh_claim(case, claim, other_findings)
+
+
+def _apply_rules(case: Case) -> dict[FindingCode, Finding]:
+    """Return the finding of each rule whose condition the figures meet.
+
+    If the operator was down throughout the episode, only the rule ``operator-fails`` is applied. Counters across an
+    outage mix the waits of the outage into all other figures, so the other rules would draw wrong conclusions.
+    """
     rules = (rule_for(FindingCode.OPERATOR_FAILS),) if case.episode.is_outage else RULES
-    found = {rule.code: finding for rule in rules if (finding := rule.examine(case)) is not None}
-    problem = any(is_cause(finding) for finding in found.values())
-    if problem and not case.too_few_scrapes:
-        found.pop(FindingCode.INSUFFICIENT_DATA, None)  # figures of the process alone are enough
-    refusals = [finding for finding in found.values() if finding.refuses]
-    if refusals:
-        context = [
-            finding for finding in found.values() if get_role(finding) is Role.ABOUT_DATA and not finding.refuses
-        ]
-        is_explained = get_role(refusals[0]) is Role.CAUSE
-        left = (
-            () if is_explained or case.is_operator_hidden else (*_early_signs(found.values()), *_list_candidates(case))
-        )
-        supported = _select_supported(case, left)
-        if supported and refusals[0].code is FindingCode.INSUFFICIENT_DATA and case.scrapes is None:
-            refusals[0] = insufficient_data.undecided(case, supported, left)  # facts need no controller
-        return Diagnosis(case, (*refusals, *context), left, supported)
-    if problem or (case.is_usual_rollout and FindingCode.RESYNC_LOAD in found):
-        found.pop(FindingCode.HEALTHY, None)
-    elif not any(get_role(finding) is Role.ALL_CLEAR for finding in found.values()):
-        left = _list_candidates(case)
-        return _undecided(case, found.values(), left, _select_supported(case, left))
-    claim, *others = sorted(_drop_refined(found), key=_order)
-    claimed = {claim.code, rule_for(claim.code).refines}
-    refuting = {rule.code for rule in RULES if not claimed.isdisjoint(rule.excludes)}
-    left = _list_candidates(case) if refuting else ()
-    rivals = [candidate for candidate in left if candidate.code in refuting]
-    doubt = sum(candidate.weight for candidate in rivals)
-    # What a process does not expose, nobody can find out: only a figure puts its all-clear in doubt.
-    is_complete = get_role(claim) is Role.ALL_CLEAR and (case.scrapes is not None or case.is_excerpt)
-    if doubt >= _DOUBT and not (is_complete and all(rival.support is not Support.FIGURE for rival in rivals)):
-        left = _with_claim(claim, rivals, left)
-        return _undecided(case, others, left, left)
+    findings = {}
+    for rule in rules:
+        finding = rule.examine(case)
+        if finding is not None:
+            findings[rule.code] = finding
+    return findings
+
+
+def _make_refusal(case: Case, findings: Collection[Finding]) -> Diagnosis:
+    """Return the diagnosis of an episode in which at least one finding refuses advice on settings.
+
+    It keeps the refusals, followed by the findings about missing data. Causes that other rules have found are not
+    reliable then, so they are listed only as possible. No possible causes are listed if the first refusal is itself a
+    cause, such as ``not-leader``, or if the operator cannot be seen at all.
+    """
+    refusals = [finding for finding in findings if finding.refuses]
+    other_findings = [finding for finding in findings if not finding.refuses]
+    notes_on_data = [finding for finding in other_findings if get_role(finding) is Role.ABOUT_DATA]
+
+    candidates: tuple[Candidate, ...] = ()
+    is_refusal_a_cause = get_role(refusals[0]) is Role.CAUSE
+    if not is_refusal_a_cause and not case.is_operator_hidden:
+        candidates = (*_list_early_signs(findings), *_list_candidates(case))
+    supported = _select_supported(case, candidates)
+
+    # Facts can point to a cause without any figure of a controller. Name those causes instead of the lack of data.
+    is_about_sparse_facts = refusals[0].code is FindingCode.INSUFFICIENT_DATA and case.scrapes is None
+    if supported and is_about_sparse_facts:
+        refusals[0] = insufficient_data.undecided(case, supported, candidates)
+    return Diagnosis(case, (*refusals, *notes_on_data), candidates, supported)
+
+
+def _weigh_claim(case: Case, claim: Finding, other_findings: Sequence[Finding]) -> Diagnosis:
+    """Return the diagnosis that leads with ``claim``, unless causes that would refute the claim are too likely.
+
+    The weights of those rival causes are added up. From 0.15, a high confidence of the claim becomes medium. From 0.45,
+    the diagnosis names no cause, and lists the claim and its rivals as possible causes.
+    """
+    rule = rule_for(claim.code)
+    claimed_codes = {claim.code, rule.refines}
+    refuting_codes = {other.code for other in RULES if not claimed_codes.isdisjoint(other.excludes)}
+    candidates = _list_candidates(case) if refuting_codes else ()
+    rivals = [candidate for candidate in candidates if candidate.code in refuting_codes]
+    doubt = sum(rival.weight for rival in rivals)
+
+    if doubt >= _SERIOUS_DOUBT and not _can_keep_all_clear(case, claim, rivals):
+        possible_causes = _list_claim_and_rivals(claim, rivals, candidates)
+        return _make_undecided(case, other_findings, possible_causes, possible_causes)
     if doubt >= _SLIGHT_DOUBT and claim.confidence is Confidence.HIGH:
         claim = msgspec.structs.replace(claim, confidence=Confidence.MEDIUM)
-    rule = rule_for(claim.code)
     if rule.is_bottleneck or rule.is_about_capacity:
         claim = _add_timer_demand(case, claim)
-    return Diagnosis(case, drop_settled_checks(_share_out((claim, *others))))
+    return Diagnosis(case, drop_settled_checks(_cap_lost_ratios((claim, *other_findings))))
+
+
+def _can_keep_all_clear(case: Case, claim: Finding, rivals: Iterable[Candidate]) -> bool:
+    """Whether the claim says that all is well, and stands although some causes are not excluded.
+
+    If the figures come from the operator's own metrics or log, a figure may be missing because the operator does not
+    expose it. Asking the user for it would be useless. So such an all-clear stands unless a figure points to a rival.
+    The result is False for a facts file, whose author may be able to add the missing figure.
+    """
+    is_from_operator = case.scrapes is not None or case.is_excerpt
+    has_rival_with_figure = any(rival.support is Support.FIGURE for rival in rivals)
+    return get_role(claim) is Role.ALL_CLEAR and is_from_operator and not has_rival_with_figure
 
 
 def _add_timer_demand(case: Case, finding: Finding) -> Finding:
-    """Add the workers that a timer needs, since less load is a remedy for every limit."""
-    demand = describe_timer_demand(case)
-    return msgspec.structs.replace(finding, summary=f"{finding.summary} {demand}") if demand else finding
+    """Add to a finding's summary how many workers the periodic resync needs, if the resync alone fills the workers.
+
+    A longer period means less load, which helps whatever the bottleneck is. If no period is stated, or the resync
+    leaves room, the finding is returned unchanged.
+    """
+    sentence = describe_timer_demand(case)
+    if not sentence:
+        return finding
+    return msgspec.structs.replace(finding, summary=f"{finding.summary} {sentence}")
 
 
 def drop_settled_checks(findings: Sequence[Finding]) -> tuple[Finding, ...]:
-    """Return the findings without their checks for a cause that is itself among them."""
-    found = {code for finding in findings for code in (finding.code, rule_for(finding.code).refines) if code}
-    return tuple(
-        msgspec.structs.replace(finding, checks=tuple(check for check in finding.checks if check.cause not in found))
-        for finding in findings
-    )
+    """Return the findings without those of their checks that ask about another finding in the same list.
 
-
-def _share_out(findings: Iterable[Finding]) -> list[Finding]:
-    """Count a wait that several findings explain for the first of them."""
-    shared, left = [], 1.0
+    For example, a check of ``workers-saturated`` asks whether the CPU limit binds. If ``cpu-limited``, or a special
+    case of it, is among the findings, the report answers that question already, and the check is dropped.
+    """
+    reported_codes = {finding.code for finding in findings}
     for finding in findings:
-        shared.append(msgspec.structs.replace(finding, lost_ratio=min(finding.lost_ratio, left)))
-        left -= shared[-1].lost_ratio
-    return shared
+        general_code = rule_for(finding.code).refines
+        if general_code is not None:
+            reported_codes.add(general_code)
+
+    shortened = []
+    for finding in findings:
+        checks = tuple(check for check in finding.checks if check.cause not in reported_codes)
+        shortened.append(msgspec.structs.replace(finding, checks=checks))
+    return tuple(shortened)
+
+
+def _cap_lost_ratios(findings: Iterable[Finding]) -> list[Finding]:
+    """Return the findings with shares of the lost time that add up to at most 1.
+
+    Several findings can explain the same wait, which then counts for the first of them. So the shares 0.8, 0.5 and 0.1
+    become 0.8, 0.2 and 0.
+    """
+    capped = []
+    remaining_ratio = 1.0
+    for finding in findings:
+        lost_ratio = min(finding.lost_ratio, remaining_ratio)
+        capped.append(msgspec.structs.replace(finding, lost_ratio=lost_ratio))
+        remaining_ratio -= lost_ratio
+    return capped
 
 
 def get_role(finding: Finding) -> Role:
-    """Return the role of a finding's rule."""
+    """Return whether a finding is an all-clear, a cause, or a note about the data."""
     return rule_for(finding.code).role
 
 
 def is_cause(finding: Finding) -> bool:
-    """Whether a finding names a problem of the operator or its clusters."""
-    return _is_problem(finding) and not finding.refuses and get_role(finding) is not Role.ABOUT_DATA
+    """Whether a finding names a problem of the operator or its clusters, as a warning or as critical.
+
+    False for mere information, for a finding about missing data, and for a finding that refuses advice on settings.
+    """
+    is_problem = finding.severity is not Severity.INFO
+    return is_problem and not finding.refuses and get_role(finding) is not Role.ABOUT_DATA
 
 
 def _list_candidates(case: Case) -> tuple[Candidate, ...]:
-    """Return the causes that are neither proven nor excluded, the likeliest first."""
-    found = (candidate for rule in RULES if (candidate := rule.suspect(case)) is not None)
-    return tuple(sorted(found, key=lambda candidate: (-candidate.weight, rule_for(candidate.code).causal_order)))
+    """Return the causes that the figures neither prove nor exclude, the likeliest first."""
+    suspected = (rule.suspect(case) for rule in RULES)
+    candidates = [candidate for candidate in suspected if candidate is not None]
+    return tuple(sorted(candidates, key=lambda candidate: (-candidate.weight, rule_for(candidate.code).causal_order)))
 
 
 def _select_supported(case: Case, candidates: tuple[Candidate, ...]) -> tuple[Candidate, ...]:
-    """Return the candidates that a figure points to. A delay points to all that could cause it."""
+    """Return those of the possible causes that are worth listing in a report.
+
+    If the figures show a delay, something must cause it, so all are returned. Otherwise a cause is returned if a figure
+    points to it, or if a setting points to it and the operator may have much to do.
+    """
     if case.shows_delay:
         return candidates
     accepted = (Support.FIGURE, Support.SETTING) if case.may_be_loaded else (Support.FIGURE,)
     return tuple(candidate for candidate in candidates if candidate.support in accepted)
 
 
-def _drop_refined(found: Mapping[FindingCode, Finding]) -> list[Finding]:
-    """Return the findings without those that a refinement replaces."""
-    pairs = (
-        (finding, found[general])
-        for finding in found.values()
-        if (general := rule_for(finding.code).refines) and general in found
-    )
-    replaced = {general.code for special, general in pairs if special.severity.rank <= general.severity.rank}
-    return [finding for finding in found.values() if finding.code not in replaced]
+def _drop_refined(findings: Mapping[FindingCode, Finding]) -> list[Finding]:
+    """Return the findings without each general finding whose special case was found too, and is at least as severe.
+
+    For example, ``over-provisioned`` is a special case of ``healthy``, and replaces it.
+    """
+    replaced_codes = set()
+    for finding in findings.values():
+        general_code = rule_for(finding.code).refines
+        if general_code is None or general_code not in findings:
+            continue
+        general = findings[general_code]
+        is_at_least_as_severe = finding.severity.rank <= general.severity.rank  # rank 0 is the most severe
+        if is_at_least_as_severe:
+            replaced_codes.add(general.code)
+    return [finding for finding in findings.values() if finding.code not in replaced_codes]
 
 
-def _early_signs(found: Iterable[Finding]) -> tuple[Candidate, ...]:
-    """Return findings from too little data as candidates."""
-    claims = (finding for finding in found if is_cause(finding) or finding.code is FindingCode.HEALTHY)
+def _list_early_signs(findings: Iterable[Finding]) -> tuple[Candidate, ...]:
+    """Return the causes that rules found in too little data, and ``healthy``, as possible causes of the weight 1."""
+    signs = (finding for finding in findings if is_cause(finding) or finding.code is FindingCode.HEALTHY)
     return tuple(
-        Candidate(claim.code, 1.0, f"the few samples point to it: {claim.title}", ())
-        for claim in sorted(claims, key=_order)
+        Candidate(sign.code, 1.0, f"the few samples point to it: {sign.title}", ())
+        for sign in sorted(signs, key=_rank_finding)
     )
 
 
-def _undecided(
-    case: Case, others: Iterable[Finding], candidates: tuple[Candidate, ...], supported: tuple[Candidate, ...]
+def _make_undecided(
+    case: Case, findings: Iterable[Finding], candidates: tuple[Candidate, ...], supported: tuple[Candidate, ...]
 ) -> Diagnosis:
-    """Return a diagnosis without a cause; notes and missing series are kept."""
-    notes = [finding for finding in others if not is_cause(finding) and finding.code is not FindingCode.HEALTHY]
+    """Return a diagnosis that names no cause. It leads with ``insufficient-data``, which lists the possible causes.
+
+    Of ``findings``, it keeps the information and the findings about missing data, but no cause and not ``healthy``.
+    """
+    non_causes = [finding for finding in findings if not is_cause(finding)]
+    notes = [finding for finding in non_causes if finding.code is not FindingCode.HEALTHY]
     refusal = _add_timer_demand(case, insufficient_data.undecided(case, supported, candidates))
-    return Diagnosis(case, (refusal, *sorted(notes, key=_order)), candidates, supported)
+    return Diagnosis(case, (refusal, *sorted(notes, key=_rank_finding)), candidates, supported)
 
 
-def _with_claim(claim: Finding, rivals: Iterable[Candidate], left: Iterable[Candidate]) -> tuple[Candidate, ...]:
-    """Return an uncertain finding and its rivals as candidates, the likeliest first."""
-    reason = next((candidate.reason for candidate in left if candidate.code == claim.code), claim.summary.rstrip("."))
-    claimed = Candidate(claim.code, 1.0 - _DOUBT, reason, ())
-    return tuple(sorted((claimed, *rivals), key=lambda candidate: -candidate.weight))
+def _list_claim_and_rivals(
+    claim: Finding, rivals: Iterable[Candidate], candidates: Iterable[Candidate]
+) -> tuple[Candidate, ...]:
+    """Return a doubtful finding and the causes that would refute it as possible causes, the likeliest first.
+
+    The finding gets the weight 0.55, so it comes after a rival of 0.8 and before a rival of 0.5. If ``candidates`` has
+    the same cause, the reason for it is taken from there; otherwise the reason is the finding's summary.
+    """
+    reasons = (candidate.reason for candidate in candidates if candidate.code == claim.code)
+    reason = next(reasons, claim.summary.rstrip("."))
+    claim_as_candidate = Candidate(claim.code, 1.0 - _SERIOUS_DOUBT, reason, ())
+    return tuple(sorted((claim_as_candidate, *rivals), key=lambda candidate: -candidate.weight))
 
 
-def _is_problem(finding: Finding) -> bool:
-    return finding.severity is not Severity.INFO
-
-
-def _order(finding: Finding) -> tuple[int, int, float, str]:
+def _rank_finding(finding: Finding) -> tuple[int, int, float, str]:
+    """Return the sort key of a finding: the most severe first, then by role, by most lost time, and by the alphabet."""
     return (finding.severity.rank, get_role(finding), -finding.lost_seconds, finding.code.value)
 
 
 def verdict_index(diagnoses: Sequence[Diagnosis]) -> int:
-    """Return the index of the episode that the verdict is for.
+    """Return the index of the main episode, which is the episode whose figures a report shows.
 
-    That is the one with a warning in which most time was lost. Without any warning it is the one after start-up with
-    most busy worker time, since a burst shows more about the operator than a quiet hour.
+    Of the episodes that lead with a warning or worse and allow advice, it is the episode in which most time was lost.
+    If there is no such episode, it is the episode in which the workers were busy for longest, because a burst shows
+    more about the operator than a quiet hour. A start-up is then chosen only if all episodes are start-ups.
     """
 
-    def weight(index: int) -> tuple[int, float, float]:
+    def weigh_episode(index: int) -> tuple[int, float, float]:
         diagnosis = diagnoses[index]
-        severe = diagnosis.primary.severity is not Severity.INFO and not diagnosis.refuses
-        settled = diagnosis.case.episode.kind is not EpisodeKind.STARTUP
-        if severe:
-            return (2, diagnosis.case.lost_seconds, 0.0)
-        return (1 if settled else 0, diagnosis.case.busy_seconds, diagnosis.case.signals.window.seconds)
+        case = diagnosis.case
+        has_problem = diagnosis.primary.severity is not Severity.INFO and not diagnosis.refuses
+        if has_problem:
+            return (2, case.lost_seconds, 0.0)
+        priority = 0 if case.episode.kind is EpisodeKind.STARTUP else 1
+        return (priority, case.busy_seconds, case.signals.window.seconds)
 
-    return max(range(len(diagnoses)), key=weight)
+    return max(range(len(diagnoses)), key=weigh_episode)

@@ -1,9 +1,18 @@
-"""Questions for the figures that would decide between possible causes, and how to get each."""
+"""Chooses which missing figures to ask the user for when several causes are possible, and says how to get each figure.
+
+Each possible cause has a weight, which says how likely it is, and names the figures that would prove or exclude it. The
+best question is the one that settles about half of the total weight, since either answer then rules out much.
+
+Suppose that three causes have the weights 0.5, 0.2 and 0.1, so that half of the total is 0.4. A cause gives all its
+weight to its first unknown figure, half of it to the second, and a third to the third. If no two causes share a figure,
+the first figure of the likeliest cause scores 0.5, its second figure 0.25, and the first figures of the other causes
+0.2 and 0.1. The report asks for the three figures that are closest to 0.4: those with 0.5, 0.25 and 0.2.
+"""
 
 import json
 import re
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.case import Case
@@ -11,160 +20,237 @@ from advisor.model.finding import FindingCode, Question
 from advisor.signals.facts.facts_signals import CONTROLLER_KEYS
 from advisor.signals.operator_signals import SavedMetrics
 
-_MAX_QUESTIONS = 3
-_SIGNALS: Final = {key: name for name, key in CONTROLLER_KEYS.items()}
+_MAX_QUESTIONS: Final = 3
+_SIGNAL_NAMES: Final = {key: name for name, key in CONTROLLER_KEYS.items()}
+"""For each key that a controller has in a facts file, the name of the field in `ControllerSignals`."""
 _RATE: Final = "sum(rate({0}[5m]))"
 _MEAN: Final = "sum(rate({0}_sum{1}[5m])) / sum(rate({0}_count{1}[5m]))"
 _RECONCILES: Final = _RATE.format("controller_runtime_reconcile_total{controller=NAME}")
-_OBJECTS: Final = ("how many objects of NAME exist", "kubectl get KIND --all-namespaces --no-headers | wc -l")
 _SAVED_WORDS: Final = ("workqueue_", "active_workers", "concurrent_reconciles", "reconcile_", "rest_client_")
-"""Parts of the names of the metrics that tell the causes of a delay apart."""
+"""The command that saves the operator's metrics keeps the metrics whose names contain one of these words. They are the
+metrics that tell the causes of a delay apart."""
 _SAVE_METRICS: Final = (
     "for pause in 60 0; do curl --silent --include http://127.0.0.1:8080/metrics; sleep $pause; done "
     f"| grep -E '^Date|^process_|{'|'.join(_SAVED_WORDS)}' > metrics.txt"
 )
-"""Two scrapes and their times. They replace the earlier paste, since scrapes of different metrics are not combined."""
-_METRIC: Final = re.compile(r"\b(?:workqueue|controller_runtime|rest_client)_\w+")
-_OR: Final = "; or "
+"""A shell command that saves two scrapes of the operator's metrics, 60 s apart, each with its time. It saves all useful
+metrics and not only the missing one, because an analysis does not combine scrapes that have different metrics."""
+_OPERATOR_METRIC: Final = re.compile(r"\b(?:workqueue|controller_runtime|rest_client)_\w+")
 
-_QUESTIONS: Final = {
-    "limiter_wait_seconds_mean": (
+
+class _FigureGuide(NamedTuple):
+    """What a figure means and how to get it. In each text, NAME is later replaced by the name of the controller."""
+
+    meaning: str
+    query: str = ""  # a Prometheus query of the operator's queue, controller or client metrics, if they give the figure
+    other_way: str = ""  # a way to the figure that does not need those metrics, if there is one
+
+    @property
+    def all_ways(self) -> str:
+        """The query and the other way as one instruction, or only the one that exists."""
+        return "; or ".join(way for way in (self.query, self.other_way) if way)
+
+
+_OBJECTS: Final = _FigureGuide(
+    "how many objects of NAME exist", other_way="kubectl get KIND --all-namespaces --no-headers | wc -l"
+)
+_GUIDES: Final = {
+    "limiter_wait_seconds_mean": _FigureGuide(
         "how long API requests wait in the client's limiter",
-        _MEAN.format("rest_client_rate_limiter_duration_seconds", "")
-        + f"{_OR}'Waited for ... due to client-side throttling' lines in the operator's log",
+        query=_MEAN.format("rest_client_rate_limiter_duration_seconds", ""),
+        other_way="'Waited for ... due to client-side throttling' lines in the operator's log",
     ),
-    "request_seconds_mean": ("how long an API request takes", _MEAN.format("rest_client_request_duration_seconds", "")),
-    "requests_per_second": ("how many API requests the operator sends", _RATE.format("rest_client_requests_total")),
-    "write_requests_per_second": (
+    "request_seconds_mean": _FigureGuide(
+        "how long an API request takes", query=_MEAN.format("rest_client_request_duration_seconds", "")
+    ),
+    "requests_per_second": _FigureGuide(
+        "how many API requests the operator sends", query=_RATE.format("rest_client_requests_total")
+    ),
+    "write_requests_per_second": _FigureGuide(
         "how many writes the operator sends",
-        _RATE.format('rest_client_requests_total{method=~"POST|PUT|PATCH|DELETE"}'),
+        query=_RATE.format('rest_client_requests_total{method=~"POST|PUT|PATCH|DELETE"}'),
     ),
-    "conflict_ratio": (
+    "conflict_ratio": _FigureGuide(
         "how many updates are refused with 409",
-        (
+        query=(
             'sum(rate(rest_client_requests_total{code="409",method=~"PUT|PATCH"}[5m])) / '
             'sum(rate(rest_client_requests_total{method=~"PUT|PATCH"}[5m]))'
         ),
     ),
-    "api_calls_per_reconcile": (
+    "api_calls_per_reconcile": _FigureGuide(
         "how many API requests a reconcile of NAME makes",
-        "sum(rate(rest_client_requests_total[5m])) / sum(rate(controller_runtime_reconcile_total[5m]))",
+        query="sum(rate(rest_client_requests_total[5m])) / sum(rate(controller_runtime_reconcile_total[5m]))",
     ),
-    "queue_wait_seconds_mean": (
+    "queue_wait_seconds_mean": _FigureGuide(
         "how long objects of NAME wait in the queue",
-        _MEAN.format("workqueue_queue_duration_seconds", "{name=NAME}"),
+        query=_MEAN.format("workqueue_queue_duration_seconds", "{name=NAME}"),
     ),
-    "reconcile_seconds_mean": (
+    "reconcile_seconds_mean": _FigureGuide(
         "how long a reconcile of NAME takes",
-        _MEAN.format("controller_runtime_reconcile_time_seconds", "{controller=NAME}"),
+        query=_MEAN.format("controller_runtime_reconcile_time_seconds", "{controller=NAME}"),
     ),
-    "reconciles_per_second": ("how often NAME reconciles", _RECONCILES),
-    "utilisation": (
+    "reconciles_per_second": _FigureGuide("how often NAME reconciles", query=_RECONCILES),
+    "utilisation": _FigureGuide(
         "how busy the reconcile workers of NAME are",
-        (
+        query=(
             "avg_over_time(controller_runtime_active_workers{controller=NAME}[5m]) / "
             "controller_runtime_max_concurrent_reconciles"
         ),
     ),
-    "depth_mean": ("how many objects of NAME wait", "sum(avg_over_time(workqueue_depth{name=NAME}[5m]))"),
-    "depth_max": ("how many objects of NAME wait at a peak", "max_over_time(sum(workqueue_depth{name=NAME})[5m:])"),
-    "error_ratio": (
-        "how many reconciles of NAME fail",
-        f"{_RATE.format('controller_runtime_reconcile_errors_total{controller=NAME}')} / {_RECONCILES}",
+    "depth_mean": _FigureGuide(
+        "how many objects of NAME wait", query="sum(avg_over_time(workqueue_depth{name=NAME}[5m]))"
     ),
-    "retries_per_second": ("how often NAME requeues an object", _RATE.format("workqueue_retries_total{name=NAME}")),
-    "hottest_key_share": (
+    "depth_max": _FigureGuide(
+        "how many objects of NAME wait at a peak", query="max_over_time(sum(workqueue_depth{name=NAME})[5m:])"
+    ),
+    "error_ratio": _FigureGuide(
+        "how many reconciles of NAME fail",
+        query=f"{_RATE.format('controller_runtime_reconcile_errors_total{controller=NAME}')} / {_RECONCILES}",
+    ),
+    "retries_per_second": _FigureGuide(
+        "how often NAME requeues an object", query=_RATE.format("workqueue_retries_total{name=NAME}")
+    ),
+    "hottest_key_share": _FigureGuide(
         "whether one object takes most of the time of NAME",
-        "the operator's log (--log), which names the object of each reconcile",
+        other_way="the operator's log (--log), which names the object of each reconcile",
     ),
     "distinct_keys": _OBJECTS,
     "objects": _OBJECTS,
-    "resync_seconds": ("how often an object is reconciled without a change", "the operator's sync or poll interval"),
-    "pending_seconds": (
-        "how long Pods have been pending",
-        "kubectl get pods, then kubectl describe pod POD",
+    "resync_seconds": _FigureGuide(
+        "how often an object is reconciled without a change", other_way="the operator's sync or poll interval"
     ),
-    "scaling": (
+    "pending_seconds": _FigureGuide(
+        "how long Pods have been pending", other_way="kubectl get pods, then kubectl describe pod POD"
+    ),
+    "scaling": _FigureGuide(
         "whether more reconcile workers of NAME get more done",
-        "the reconciles a second at two numbers of reconcile workers",
+        other_way="the reconciles a second at two numbers of reconcile workers",
     ),
-    "call_seconds_mean": (
-        "how long the operator waits for services other than the API server",
-        "its log, or a trace",
+    "call_seconds_mean": _FigureGuide(
+        "how long the operator waits for services other than the API server", other_way="its log, or a trace"
     ),
-    "cpu_throttled_ratio": (
+    "cpu_throttled_ratio": _FigureGuide(
         "whether the operator's CPU is throttled",
-        (
+        other_way=(
             "rate(container_cpu_cfs_throttled_periods_total[5m]) / rate(container_cpu_cfs_periods_total[5m]); "
             "or nr_throttled and nr_periods in /sys/fs/cgroup/cpu.stat of the container"
         ),
     ),
-    "cpu_cores": ("how much CPU the operator uses", "rate(process_cpu_seconds_total[5m]), or kubectl top pod"),
-    "memory_bytes": ("how much memory the operator uses", "container_memory_working_set_bytes, or kubectl top pod"),
-    "oom_kills": (
+    "cpu_cores": _FigureGuide(
+        "how much CPU the operator uses", other_way="rate(process_cpu_seconds_total[5m]), or kubectl top pod"
+    ),
+    "memory_bytes": _FigureGuide(
+        "how much memory the operator uses", other_way="container_memory_working_set_bytes, or kubectl top pod"
+    ),
+    "oom_kills": _FigureGuide(
         "why the operator's last container ended",
-        "kubectl logs --previous POD; kubectl describe pod POD shows OOMKilled",
+        other_way="kubectl logs --previous POD; kubectl describe pod POD shows OOMKilled",
     ),
-    "lease_errors_per_hour": (
-        "whether the operator loses its lease",
-        "kubectl logs --previous POD: 'leader election lost'",
+    "lease_errors_per_hour": _FigureGuide(
+        "whether the operator loses its lease", other_way="kubectl logs --previous POD: 'leader election lost'"
     ),
-    "leader": ("whether this replica leads", "leader_election_master_status of this Pod, or kubectl get lease"),
+    "leader": _FigureGuide(
+        "whether this replica leads", other_way="leader_election_master_status of this Pod, or kubectl get lease"
+    ),
 }
-"""What each figure is in words, and how to get it, by the last part of its name; NAME is the controller."""
+"""The guide to each figure, by the last part of the figure's name."""
 
 
 def best_questions(candidates: Sequence[Candidate], case: Case) -> tuple[Question, ...]:
-    """Return the unknown figures that split the candidates' weight most evenly, the best first."""
-    total = sum(candidate.weight for candidate in candidates)
-    gains: dict[str, float] = {}
+    """Return questions for up to three unknown figures that best decide between possible causes, the best first.
+
+    The best figure is the one that settles closest to half of the total weight of ``candidates``, which are ordered the
+    likeliest first. If the figures show no delay, the first question is instead the one that would confirm the
+    likeliest cause. The result is empty if there are no candidates, or if all their figures are known.
+    """
+    settled_weights: dict[str, float] = {}
     for candidate in candidates:
-        for place, figure in enumerate(figure for figure in candidate.figures if not _is_known(figure, case)):
-            gains[figure] = gains.get(figure, 0.0) + candidate.weight / (1.0 + place)
-    ranked = sorted(gains, key=lambda figure: abs(gains[figure] - total / 2.0))
-    if not case.shows_delay:  # no rivals have to be told apart: the likeliest cause has to be confirmed
-        ranked = list(dict.fromkeys((*list(gains)[:1], *ranked)))
-    return tuple(_make_question(figure, candidates, case.signals.saved_metrics) for figure in ranked[:_MAX_QUESTIONS])
+        unknown_figures = [figure for figure in candidate.figures if not _is_known(figure, case)]
+        for position, figure in enumerate(unknown_figures, start=1):
+            settled_weights[figure] = settled_weights.get(figure, 0.0) + candidate.weight / position
+
+    half_weight = sum(candidate.weight for candidate in candidates) / 2.0
+    ranked_figures = sorted(settled_weights, key=lambda figure: abs(settled_weights[figure] - half_weight))
+    if not case.shows_delay and ranked_figures:
+        # Without a delay, the question is not which cause explains it, but whether the likeliest cause exists at all.
+        figure_of_likeliest = next(iter(settled_weights))
+        ranked_figures.remove(figure_of_likeliest)
+        ranked_figures.insert(0, figure_of_likeliest)
+
+    saved_metrics = case.signals.saved_metrics
+    return tuple(_make_question(figure, candidates, saved_metrics) for figure in ranked_figures[:_MAX_QUESTIONS])
 
 
 def _is_known(figure: str, case: Case) -> bool:
-    """Whether a figure is given or follows from others."""
-    part, _, key = figure.rpartition(".")
-    if part == "external":
+    """Whether a figure such as "client.conflict_ratio" is in the input, or follows closely enough from the others."""
+    section, _, key = figure.rpartition(".")
+    if section == "external":
         return bool(getattr(case.signals.external, key).known)
-    return not case.ranges[f"{part}.{_SIGNALS.get(key, key)}"].is_open
+    signal_name = _SIGNAL_NAMES.get(key, key)
+    return not case.ranges[f"{section}.{signal_name}"].is_open
 
 
-def _make_question(figure: str, candidates: Sequence[Candidate], saved: SavedMetrics | None) -> Question:
-    controller, _, key = figure.partition(".")[2].rpartition(".")
-    if figure.startswith("demand.objects."):
-        controller, key = figure.removeprefix("demand.objects."), "objects"
-    words, how = _QUESTIONS.get(key, (figure, "measure it, and state it in a facts file"))
-    if saved is not None:
-        how = _replace_query(how, saved)
+def _make_question(figure: str, candidates: Sequence[Candidate], saved_metrics: SavedMetrics | None) -> Question:
+    """Return the question for one figure: what it means, how to get it, and between which causes it decides.
+
+    A user who has saved the operator's metrics in a file may have no Prometheus. So instead of a query, that user gets
+    a command that saves two scrapes. If the operator does not expose the metrics of the query, the user gets the other
+    way to the figure, or the query after all if there is no other way.
+    """
+    controller, key = _split_figure_name(figure)
+    guide = _GUIDES.get(key, _FigureGuide(figure, other_way="measure it, and state it in a facts file"))
+    is_scrape = False
+    if saved_metrics is None or not guide.query:
+        how = guide.all_ways
+    elif _can_scrape_give(guide.query, saved_metrics):
+        how = _SAVE_METRICS
+        is_scrape = True
+    else:
+        how = guide.other_way or guide.query
     return Question(
         figure=figure,
         tells_apart=_list_decided_causes(figure, candidates),
         how=how.replace("NAME", json.dumps(controller)),
-        text=words.replace("NAME", controller),
-        is_scrape=how == _SAVE_METRICS,
+        text=guide.meaning.replace("NAME", controller),
+        is_scrape=is_scrape,
     )
 
 
-def _replace_query(how: str, saved: SavedMetrics) -> str:
-    """Return a way to a figure that needs no Prometheus, for somebody who has saved the operator's metrics."""
-    metrics = _METRIC.findall(how)
-    if not metrics:
-        return how
-    is_filtered = not all(any(word in name for name in saved.names) for word in _SAVED_WORDS)
-    if is_filtered or set(metrics) <= set(saved.names):
-        return _SAVE_METRICS
-    # The operator does not expose the metric, so another scrape would not have it either.
-    return how.rpartition(_OR)[2]
+def _split_figure_name(figure: str) -> tuple[str, str]:
+    """Return the controller that a figure is about, or "" if it is about none, and the figure's key in `_GUIDES`.
+
+    For example, "controllers.rayjob.utilisation" gives ("rayjob", "utilisation"), "demand.objects.rayjob" gives
+    ("rayjob", "objects"), and "client.conflict_ratio" gives ("", "conflict_ratio").
+    """
+    if figure.startswith("demand.objects."):
+        return figure.removeprefix("demand.objects."), "objects"
+    _, _, name_in_section = figure.partition(".")
+    controller, _, key = name_in_section.rpartition(".")
+    return controller, key
+
+
+def _can_scrape_give(query: str, saved_metrics: SavedMetrics) -> bool:
+    """Whether new scrapes of the operator can be expected to have all metrics that a Prometheus query uses.
+
+    If the user's saved scrapes were not filtered and still lack one of those metrics, the operator does not expose it.
+    """
+    queried_metrics = set(_OPERATOR_METRIC.findall(query))
+    return _was_filtered(saved_metrics) or queried_metrics <= set(saved_metrics.names)
+
+
+def _was_filtered(saved_metrics: SavedMetrics) -> bool:
+    """Whether saved scrapes lack a whole group of metrics, such as all of ``rest_client_*``, as after a ``grep``."""
+    for word in _SAVED_WORDS:
+        if not any(word in name for name in saved_metrics.names):
+            return True
+    return False
 
 
 def _list_decided_causes(figure: str, candidates: Sequence[Candidate]) -> tuple[FindingCode, ...]:
-    """Return the causes that the figure proves or excludes, and the likeliest other one."""
-    settled = [candidate.code for candidate in candidates if figure in candidate.figures]
-    others = [candidate.code for candidate in candidates if candidate.code not in settled]
-    return tuple(dict.fromkeys((*settled, *others[:1])))
+    """Return the possible causes that a figure would prove or exclude, followed by the likeliest of the other causes.
+
+    That other cause is what remains if the figure excludes the rest. It is absent if the figure settles all causes.
+    """
+    settled_codes = [candidate.code for candidate in candidates if figure in candidate.figures]
+    other_codes = [candidate.code for candidate in candidates if candidate.code not in settled_codes]
+    return tuple(dict.fromkeys((*settled_codes, *other_codes[:1])))

@@ -1,4 +1,12 @@
-"""Rules: everything that the program knows about a finding."""
+"""A rule holds everything that the program knows about one finding. Each module in `findings` defines one rule.
+
+Take the finding ``client-throttled``, which says that the operator's own rate limiter delays its API requests. Its rule
+has a `Page` for the manual, and a function ``examine`` that returns the finding if an episode's figures prove it. Its
+function ``suspect`` names it as a possible cause if the figures leave it open. The other fields tell the rest of the
+program how to treat the finding: ``fixed_by="limiter"``, for example, says that other values of QPS and Burst fix it.
+
+The functions `finding`, `evidence` and `check` help a rule to build its finding.
+"""
 
 import enum
 from collections.abc import Callable
@@ -17,19 +25,19 @@ from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality, Signal
 
 Resource: TypeAlias = Literal["concurrency", "limiter", "cpu", "memory"]
-"""What the advice can change; the limiter is QPS and Burst."""
+"""A setting of the operator for which the advisor can recommend a value. "limiter" stands for both QPS and Burst."""
 
 
 class Role(enum.IntEnum):
-    """What a finding is about, in the order of findings of equal severity."""
+    """What a finding is about. Among findings of equal severity, a report lists the lowest role first."""
 
-    ALL_CLEAR = 0
-    CAUSE = 1
-    ABOUT_DATA = 2
+    ALL_CLEAR = 0  # nothing is wrong, as in `healthy`
+    CAUSE = 1  # something about the operator or its clusters, as in `cpu-limited`
+    ABOUT_DATA = 2  # the input lacks something, as in `metrics-missing`
 
 
 class Decision(NamedTuple):
-    """A row of the decision table in the manual."""
+    """A row of the manual's decision table: what the user observes, what to do, and how to change the settings."""
 
     observation: str
     action: str = ""
@@ -39,7 +47,10 @@ class Decision(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Page:
-    """Documentation of a finding, for ``explain`` and ``docs/findings``. Each part is Markdown."""
+    """The documentation of a finding, which the command ``explain`` and the pages in ``docs/findings`` show.
+
+    The texts are Markdown. ``thresholds`` names the fields of `Thresholds` on which the finding depends.
+    """
 
     code: FindingCode
     title: str
@@ -55,86 +66,117 @@ class Page:
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One finding. The defaults are those of a cause that changes no setting."""
+    """How one finding is detected, ranked and acted on. The defaults describe a cause that no setting fixes."""
 
     page: Page
     examine: Callable[[Case], Finding | None] = lambda _case: None
-    """Returns the finding if the figures meet its condition. Without it, only stated reasons lead to the finding."""
+    """Returns the finding if the figures of an episode meet its condition, and None otherwise. A rule may omit this
+    function. Its finding then appears only when Kubernetes or the operator states a matching failure in words."""
     _: KW_ONLY
 
+    # How the finding is ranked and shown.
     role: Role = Role.CAUSE
     past_title: str = ""
-    """Its title in the past tense and as a part of a sentence, for a headline about what is over."""
+    """The title in the past tense and as a part of a sentence, such as "the API server was slow or shed load". A
+    headline uses it when the problem is over. If it is empty, the headline uses the ordinary title."""
     charted: tuple[str, ...] = ("queue_wait_seconds_mean", "depth_peak")
-    """The quantities of a report's timeline that show it."""
+    """The quantities that a report charts over time when this finding comes first."""
     refines: FindingCode | None = None
-    """A more general finding that this one replaces, unless that is more severe. What excludes it excludes this one."""
+    """The more general finding of which this finding is a special case, as ``over-provisioned`` is of ``healthy``. If
+    both hold, the general finding is dropped, unless it is the more severe of the two. A possible cause that puts the
+    general finding in doubt puts the special case in doubt too."""
     excludes: tuple[FindingCode, ...] = ()
-    """Findings that need the absence of this cause: they are in doubt while it is a candidate."""
+    """The findings that are right only if this rule's cause is absent. For example, ``cpu-limited`` excludes
+    ``workers-saturated``. While the figures leave it open whether the CPU limit binds, ``workers-saturated`` is in
+    doubt. Depending on how likely the open causes are, it loses its high confidence or becomes a mere possibility."""
     suspect: Callable[[Case], Candidate | None] = lambda _case: None
-    """Returns a candidate if the figures neither prove nor exclude the cause."""
+    """Returns this cause as a candidate, that is, as a possible cause, if the figures neither prove nor exclude it."""
     causal_order: int = 100
-    """Order among candidates of equal weight: a cause comes before those that it can explain."""
+    """Orders possible causes that are equally likely; the lower number comes first. A cause has a lower number than
+    the causes that it can explain. For example, a CPU limit (30) can make the API server look slow (50)."""
     is_about_stuck_objects: bool = False
-    """Whether it is about objects that no setting helps."""
+    """Whether the finding is about objects that make no progress whatever the operator's settings are, such as
+    RayClusters whose image cannot be pulled, or objects whose reconciles keep failing."""
     is_about_waits: bool = False
-    """Whether its only harm is that objects wait, so that it is only information while the objective is met."""
+    """Whether the only harm of the finding is that objects wait for the operator. As long as jobs are still served
+    within the objective for the operator delay, such a finding is lowered to information."""
     lists_unready_clusters: bool = False
-    """Whether it names the clusters that wait at the end of the data, and so is over when none does."""
+    """Whether the finding names the RayClusters that still wait at the end of the data. If no RayCluster is stuck at
+    that time, such a finding counts as over."""
     dated_by: ReasonKind | None = None
-    """The kind of reason that can show that it began before its episode."""
+    """A kind of stated failure that can show when the problem began. If this finding leads the report and still holds,
+    and an ongoing failure of this kind was first seen earlier, the report gives that earlier time as the start."""
 
+    # What the finding means for the settings.
     fixed_by: Resource | None = None
-    """The setting whose value can fix it."""
+    """The setting whose value can fix the problem; None if none of the settings that the advisor recommends can."""
     has_own_setting: bool = False
-    """Whether a setting helps that the advice does not cover, and that its next step names."""
+    """Whether the fix is a setting for which the advisor recommends no value, such as the period of the resync. The
+    finding's instructions name that setting, so the report must not say that no setting helps."""
     is_bottleneck: bool = False
-    """Whether the load needs more of ``fixed_by``."""
+    """Whether the finding means that the load needs a higher value of the setting in ``fixed_by``."""
     is_latency: Callable[[Case], bool] = lambda _case: False
-    """Whether it is a wait that does not grow with more workers, so that they overlap it."""
+    """Returns whether, in this episode, the workers wait for something that does not get slower with more workers,
+    such as a webhook that always takes 0.2 s. More workers then help, because they wait at the same time."""
     is_about_capacity: bool = False
-    """Whether it names what limits a busy operator, which is only information once other settings would gain little."""
+    """Whether the finding names what limits a busy operator, such as the number of workers or the API server. Every
+    busy operator has some limit, so the warning is lowered to information if other settings would gain little."""
     yields_to_bottleneck: bool = False
-    """Whether a bottleneck in another episode decides the advice instead."""
+    """Whether another episode may decide the recommendation when this finding comes first. For example, if the main
+    episode shows a hot object, and another episode shows too few workers, the settings are chosen for the latter."""
     keep_workers: str = ""
-    """Why concurrency stays; by default the finding's summary."""
+    """The reason that the report gives for keeping the number of workers. If empty, it is the finding's summary."""
     forbids_more_workers: bool = False
-    """Whether more workers do harm while it holds, whatever finding comes first; not where it ``is_latency``."""
+    """Whether more workers do harm while this finding is a warning or worse, even if another finding comes first. The
+    ban does not apply to an episode for which ``is_latency`` returns True."""
     lower_workers: Callable[[Case, float | None, Policy], KnobAdvice] | None = None
-    """Returns the advice on concurrency from its current value, where fewer workers may be the fix."""
+    """For a finding that fewer workers may fix: a function that returns the advice on the number of workers. Its second
+    argument is the present number, or None if that is unknown."""
 
+    # What the finding means for comparisons of two reports, and for notices and alerts.
     as_new_limit: str = ""
-    """What a comparison notes if this finding comes first only after a change."""
+    """The note that a comparison adds if this finding comes first after a change, but did not before the change. An
+    example is "the API server is now the limit". If it is empty, there is no note."""
     has_unrelated_waits: bool = False
-    """Whether its waits depend on neither workers nor QPS, and so cannot be compared with those of another finding."""
+    """Whether the waits under this finding depend neither on the number of workers nor on QPS, as with failing
+    reconciles. If only one of two reports leads with such a problem, their waits do not show what a change did."""
     needs_attention: bool = True
-    """Whether there is anything to notify users of."""
+    """Whether users are notified of the finding. It is False for a finding that names no problem to act on."""
     no_alert: str = ""
-    """Why no alert covers it. Otherwise ``KubeRayAdvisorFinding`` does, unless it has an alert of its own."""
+    """The explanation of why no Prometheus alert fires for this finding. If it is empty, the finding's own alert
+    fires, or else the general alert ``KubeRayAdvisorFinding``."""
 
     def refine(self, page: Page, examine: Callable[[Case], Finding | None]) -> "Rule":
-        """Return the rule of a special case of this finding, with the same meaning for settings and comparisons."""
+        """Return the rule for a special case of this finding, with its own page and its own condition.
+
+        The new rule copies the other fields, so it means the same for settings and comparisons. But it does not copy
+        ``suspect``: only the general finding is ever listed as a possible cause.
+        """
         return replace(self, page=page, examine=examine, refines=self.code, suspect=lambda _case: None)
 
     @property
     def code(self) -> FindingCode:
-        """Its code."""
+        """The code of the finding, such as ``cpu-limited``."""
         return self.page.code
 
     @property
     def title(self) -> str:
-        """Its usual title."""
+        """The title on the finding's page. A finding has this title unless its rule gives it a more specific one."""
         return self.page.title
 
 
 def evidence(text: str, signal: Signal) -> Evidence:
-    """Return evidence from one signal: ``text`` followed by the formatted value."""
-    shown = format_signal(signal)
+    """Return a line of evidence that shows one figure after a label, such as "queue wait: 28.4 ms".
+
+    If the figure is unknown, or is a share that may be anything from 0% to 100%, the line reads "queue wait: unknown"
+    and its ``value`` is None.
+    """
+    formatted = format_signal(signal)
     return Evidence(
-        text=f"{text}: {shown}",
-        value=None if shown == UNKNOWN_SIGNAL else signal.value,
+        text=f"{text}: {formatted}",
+        value=None if formatted == UNKNOWN_SIGNAL else signal.value,
         unit=signal.unit.value,
-        origin=signal.origin or (signal.missing or ""),
+        origin=signal.origin or signal.missing or "",
         quality=signal.quality,
     )
 
@@ -142,15 +184,25 @@ def evidence(text: str, signal: Signal) -> Evidence:
 def check(
     question: str, answer: str | Evidence, *, refuted: bool | None = False, cause: FindingCode | None = None
 ) -> Check:
-    """Return a question to which "yes" would refute the finding; an unknown figure refutes nothing."""
+    """Return a check of a finding: a question to which "yes" would refute the finding, with the answer from the data.
+
+    ``refuted`` is True for yes, False for no, and None if the data does not say. If the answer is evidence whose figure
+    is unknown, False becomes None, because an unknown figure cannot say no. True stays True. ``cause`` is the other
+    finding that the question asks about, if there is one.
+    """
     if isinstance(answer, str):
         return Check(question=question, answer=answer, refuted=refuted, cause=cause)
-    known = refuted or answer.value is not None
-    return Check(question=question, answer=answer.text, refuted=refuted if known else None, cause=cause)
+    is_answered = refuted or answer.value is not None
+    return Check(question=question, answer=answer.text, refuted=refuted if is_answered else None, cause=cause)
 
 
 def describe_throttling(case: Case) -> Evidence:
-    """Return what a check on the CPU quota rests on; a process that uses little of its limit can be throttled, too."""
+    """Return the evidence with which a check answers whether the CPU limit holds the operator back.
+
+    The evidence is the share of throttled CPU periods, or the CPU use if that share is unknown. If 25% or more of the
+    periods are throttled and the use is known, the text also gives the use and the limit. The reader needs both,
+    because short peaks can throttle a process that uses little of its limit.
+    """
     process = case.signals.process
     used = evidence("CPU used", process.cpu_cores)
     if not process.cpu_throttled_ratio.known:
@@ -163,7 +215,7 @@ def describe_throttling(case: Case) -> Evidence:
 
 
 def warning_at_least(severity: Severity) -> Severity:
-    """Return the severity, but not less than a warning."""
+    """Return a warning instead of information, and any other severity unchanged."""
     return Severity.WARNING if severity is Severity.INFO else severity
 
 
@@ -183,8 +235,14 @@ def finding(
     lost_seconds: float = 0.0,
     since: float | None = None,
 ) -> Finding:
-    """Return a finding with its share of the lost time; estimated evidence lowers a high confidence."""
-    if confidence is Confidence.HIGH and shown and all(figure.quality is Quality.ESTIMATED for figure in shown):
+    """Return a finding with the code of ``page``, and with the page's title unless ``title`` is given.
+
+    ``shown`` is the evidence. If there is evidence and all of it is estimated, a high confidence becomes medium.
+    ``lost_seconds`` is the waiting that the finding explains. The finding also gets that time as a share of all time
+    that was lost in the episode: 500 s of 2,000 s give a ``lost_ratio`` of 0.25. The share is never more than 1.
+    """
+    is_all_estimated = bool(shown) and all(figure.quality is Quality.ESTIMATED for figure in shown)
+    if confidence is Confidence.HIGH and is_all_estimated:
         confidence = Confidence.MEDIUM
     lost_ratio = min(1.0, lost_seconds / case.lost_seconds) if case.lost_seconds > 0 else 0.0
     return Finding(

@@ -1,4 +1,8 @@
-"""Thresholds of the diagnosis: settings with a default and its reason."""
+"""The limits at which the rules report their findings. Users can override each of them.
+
+For example, ``wait_target_seconds`` is 5, so the rules call a mean queue wait of 6 s critical. The docstring of each
+field is also its description in the manual: ``scripts/generate_docs.py`` copies it to ``docs/settings.md``.
+"""
 
 import msgspec
 
