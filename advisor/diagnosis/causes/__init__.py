@@ -1,10 +1,14 @@
-"""Conditions of causes, which the findings and the advice share.
+"""Tests the figures of an episode for one cause at a time. Both the findings and the advice use these conditions.
 
 A condition that returns ``bool | None`` is True if the figures prove the cause, False if they exclude it, and None if
-they leave it open. Each looks at the most direct evidence first: a measured share of the workers' time, then what
-follows from other figures.
+they leave it open. For example, `cpu_bound` is True for an operator that uses 0.48 cores of a limit of 0.5, False for
+an operator without a limit, and None for an operator that uses 0.48 cores of an unknown limit.
 
-A finding that recommends more workers is refuted by any cause that more workers would not fix (docs/report.md).
+Each condition looks at the most direct evidence first, which is a measured share of the workers' time. Only if that is
+missing does it draw conclusions from other figures.
+
+The conditions are shared because the causes refute each other. A finding that recommends more workers is refuted by any
+cause that more workers would not fix (docs/report.md).
 """
 
 from advisor.diagnosis.causes.api_server import (

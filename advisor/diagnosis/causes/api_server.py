@@ -1,7 +1,13 @@
 """Whether the API server holds the operator back, and whether more workers would make that worse.
 
-Slow answers are either latency, which stays the same under any load, or congestion, which grows with the requests in
-flight. More workers overlap latency, and add to congestion.
+Slow answers have one of two causes. Latency stays the same under any load, as with a webhook that always takes 0.2 s.
+More workers help against latency, because they wait at the same time. Congestion grows with the number of API requests
+in flight, because they queue at the server. More workers only make that queue longer.
+
+Suppose that a write takes 0.4 s on average, and API requests take 90% of the workers' busy time. Then `api_slow` is
+True, since the limits are 0.1 s and 50%. If a request takes 0.3 s longer while many are in flight than while few are,
+more than half of its time is queueing, and `is_congested` is True. If the difference is only 0.05 s, `is_latency` is
+True instead.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,8 +23,11 @@ from advisor.model.signal import Unit
 from advisor.model.signals import ApiServerSignals, Webhook
 
 _FEW_WORKERS = 2.0
+"""This many workers have too few API requests in flight to show a queue at the API server, or to make much of one."""
 _MIN_PART_SHARE = 0.4
-"""Below a half, since the share is an estimate; of requests that take half of the workers' time, this is a fifth."""
+"""A webhook or a priority level is named only if it takes at least this share of the time of the operator's API
+requests. The limit is below a half because the share is an estimate. If API requests take half of the workers' time,
+the named part thus takes at least a fifth of that time."""
 _MAX_NAMED_WEBHOOKS = 6
 SHOW_WEBHOOK_RULES = (
     "kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations "
@@ -27,91 +36,137 @@ SHOW_WEBHOOK_RULES = (
 
 
 class SlowPart(NamedTuple):
-    """An admission webhook or a priority level; ``share`` is of the time of the operator's API requests."""
+    """A part of the API server in which API requests lose time: admission webhooks, or the queue of a priority level.
+
+    Attributes:
+        share: The estimated share of the time of the operator's API requests that this part takes.
+        subject: The part in words, such as "the admission webhook policy.example.com".
+        sentence: A sentence for the report that says how slow the part is.
+        next_steps: The instructions for making the part faster.
+        is_webhook: True for admission webhooks, and False for a priority level.
+        seconds: The mean time that the part adds to one API request which passes through it.
+    """
 
     share: float
     subject: str
     sentence: str
     next_steps: tuple[str, ...]
     is_webhook: bool
-    seconds: float = 0.0  # the mean time that it adds to one API request which passes through it
+    seconds: float = 0.0
 
 
 def find_slow_part(case: Case) -> SlowPart | None:
-    """Return the part of the API server in which the operator's requests spend much of their time, if that is shown."""
-    # Without the client's own times, the shares are those of all writes, which have to be what the workers wait for.
-    server = case.signals.api_server if case.signals.client.write_api_seconds_mean.known else case.holding_server
-    parts = () if server is None else _list_slow_parts(server, case.thresholds.usual_write_seconds)
-    return max((part for part in parts if part.share >= _MIN_PART_SHARE), default=None)
+    """Return the admission webhooks or the priority level in which the operator's API requests spend most time.
+
+    The part must take at least 30 ms, and at least 40% of the time of those requests. Return None if no part does, or
+    if the API server's metrics were not read.
+    """
+    # If the operator does not time its own writes, the shares are those of the writes of all clients. They describe the
+    # operator only if those writes are what its workers wait for, which `holding_server` checks.
+    has_timed_writes = case.signals.client.write_api_seconds_mean.known
+    server = case.signals.api_server if has_timed_writes else case.holding_server
+    if server is None:
+        return None
+    parts = _list_slow_parts(server, case.thresholds.usual_write_seconds)
+    large_parts = [part for part in parts if part.share >= _MIN_PART_SHARE]
+    return max(large_parts, default=None)  # tuples compare by their first field, the share
 
 
 def list_suspect_parts(case: Case) -> frozenset[str] | None:
-    """Return the parts of the API server that the figures do not clear; None if the figures can clear no part.
+    """Return the names of the admission webhooks and priority levels that may be what makes API requests slow.
 
-    To name a part, `find_slow_part` estimates its share of the operator's own requests. That estimate drops when other
-    clients call the same webhook, although the webhook is as slow as before. So a part is cleared only by its measured
-    time: it is quick, or it takes a small part of the time of a write.
+    A part of the API server is cleared, and left out, if it takes less than 30 ms, or less than 40% of the time of a
+    write. So an empty set means that all parts are cleared. None means that no part was measured, and none is cleared.
+
+    This test is weaker than that of `find_slow_part`, which estimates a part's share of the operator's own requests.
+    That estimate drops when other clients call the same webhook, although the webhook is as slow as before. An incident
+    that has named the webhook should go on naming it then.
     """
     server = case.signals.api_server
-    if server is None or not (server.webhook_seconds_mean.known or server.fairness_wait_seconds_mean.known):
+    if server is None:
+        return None
+    if not server.webhook_seconds_mean.known and not server.fairness_wait_seconds_mean.known:
         return None
     min_seconds = _MIN_PART_SHARE * (write_seconds(case) or 0.0)
     parts = _list_slow_parts(server, case.thresholds.usual_write_seconds)
     return frozenset(part.subject for part in parts if part.seconds >= min_seconds)
 
 
-def _list_slow_parts(server: ApiServerSignals, usual_seconds: float) -> Iterator[SlowPart]:
-    webhook_share = server.webhook_share.or_else(0.0)
+def _list_slow_parts(server: ApiServerSignals, min_seconds: float) -> Iterator[SlowPart]:
+    """Yield the admission webhooks, as one part, and the priority level, each if it takes ``min_seconds`` or more."""
     if len(server.webhooks) > 1:
-        if sum(webhook.seconds_mean for webhook in server.webhooks) >= usual_seconds:
-            yield _describe_webhooks(server.webhooks, webhook_share)
-    elif server.webhook_seconds_mean.at_least(usual_seconds):
-        subject = f"the admission webhook {server.slowest_webhook}"
-        sentence = (
-            f"{capitalise(subject)} takes {format_signal(server.webhook_seconds_mean)} for a call, "
-            f"about {webhook_share:.0%} of the time of the operator's API requests."
-        )
-        step = f"ask the owner of {subject} to make it faster, or to exclude Ray's objects if it need not see them"
-        seconds = server.webhook_seconds_mean.or_else(0.0)
-        yield SlowPart(webhook_share, subject, sentence, (step,), is_webhook=True, seconds=seconds)
-    if server.fairness_wait_seconds_mean.at_least(usual_seconds):
-        name, share = server.priority_level, server.fairness_share.or_else(0.0)
-        sentence = (
-            f"The operator's API requests wait {format_signal(server.fairness_wait_seconds_mean)} for a seat in the "
-            f"priority level {name}, about {share:.0%} of their time."
-        )
-        step = (
-            f"give the API server's priority level {name} more seats (nominalConcurrencyShares), "
-            "or give the operator its own level with a FlowSchema"
-        )
-        seconds = server.fairness_wait_seconds_mean.or_else(0.0)
-        yield SlowPart(share, f"the priority level {name}", sentence, (step,), is_webhook=False, seconds=seconds)
+        if sum(webhook.seconds_mean for webhook in server.webhooks) >= min_seconds:
+            yield _describe_several_webhooks(server.webhooks, server.webhook_share.or_else(0.0))
+    elif server.webhook_seconds_mean.at_least(min_seconds):
+        yield _describe_single_webhook(server)
+    if server.fairness_wait_seconds_mean.at_least(min_seconds):
+        yield _describe_priority_level(server)
 
 
-def _describe_webhooks(webhooks: Sequence[Webhook], share: float) -> SlowPart:
-    """Name all that fit, and give none of them the share: what one saves depends on the others."""
-    subject = f"the admission webhooks {format_names([webhook.name for webhook in webhooks], _MAX_NAMED_WEBHOOKS)}"
-    timed = [f"{webhook.name} ({format_value(webhook.seconds_mean, Unit.SECONDS)})" for webhook in webhooks]
+def _describe_single_webhook(server: ApiServerSignals) -> SlowPart:
+    share = server.webhook_share.or_else(0.0)
+    subject = f"the admission webhook {server.slowest_webhook}"
     sentence = (
-        f"Calls to the admission webhooks {format_names(timed, _MAX_NAMED_WEBHOOKS)} fit about {share:.0%} of the time "
-        "of the operator's API requests, but the API server's series do not say which of them see its objects."
+        f"{capitalise(subject)} takes {format_signal(server.webhook_seconds_mean)} for a call, "
+        f"about {share:.0%} of the time of the operator's API requests."
     )
-    if sum(webhook.is_mutating is True for webhook in webhooks) > 1:
+    instruction = f"ask the owner of {subject} to make it faster, or to exclude Ray's objects if it need not see them"
+    seconds = server.webhook_seconds_mean.or_else(0.0)
+    return SlowPart(share, subject, sentence, (instruction,), is_webhook=True, seconds=seconds)
+
+
+def _describe_several_webhooks(webhooks: Sequence[Webhook], share: float) -> SlowPart:
+    """Return one slow part for several admission webhooks whose calls all fit the times of the operator's API requests.
+
+    The API server's metrics do not say which of the webhooks see the operator's objects. And the gain from speeding up
+    one webhook depends on the others. So the text names them together, and gives ``share`` only for all of them.
+    """
+    subject = f"the admission webhooks {format_names([webhook.name for webhook in webhooks], _MAX_NAMED_WEBHOOKS)}"
+    timed_names = [f"{webhook.name} ({format_value(webhook.seconds_mean, Unit.SECONDS)})" for webhook in webhooks]
+    sentence = (
+        f"Calls to the admission webhooks {format_names(timed_names, _MAX_NAMED_WEBHOOKS)} fit about {share:.0%} of "
+        "the time of the operator's API requests, but the API server's series do not say which of them see its objects."
+    )
+    # In data from earlier releases, `is_mutating` is None, and such a webhook is in neither list.
+    mutating = [webhook for webhook in webhooks if webhook.is_mutating is True]
+    validating = [webhook for webhook in webhooks if webhook.is_mutating is False]
+    if len(mutating) > 1:
         sentence += " Mutating webhooks run in turn, so their times add up."
-    if sum(webhook.is_mutating is False for webhook in webhooks) > 1:
+    if len(validating) > 1:
         sentence += " Validating webhooks run at the same time, so removing one leaves the time of the next."
-    step = f"find which of {subject} see Pods or Ray's objects, and ask their owners to make all of those faster"
+    instructions = (
+        f"find which of {subject} see Pods or Ray's objects, and ask their owners to make all of those faster",
+        SHOW_WEBHOOK_RULES,
+    )
     seconds = sum(webhook.seconds_mean for webhook in webhooks)
-    steps = (step, SHOW_WEBHOOK_RULES)
-    return SlowPart(share, f"some or all of {subject}", sentence, steps, is_webhook=True, seconds=seconds)
+    return SlowPart(share, f"some or all of {subject}", sentence, instructions, is_webhook=True, seconds=seconds)
+
+
+def _describe_priority_level(server: ApiServerSignals) -> SlowPart:
+    name = server.priority_level
+    share = server.fairness_share.or_else(0.0)
+    sentence = (
+        f"The operator's API requests wait {format_signal(server.fairness_wait_seconds_mean)} for a seat in the "
+        f"priority level {name}, about {share:.0%} of their time."
+    )
+    instruction = (
+        f"give the API server's priority level {name} more seats (nominalConcurrencyShares), "
+        "or give the operator its own level with a FlowSchema"
+    )
+    seconds = server.fairness_wait_seconds_mean.or_else(0.0)
+    return SlowPart(share, f"the priority level {name}", sentence, (instruction,), is_webhook=False, seconds=seconds)
 
 
 def api_slow(case: Case) -> bool | None:
-    """Whether slow or refused writes take most of the busy worker time."""
+    """Whether the API server holds the operator back; None if the figures leave that open.
+
+    True if the server answers 5% or more of the API requests with 429. Also True if a write takes 0.1 s or more, and
+    API requests take at least half of the workers' busy time. False if the operator's CPU limit binds, or if its rate
+    limiter binds and that wait is not measured separately, because either makes every API request look slow.
+    """
     if server_sheds_load(case):
         return True
 
-    # A stopped process, and a wait in the limiter that is not measured apart, make every request look slow.
     has_unmeasured_limiter_wait = limiter_bound(case) and not case.signals.budget.client_limiter.known
     if cpu_bound(case) or has_unmeasured_limiter_wait:
         return False
@@ -121,12 +176,16 @@ def api_slow(case: Case) -> bool | None:
     slow_seconds = case.thresholds.slow_write_seconds
     seconds = write_seconds(case)
     if seconds is None:
+        # Other figures may still bound the time of an API request. If its range includes 0.1 s, the result is None.
         return case.ranges["client.api_seconds_mean"].at_least(slow_seconds)
-    return seconds >= slow_seconds and _takes_most_busy_time(case)
+    return seconds >= slow_seconds and _is_mostly_in_api_requests(case)
 
 
-def _takes_most_busy_time(case: Case) -> bool:
-    """Whether requests take most of the workers' time: measured, or because no other service does."""
+def _is_mostly_in_api_requests(case: Case) -> bool:
+    """Whether API requests take at least half of the workers' busy time.
+
+    If that share is not measured, the answer is yes unless calls to other services are shown to take the time.
+    """
     share = case.signals.budget.api_server
     if share.known:
         return share.at_least(case.thresholds.api_share)
@@ -134,7 +193,12 @@ def _takes_most_busy_time(case: Case) -> bool:
 
 
 def cause_hidden(case: Case) -> bool:
-    """Whether writes are slow and the series that would exclude the limiter are missing."""
+    """Whether writes are slow, and the figures cannot tell the API server from the operator's own rate limiter.
+
+    This happens with releases that do not time their API requests, where only the workers' busy time shows the slow
+    writes. The result is False if the API server's own metrics or the CPU limit explain the slow writes, or if other
+    figures prove or exclude the rate limiter.
+    """
     if not case.has_slow_untimed_writes:
         return False
     server = case.holding_server
@@ -144,7 +208,10 @@ def cause_hidden(case: Case) -> bool:
 
 
 def write_seconds(case: Case) -> float | None:
-    """Return the mean time of a write at the API server, measured or inferred from busy time."""
+    """Return the mean time of one of the operator's writes at the API server; None if it is unknown.
+
+    The time that the operator measures is preferred. Without it, the time is inferred from the workers' busy time.
+    """
     client = case.signals.client
     if client.write_api_seconds_mean.known:
         return client.write_api_seconds_mean.value
@@ -152,80 +219,109 @@ def write_seconds(case: Case) -> float | None:
 
 
 def excess_share(case: Case) -> float:
-    """Return the share of busy worker time that a server of usual speed would save."""
+    """Return the share of the workers' busy time that would be saved if a write took the usual 30 ms.
+
+    If API requests take 80% of the busy time and a write takes 120 ms, three quarters of their time would be saved, so
+    the result is 0.6. It is 0 if writes take 30 ms or less, or if their time is unknown.
+    """
     seconds = write_seconds(case)
     usual_seconds = case.thresholds.usual_write_seconds
     if seconds is None or seconds <= usual_seconds:
         return 0.0
     budget = case.signals.budget
-    # Without the durations of requests, all time that is not spent computing counts as theirs.
+    # If the share of API requests is not measured, all time that is not spent computing is counted for them.
     requests_share = budget.api_server.or_else(1.0 - budget.cpu.or_else(0.0))
     return requests_share * (1.0 - usual_seconds / seconds)
 
 
 def server_sheds_load(case: Case) -> bool:
-    """Whether the API server refuses a material part of the requests with 429."""
+    """Whether the API server answers at least 5% of the operator's API requests with 429, and more than a few."""
     return requests_refused(case, case.thresholds.too_many_requests_ratio)
 
 
 def requests_refused(case: Case, ratio: float) -> bool:
-    """Whether the API server answers at least this share of the requests with 429, and more than a few."""
+    """Whether the API server answers at least the share ``ratio`` of the operator's API requests with 429.
+
+    Fewer than 5 such answers in the episode are noise, and give False whatever their share is. If the rate of requests
+    is unknown, the share alone decides. False if the share is unknown.
+    """
     client = case.signals.client
     if not client.too_many_requests_ratio.at_least(ratio):
         return False
-    rate = client.requests_per_second.value
-    if rate is None:
+    requests_per_second = client.requests_per_second.value
+    if requests_per_second is None:
         return True
-    refused = client.too_many_requests_ratio.or_else(0.0) * rate * case.signals.window.seconds
-    return round(refused) >= case.thresholds.fewest_errors
+    refused_count = client.too_many_requests_ratio.or_else(0.0) * requests_per_second * case.signals.window.seconds
+    return round(refused_count) >= case.thresholds.fewest_errors
 
 
 def one_at_a_time(case: Case) -> bool:
-    """Whether each busy controller has a single worker, so slow answers are latency, not contention."""
-    workers = [
+    """Whether no controller whose keys wait for a worker is known to have more than one worker.
+
+    A single worker sends one API request after the other. So if its answers are slow, the operator's own load is not
+    the reason. False if no controller has waiting keys, or if the API server sheds load with 429.
+    """
+    worker_counts = [
         controller.max_concurrent_reconciles.or_else(0.0)
         for controller in case.signals.controllers
         if controller.backlog_peak.at_least(1.0)
     ]
-    return bool(workers) and max(workers) <= 1.0 and not server_sheds_load(case)
+    return bool(worker_counts) and max(worker_counts) <= 1.0 and not server_sheds_load(case)
 
 
 def is_congested(case: Case) -> bool | None:
-    """Whether requests queue at the API server: by its own series, or as their time grows with those in flight."""
+    """Whether API requests queue at the API server, so that more workers would make each of them slower.
+
+    True if the server's metrics show a wait in the queues of API Priority and Fairness. Also True if a request takes
+    clearly longer while many are in flight: by half of the time of a write, and by at least 30 ms. False if the
+    difference is smaller, if updates are quick, or if sampled metrics show that a single worker does the work. None if
+    the figures do not say, and also if the operator's CPU limit or rate limiter distorts the times.
+    """
     if case.has_fairness_queue:
         return True
-    # A stopped process reads its answers late, and a throttled client has many in flight only while its burst lasts.
+    # A process that its CPU limit stops reads its answers late, so they look slow. A client that its rate limiter holds
+    # back has many requests in flight only while its Burst lasts. Neither allows a comparison of busy and calm times.
     if cpu_bound(case) or limiter_bound(case):
         return None
-    # A worker sends one request after the other, so a single one finds no queue of its own making.
+    # A worker sends one request after the other, so a single worker cannot make its own requests queue.
     if case.scrapes is not None and one_at_a_time(case):
         return False
 
     thresholds = case.thresholds
-    material_part_seconds = thresholds.queueing_share * (write_seconds(case) or 0.0)
-    min_seconds = max(thresholds.usual_write_seconds, material_part_seconds)
+    large_part_of_write_seconds = thresholds.queueing_share * (write_seconds(case) or 0.0)
+    min_queueing_seconds = max(thresholds.usual_write_seconds, large_part_of_write_seconds)
     if case.queueing_seconds.known:
-        return case.queueing_seconds.at_least(min_seconds)
-    # A queue would delay every kind of write, so quick updates exclude it.
-    return False if case.update_seconds.below(min_seconds) else None
+        return case.queueing_seconds.at_least(min_queueing_seconds)
+    # A queue would delay every kind of write. So if updates are quick, only creations are slow, and there is no queue.
+    if case.update_seconds.below(min_queueing_seconds):
+        return False
+    return None
 
 
 def is_latency(case: Case) -> bool:
-    """Whether slow answers are shown not to be due to the operator's own load."""
+    """Whether the API server's answers would be just as slow under less load, so that more workers can help.
+
+    False if the server sheds load with 429, or if API requests are shown to queue there. If the figures leave that
+    open, the result is True only for an operator with too few workers to make such a queue: a single worker, or two
+    workers whose writes are timed in sampled metrics.
+    """
     if server_sheds_load(case):
         return False
-    congested = is_congested(case)
-    if congested is None:
-        # Two workers have too few requests in flight to show a queue, or to make much of one.
-        is_sampled = case.scrapes is not None and case.signals.client.write_api_seconds_mean.known
-        return one_at_a_time(case) or (is_sampled and case.signals.settings.concurrency.value == _FEW_WORKERS)
-    return not congested
+    has_queue_at_server = is_congested(case)
+    if has_queue_at_server is not None:
+        return not has_queue_at_server
+    has_sampled_write_times = case.scrapes is not None and case.signals.client.write_api_seconds_mean.known
+    has_few_workers = case.signals.settings.concurrency.value == _FEW_WORKERS
+    return one_at_a_time(case) or (has_sampled_write_times and has_few_workers)
 
 
 def can_workers_overlap(case: Case) -> bool:
-    """Whether more workers shorten the wait for slow answers.
+    """Whether more workers would shorten the waits of objects although the API server is slow.
 
-    Behind a few long reconciles they do so even at a full server: a small request then takes its turn there.
+    They would if the slow answers are latency, which does not grow with the load. They would also if a few long
+    reconciles, such as large scale-ups, occupy all workers, even if requests queue at the server. With another worker,
+    a small job no longer waits for a whole scale-up, but only for its own few API requests. False if the server sheds
+    load with 429.
     """
-    is_held = any(are_workers_held(case, controller) for controller in case.served)
-    return is_latency(case) or (is_held and not server_sheds_load(case))
+    has_held_workers = any(are_workers_held(case, controller) for controller in case.served)
+    return is_latency(case) or (has_held_workers and not server_sheds_load(case))

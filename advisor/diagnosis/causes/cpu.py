@@ -1,18 +1,37 @@
-"""Whether the CPU limit of its container holds the operator back."""
+"""Whether the CPU limit of its container holds the operator back.
+
+The kernel gives a container its CPU quota in periods, usually of 100 ms. Once the quota of a period is used up, the
+whole process is stopped until the next period, and that period counts as throttled.
+
+Throttled periods alone prove little, because short peaks also throttle a process that is mostly idle. Suppose that the
+limit is 0.5 cores, and 40% of the periods are throttled. If the operator uses 0.45 cores, which is more than 80% of the
+limit, the limit holds it back. If it uses 0.1 cores, the limit does not.
+"""
 
 from advisor.diagnosis.case import Case
 from advisor.model.reason import ReasonKind
 
 SIGNS_OF_SLOWNESS = (ReasonKind.LEASE_LOST, ReasonKind.API_UNREACHABLE)
-"""What an operator states when it gets too little CPU to finish its API requests before their deadlines."""
-_SMALLEST_LIMIT_CORES = 0.1
-"""The CPU limit in KubeRay's chart. It is assumed that nobody sets a smaller one."""
-_MOST = 0.5
+"""The failures that an operator states when it gets too little CPU to finish its API requests before their deadlines.
+If the CPU limit starves the operator, these failures are only its symptoms."""
+_MIN_LIMIT_CORES = 0.1
+"""The smallest CPU limit that an operator is assumed to have when its real limit is unknown. It is the limit in
+KubeRay's chart."""
+_STARVED_TIME_SHARE = 0.5
+"""An operator counts as starved of CPU if it is throttled for more than this share of the time."""
+_STARVED_LIMIT_SHARE = 0.5
+"""An operator counts as starved of CPU if its limit was just cut to less than this share of what it used before."""
 
 
 def cpu_bound(case: Case) -> bool | None:
-    """Whether a CPU limit stops the process: high use and many throttled periods."""
-    process, thresholds = case.signals.process, case.thresholds
+    """Whether the operator's CPU limit holds it back; None if the figures leave that open.
+
+    False if there is no limit, or if fewer than 25% of the CPU periods are throttled. Otherwise, if both the use and
+    the limit are known, the answer is whether the operator uses at least 80% of its limit. If either is unknown, 25% or
+    more throttled periods give True, and a use below 0.08 cores gives False, because any realistic limit allows that.
+    """
+    process = case.signals.process
+    thresholds = case.thresholds
     limit_cores = process.cpu_limit_cores.value
     used_cores = process.cpu_cores.value
 
@@ -21,37 +40,44 @@ def cpu_bound(case: Case) -> bool | None:
     if has_no_limit or is_seldom_throttled:
         return False
 
-    # Short peaks throttle also a process that uses little of its limit, so use decides before throttled periods do.
+    # Short peaks also throttle a process that uses little of its limit, so the use counts more than throttled periods.
     if used_cores is not None and limit_cores is not None:
         return used_cores >= thresholds.cpu_used_ratio * limit_cores
 
-    is_often_throttled = process.cpu_throttled_ratio.known
+    is_often_throttled = process.cpu_throttled_ratio.known  # a low ratio has returned above
     if is_often_throttled:
         return True
 
-    fits_any_limit = process.cpu_cores.below(thresholds.cpu_used_ratio * _SMALLEST_LIMIT_CORES)
-    return False if fits_any_limit else None
+    can_fit_any_limit = process.cpu_cores.below(thresholds.cpu_used_ratio * _MIN_LIMIT_CORES)
+    return False if can_fit_any_limit else None
 
 
 def is_starved_of_cpu(case: Case) -> bool:
-    """Whether the CPU limit stops an operator that seems to be down in most of the time.
+    """Whether an operator that seems to be down is in fact running, but is stopped by its CPU limit most of the time.
 
-    A process with too little CPU may be too slow to answer a scrape or to renew its lease. But a process that is really
-    down uses no CPU, so the kubelet counts no throttled period. A watcher does not read the kubelet. It knows the CPU
-    use only when the operator answers again, and until then only whether the limit was just cut far below that use.
+    A process with too little CPU may be too slow to answer a scrape or to renew its lease. A process that is really
+    down uses no CPU, and so is never throttled. So if the kubelet's metrics are known, the answer is whether the
+    operator was throttled for more than half of the time.
+
+    The watcher does not read the kubelet, and learns the CPU use only when the operator answers again. Without the
+    kubelet's metrics, the answer is therefore True if the limit was just cut to less than half of the earlier use, or
+    if the other CPU figures prove that the limit binds.
     """
-    share = case.signals.throttled_time_share
-    if share is not None:
-        return share > _MOST
+    throttled_time_share = case.signals.throttled_time_share
+    if throttled_time_share is not None:
+        return throttled_time_share > _STARVED_TIME_SHARE
     resize = case.signals.cpu_resize
-    was_cut_below_use = resize is not None and 0.0 < resize.limit_cores < _MOST * resize.used_cores
+    was_cut_below_use = resize is not None and 0.0 < resize.limit_cores < _STARVED_LIMIT_SHARE * resize.used_cores
     return was_cut_below_use or cpu_bound(case) is True
 
 
 def cpu_share(case: Case) -> float:
-    """Return the largest share of busy worker time that CPU and its limit explain; all of it if unknown."""
+    """Return the largest share of the workers' busy time that computing and being throttled can have taken together.
+
+    If the CPU time or the throttled time is unknown, nothing bounds that share, and the result is 1.
+    """
     largest_share = case.signals.budget.cpu.high
-    is_stopped_time_known = case.signals.process.cpu_throttled_seconds.known
-    if largest_share is None or not is_stopped_time_known:
+    is_throttled_time_known = case.signals.process.cpu_throttled_seconds.known
+    if largest_share is None or not is_throttled_time_known:
         return 1.0
     return largest_share

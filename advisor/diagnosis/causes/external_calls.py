@@ -1,4 +1,13 @@
-"""Whether calls to other services than the API server, such as Ray's dashboard, hold the workers."""
+"""Whether the workers wait for services other than the API server, such as Ray's dashboard.
+
+No metric of the operator times these external calls. Their time is what remains of the workers' busy time after API
+requests, the rate limiter and CPU. Only some controllers make such calls; this module calls them the callers. In
+KubeRay, they are the controllers of RayJobs and RayServices.
+
+Suppose that the callers are busy for 400 s in an episode. The operator makes 500 writes whose time is not measured, and
+uses 20 s of CPU. Even at a slow 0.1 s for each write, writes and CPU explain only 70 s. That is less than half of the
+400 s, so the callers must have spent most of their time in external calls.
+"""
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes.cpu import cpu_bound
@@ -7,7 +16,12 @@ from advisor.diagnosis.causes.long_reconciles import count_stuck_workers
 
 
 def external_bound(case: Case) -> bool:
-    """Whether controllers with external calls are busy and spend most of that time outside the API server."""
+    """Whether the controllers that call other services, such as Ray's dashboard, spend most of their time on that.
+
+    True if their calls hang or mostly time out. Otherwise these controllers must keep at least half a worker busy, and
+    at least half of their busy time must certainly be neither API requests nor CPU. The result is False if that cannot
+    be shown, for example because an unmeasured wait for the CPU limit or in the rate limiter may explain the time.
+    """
     if calls_never_end(case):
         return True
 
@@ -16,29 +30,38 @@ def external_bound(case: Case) -> bool:
     if are_callers_idle:
         return False
 
-    # External time is what remains of the busy time, so it includes whatever else is not measured.
-    is_stopped_time_unknown = cpu_bound(case) and not case.signals.process.cpu_throttled_seconds.known
-    if is_stopped_time_unknown:
+    # The time of external calls is what remains of the busy time, so it includes everything that is not measured. If
+    # the CPU limit stops the process for an unknown time, that time would be mistaken for external calls.
+    is_throttled_for_unknown_time = cpu_bound(case) and not case.signals.process.cpu_throttled_seconds.known
+    if is_throttled_for_unknown_time:
         return False
     external_share = case.signals.budget.external
     if external_share.known:
         certain_share = external_share.low or 0.0
         return certain_share >= case.thresholds.external_share * callers_share
-    if cpu_bound(case) or limiter_bound(case) or _may_wait_in_limiter(case):
+    if cpu_bound(case) or limiter_bound(case) or _may_wait_unseen_in_limiter(case):
         return False
-    return _are_slower_than_their_writes(case)
+    return _is_callers_time_unexplained(case)
 
 
-def _may_wait_in_limiter(case: Case) -> bool:
-    """Whether the writes are enough to empty a bucket, in a release that does not show the waits for it."""
-    qps, client = case.signals.settings.qps.value, case.signals.client
+def _may_wait_unseen_in_limiter(case: Case) -> bool:
+    """Whether the operator writes at least as often as QPS allows, and does not measure the wait in its rate limiter.
+
+    False if QPS is unknown, or is not a positive number.
+    """
+    qps = case.signals.settings.qps.value
+    client = case.signals.client
     if qps is None or qps <= 0.0 or client.limiter_wait_seconds_mean.known:
         return False
     return client.write_requests_per_second.at_least(qps)
 
 
 def calls_never_end(case: Case) -> bool:
-    """Whether reconciles with external calls never end, or most of these calls time out."""
+    """Whether calls to services other than the API server hang or mostly time out.
+
+    They hang if a controller that makes such calls has a worker whose reconcile neither ends nor makes progress. They
+    mostly time out if there is at least one timeout for every two reconciles of those controllers.
+    """
     callers = case.external_controllers
     if any(count_stuck_workers(case, controller) >= 1.0 for controller in callers):
         return True
@@ -49,7 +72,10 @@ def calls_never_end(case: Case) -> bool:
 
 
 def external_controllers_busy_share(case: Case) -> float:
-    """Return the share of busy worker time of controllers with external calls."""
+    """Return the share of all busy worker time that belongs to the controllers which call other services.
+
+    All their busy time counts, not only the time of those calls. The result is 0 if no worker was busy.
+    """
     if case.busy_seconds <= 0:
         return 0.0
     return _sum_callers_busy_seconds(case) / case.busy_seconds
@@ -59,13 +85,18 @@ def _sum_callers_busy_seconds(case: Case) -> float:
     return sum(controller.busy_worker_seconds.or_else(0.0) for controller in case.external_controllers)
 
 
-def _are_slower_than_their_writes(case: Case) -> bool:
-    """Whether even slow writes and all CPU time cannot explain the busy time of controllers with external calls."""
+def _is_callers_time_unexplained(case: Case) -> bool:
+    """Whether writes and CPU explain less than half of the busy time of the controllers that call other services.
+
+    To be safe, all of the operator's writes and all its CPU time are counted for these controllers, and each write is
+    taken to need at least 0.1 s. False if the number of writes is unknown.
+    """
     client = case.signals.client
     writes_per_second = client.write_requests_per_second.value
     if writes_per_second is None:
         return False
-    # If the writes of other controllers are seen to be slower still, theirs are too: all go to the same server.
+    # All writes go to the same API server. So if other figures show writes that take more than 0.1 s, the writes of
+    # these controllers take that long too.
     seconds_per_write = max(
         case.thresholds.slow_write_seconds,
         client.inferred_write_seconds_mean.or_else(0.0),

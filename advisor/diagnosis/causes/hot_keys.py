@@ -1,4 +1,13 @@
-"""Whether one object, and not the load as a whole, keeps the operator busy."""
+"""Whether one object, and not the load as a whole, keeps the operator busy. Such an object is a hot key.
+
+A key is an object's entry in the work queue. A controller never reconciles the same key in two workers at the same
+time, so more workers do not make a hot key any faster.
+
+Suppose that the log shows one RayCluster with 90% of the busy time, which is above the limit of 50%. If the controller
+has four workers, three are free for the other objects, and `one_key_decides` is True: the hot key is the whole problem.
+If it has one worker and other objects queue for seconds, `one_key_decides` is False, because a second worker would let
+those objects pass.
+"""
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.thresholds import Thresholds
@@ -6,65 +15,105 @@ from advisor.model.finding import Severity
 from advisor.model.signals import ControllerSignals, KeyLoad
 
 MIN_LOOP_SECONDS = 60.0
-"""Shortest time in which reconciles count as a loop. Assumed: those that follow one change end within seconds."""
-_EVENTS_PER_POD = 20
-"""Changes of one Pod from its creation to its deletion, each of which can cause a reconcile. Assumed, generously."""
+"""Frequent reconciles of one object count as a loop only if they go on for at least this long. The value is assumed:
+the reconciles that follow a single change end within seconds."""
+_MAX_RECONCILES_PER_POD = 20
+"""A new Pod explains up to this many reconciles of its RayCluster, because each change of the Pod, from its creation to
+its deletion, can trigger a reconcile. The value is assumed, and generous."""
 
 
 def one_key_decides(case: Case) -> bool:
-    """Whether a key is hot, or without a log, keys wait for themselves while workers are idle."""
+    """Whether a single object is the operator's problem, so that more workers would not help.
+
+    With the operator's log, an object must take at least half of the time, and other objects must not wait noticeably
+    for a worker. Without the log, the metrics must show one long reconcile whose own key waits while workers are idle.
+    """
     if not case.signals.keys:
-        return any(_waits_for_one_key(controller, case.thresholds) for controller in case.signals.controllers)
-    # A key holds only one worker. If others wait, workers are short, whatever that key does.
+        return any(_is_blocked_by_one_key(controller, case.thresholds) for controller in case.signals.controllers)
+    # A key occupies only one worker. So if other keys wait, there are too few workers, whatever the hot key does.
     return find_hot_key(case) is not None and not others_wait(case)
 
 
 def find_hot_key(case: Case) -> KeyLoad | None:
-    """Return the hot key that was reconciled most. Without samples, the means of the busiest key may show it too."""
-    busiest, limits = case.hottest, case.thresholds
-    hot = [key for key in case.signals.keys if key.hot_share is not None and key.hot_share >= limits.hot_key_share]
-    if hot:
-        return max(hot, key=lambda key: key.hot_reconciles or 0)
-    if busiest is None or (busiest.name and case.scrapes is not None):
+    """Return the object that keeps the operator busy on its own, or None if there is no such object.
+
+    An object is hot if, for some time, it took at least half of its controller's load. Of several such objects, the one
+    with the most reconciles in that time is returned.
+
+    Some input has only totals, such as a facts file or a piece of a log. There the busiest object is hot if it has half
+    of the total load, or is reconciled at least 5 times a second.
+    """
+    thresholds = case.thresholds
+    hot_keys = [key for key in case.signals.keys if _was_hot(key, thresholds)]
+    if hot_keys:
+        return max(hot_keys, key=lambda key: key.hot_reconciles or 0)
+
+    busiest_key = case.hottest
+    if busiest_key is None:
         return None
-    is_looping = get_key_rate(case, busiest) >= limits.hot_key_loop_per_second
-    return busiest if is_looping or _get_load_share(case, busiest) >= limits.hot_key_share else None
+    # A key from a facts file has no name. A named key beside sampled metrics was followed over time, and was not hot.
+    was_followed_over_time = bool(busiest_key.name) and case.scrapes is not None
+    if was_followed_over_time:
+        return None
+    is_looping = get_key_rate(case, busiest_key) >= thresholds.hot_key_loop_per_second
+    has_most_load = _get_load_share(case, busiest_key) >= thresholds.hot_key_share
+    return busiest_key if is_looping or has_most_load else None
+
+
+def _was_hot(key: KeyLoad, thresholds: Thresholds) -> bool:
+    return key.hot_share is not None and key.hot_share >= thresholds.hot_key_share
 
 
 def _get_load_share(case: Case, key: KeyLoad) -> float:
-    """Return a key's share of the time, or of the reconciles if the log has one line for each, and so no durations."""
-    if key.name and not key.busy_seconds and case.reconciles:
+    """Return an object's share of the workers' busy time.
+
+    If the log has only one line for each reconcile, it shows no durations. The result is then the object's share of the
+    number of reconciles.
+    """
+    is_logged_without_durations = bool(key.name) and not key.busy_seconds
+    if is_logged_without_durations and case.reconciles:
         return key.reconciles / case.reconciles
     return key.busy_share
 
 
-def _waits_for_one_key(controller: ControllerSignals, thresholds: Thresholds) -> bool:
-    """Whether metrics, which name no key, show a single long reconcile with its own key waiting behind it."""
-    keys_wait_for_themselves = controller.blocked_ratio.at_least(thresholds.hot_key_share)
+def _is_blocked_by_one_key(controller: ControllerSignals, thresholds: Thresholds) -> bool:
+    """Whether a controller's metrics, which name no object, show one long reconcile with its own key queued behind it.
+
+    At half of the scrapes or more, a key must have been queued although a worker was idle. At most 1.5 workers may be
+    busy on average, and a reconcile must have run for at least 5 s.
+    """
+    is_mostly_blocked = controller.blocked_ratio.at_least(thresholds.hot_key_share)
     is_one_worker_busy = controller.busy_workers_mean.or_else(0.0) <= 1.0 + thresholds.idle_workers
     is_reconcile_long = controller.longest_running_seconds.at_least(thresholds.wait_target_seconds)
-    return keys_wait_for_themselves and is_one_worker_busy and is_reconcile_long
+    return is_mostly_blocked and is_one_worker_busy and is_reconcile_long
 
 
 def others_wait(case: Case) -> bool:
-    """Whether other keys wait noticeably for a worker.
+    """Whether objects wait for a free worker for long enough to be worth a warning.
 
-    Keys that wait while workers are idle do not count: they wait for their own running reconcile.
+    False if the keys of the controller with the most waiting are mostly queued while a worker is idle. Such keys wait
+    for their own running reconcile, and not for a worker.
     """
-    worst = case.longest_waiting
-    waits_for_itself = worst is not None and worst.blocked_ratio.at_least(case.thresholds.hot_key_share)
-    return case.backlogged and case.harm is not Severity.INFO and not waits_for_itself
+    controller = case.longest_waiting
+    is_mostly_blocked = controller is not None and controller.blocked_ratio.at_least(case.thresholds.hot_key_share)
+    return case.backlogged and case.harm is not Severity.INFO and not is_mostly_blocked
 
 
 def get_key_rate(case: Case, key: KeyLoad) -> float:
-    """Return a key's reconciles per second while its load lasted, so that a long episode does not dilute them."""
+    """Return how often an object was reconciled per second while it was hot.
+
+    For example, 1,200 reconciles in two minutes give 10 a second, even if the episode lasted an hour. The reconciles
+    are spread over at least 60 s, or over the whole episode if that is shorter, so that a few reconciles in quick
+    succession do not look like a loop.
+
+    The result is the mean over the whole episode if it is unknown when the object was hot, or if its new Pods explain
+    its reconciles. New Pods trigger many reconciles in a short time too, but they are no lasting load.
+    """
     window = case.signals.window
-    # The events of new Pods come densely too, but are no lasting load.
-    is_due_to_new_pods = key.reconciles <= _EVENTS_PER_POD * key.pods_created
+    is_due_to_new_pods = key.reconciles <= _MAX_RECONCILES_PER_POD * key.pods_created
     if key.since is None or key.last is None or is_due_to_new_pods:
         return key.reconciles / window.seconds
 
-    # A few reconciles in quick succession must not look like a loop.
     min_seconds = min(window.seconds, MIN_LOOP_SECONDS)
-    active_seconds = window.overlap(key.since, key.last)
-    return (key.hot_reconciles or 0) / max(active_seconds, min_seconds)
+    hot_seconds = window.overlap(key.since, key.last)
+    return (key.hot_reconciles or 0) / max(hot_seconds, min_seconds)

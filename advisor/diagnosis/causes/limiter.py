@@ -1,4 +1,16 @@
-"""Whether the client's own rate limiter (QPS and Burst) holds the operator back."""
+"""Whether the operator's own rate limiter for API requests holds it back.
+
+The limiter is a token bucket in client-go. It holds up to Burst tokens, and gains QPS tokens a second. Each API request
+takes a token, and waits if the bucket is empty. KubeRay has one such bucket for each kind of object.
+
+Not every release measures that wait, so the evidence is tried from the most direct to the least direct:
+
+1. The share of the workers' busy time that they spend in the limiter. From 30%, the limiter is the cause.
+2. How long API requests wait in the limiter. Suppose that QPS is 20, the mean wait is 0.2 s, and 10 workers are busy.
+   Then 20 x 0.2 = 4 requests wait at any moment, which is 40% of the busy workers.
+3. The rate of API requests. If objects queue while Pods are created at 19 a second, and QPS is 20, the limiter is what
+   caps that rate. At 10 a second it is not.
+"""
 
 import math
 
@@ -8,93 +20,123 @@ from advisor.knowledge.logs import THROTTLE_LINE_INTERVAL_SECONDS
 from advisor.model.signals import ControllerSignals
 
 _NEGLIGIBLE_WAIT_SECONDS = 0.0005
-"""A mean wait in the limiter that nobody notices. Assumed: a tenth of the 5 ms that a quick write takes."""
+"""A mean wait in the rate limiter below this is too short to matter. The value is assumed: it is a tenth of the 5 ms
+that a quick write takes."""
 _NEGLIGIBLE_SHARE = 0.02
-"""A share of the requests, or of the busy workers, that is as good as none. Assumed."""
-_RARELY_EMPTY_PART = 0.2
-"""Part of ``Thresholds.limited_requests_share`` below which the bucket is rarely empty. Assumed."""
+"""If less than this share of the API requests, or of the busy workers, waits in the rate limiter, that is as good as
+none. The value is assumed."""
+_RARELY_EMPTY_FACTOR = 0.2
+"""The rate limiter's bucket counts as often empty if 25% of the API requests wait (``limited_requests_share``). It
+counts as rarely empty below this factor times that share, which is 5%. The value is assumed."""
 
 
 def limiter_bound(case: Case) -> bool | None:
-    """Whether the client's own rate limiter takes the time, measured or by the request rate."""
-    if case.signals.settings.limiter_off or _wait_is_negligible(case):
+    """Whether the operator's own rate limiter (QPS and Burst) holds it back; None if the figures leave that open.
+
+    False if the limiter is switched off. If the share of the workers' time in the limiter is measured, that share
+    decides. Otherwise long waits in the limiter prove the cause, and rare waits exclude it. Without such figures, a
+    rate of API requests that stays at QPS while objects queue proves it, and a rate clearly below QPS excludes it.
+    """
+    if case.signals.settings.limiter_off or _is_wait_negligible(case):
         return False
     if case.signals.budget.client_limiter.known:
-        return _measured_share_is_large(case)
+        return _is_measured_share_large(case)
 
-    # The limiter's share of the workers' time is unknown. The next best evidence is how long requests wait in it.
-    if _requests_wait_long(case):
+    # The limiter's share of the workers' time is unknown. The next best evidence is how long API requests wait in it.
+    if _has_long_waits(case):
         return True
-    if _few_requests_wait(case):
+    if _is_waiting_rare(case):
         return False
     waiting_share = _estimate_waiting_share(case) or 0.0
-    # Beside idle workers, the requests that wait are those of other callers.
+    # If the workers are idle, the API requests that wait come from other parts of the operator, and delay no reconcile.
     if waiting_share >= case.thresholds.limiter_share and not case.idle:
         return True
 
-    # Last, the rate of requests is compared with QPS.
-    if batch_seconds_at_qps(case) is not None or _is_at_ceiling(case):
+    # The weakest evidence is a comparison of the rate of API requests with QPS.
+    if batch_seconds_at_qps(case) is not None or _is_rate_capped_at_qps(case):
         return True
-    return False if _rate_is_below_qps(case) else None
+    return False if _is_rate_below_qps(case) else None
 
 
-def _wait_is_negligible(case: Case) -> bool:
-    """Whether requests pass the limiter without a wait, however little else the workers have to do."""
+def _is_wait_negligible(case: Case) -> bool:
+    """Whether API requests pass the rate limiter in less than 0.5 ms on average, and hardly any of them waits longer.
+
+    Such a wait can still be a large share of the busy time if the workers have almost nothing else to do, but it holds
+    nothing back. False if the mean wait is unknown or exactly 0; other figures decide then.
+    """
     client = case.signals.client
     is_mean_short = 0.0 < client.limiter_wait_seconds_mean.or_else(0.0) < _NEGLIGIBLE_WAIT_SECONDS
-    some_requests_wait = client.limited_share.at_least(_NEGLIGIBLE_SHARE) or _requests_wait_long(case)
-    return is_mean_short and not some_requests_wait
+    has_some_waits = client.limited_share.at_least(_NEGLIGIBLE_SHARE) or _has_long_waits(case)
+    return is_mean_short and not has_some_waits
 
 
-def _measured_share_is_large(case: Case) -> bool:
-    """Whether workers spend much time in the limiter; less is enough if its bucket is often empty."""
-    share, thresholds = case.signals.budget.client_limiter, case.thresholds
+def _is_measured_share_large(case: Case) -> bool:
+    """Whether the workers spend enough of their busy time in the rate limiter for the limiter to be the cause.
+
+    A share of 30% is enough. So is 10%, if at least a quarter of the API requests had to wait. A share that may reach
+    30% at the upper end of its range is enough if the rate of API requests also stays at QPS.
+    """
+    share = case.signals.budget.client_limiter
+    thresholds = case.thresholds
     if share.at_least(thresholds.limiter_share):
         return True
-    # The estimate leaves room for every part of the time that is not measured, and is too low if those are small.
+    # The estimate of the share leaves room for every part of the busy time that is not measured. If those parts are in
+    # fact small, the estimate is too low, and the upper end of its range is closer to the truth.
     may_be_large = (share.high or 0.0) >= thresholds.limiter_share
-    if may_be_large and _is_at_ceiling(case):
+    if may_be_large and _is_rate_capped_at_qps(case):
         return True
     is_often_empty = case.signals.client.limited_share.at_least(thresholds.limited_requests_share)
     return is_often_empty and share.at_least(thresholds.limiter_noticed_share)
 
 
-def _requests_wait_long(case: Case) -> bool:
-    """Whether requests wait in the limiter for long while workers are not idle."""
+def _has_long_waits(case: Case) -> bool:
+    """Whether API requests wait long in the rate limiter. Always False if the workers are idle.
+
+    The waits are long if their mean is 1 s or more, if their 0.99 quantile is 5 s or more, or if the log often reports
+    them. A single log line with a wait of 5 s is enough only if nothing says how long objects wait in the queue.
+    """
     if case.idle:
         return False
-    client, thresholds = case.signals.client, case.thresholds
+    client = case.signals.client
+    thresholds = case.thresholds
     is_mean_long = client.limiter_wait_seconds_mean.at_least(thresholds.wait_warning_seconds)
     is_tail_long = client.limiter_wait_seconds_p99.at_least(thresholds.wait_target_seconds)
-    # A single line counts for facts, which quote it on purpose; a whole log is judged by the number of lines.
+    # Somebody who quotes one such line and little else has picked it on purpose. In a whole log beside metrics, one
+    # line may be an exception, so that log is judged by its number of lines.
     has_long_line = case.signals.log.throttle_wait_seconds_peak.at_least(thresholds.wait_target_seconds)
     is_line_only_evidence = has_long_line and not case.waiting_is_known
     return is_mean_long or is_tail_long or is_line_only_evidence or throttled_in_log(case)
 
 
 def throttled_in_log(case: Case) -> bool:
-    """Whether the log shows limiter waits over a second for a material part of the time.
+    """Whether the operator's log reports waits in the rate limiter for at least a tenth of the episode.
 
-    client-go writes at most one such line in ten seconds, so each line stands for ten seconds.
+    client-go logs a wait of more than a second, but writes at most one such line in ten seconds. So each line stands
+    for ten seconds, and an episode of 600 s needs 6 lines. A short episode needs one line. False without a log.
     """
-    material_seconds = case.thresholds.limiter_noticed_share * case.signals.window.seconds
-    min_lines = max(1.0, material_seconds / THROTTLE_LINE_INTERVAL_SECONDS)
+    min_throttled_seconds = case.thresholds.limiter_noticed_share * case.signals.window.seconds
+    min_lines = max(1.0, min_throttled_seconds / THROTTLE_LINE_INTERVAL_SECONDS)
     return case.signals.log.throttle_lines.at_least(min_lines)
 
 
-def _few_requests_wait(case: Case) -> bool:
-    """Whether the bucket is rarely empty, or hardly any worker waits for it."""
-    rarely = _RARELY_EMPTY_PART * case.thresholds.limited_requests_share
-    if case.signals.client.limited_share.below(rarely):
+def _is_waiting_rare(case: Case) -> bool:
+    """Whether fewer than 5% of the API requests wait in the rate limiter, or less than 2% of the busy workers do.
+
+    False if neither figure is known.
+    """
+    rare_share = _RARELY_EMPTY_FACTOR * case.thresholds.limited_requests_share
+    if case.signals.client.limited_share.below(rare_share):
         return True
     waiting_share = _estimate_waiting_share(case)
     return waiting_share is not None and waiting_share < _NEGLIGIBLE_SHARE
 
 
 def _estimate_waiting_share(case: Case) -> float | None:
-    """Return the share of busy workers that wait in the limiter, from the mean wait.
+    """Return the share of the busy workers that wait in the rate limiter, estimated from the mean wait.
 
-    An empty bucket passes QPS requests a second, so by Little's law a wait of w seconds means w x QPS waiting requests.
+    An empty bucket passes QPS requests a second. So by Little's law, a wait of 0.2 s at a QPS of 20 means that 4
+    requests are waiting. With 10 busy workers, the result is 0.4. Return None if the wait, QPS or the busy workers are
+    unknown.
     """
     wait_seconds = case.signals.client.limiter_wait_seconds_mean.value
     qps = case.signals.settings.qps.value
@@ -104,33 +146,42 @@ def _estimate_waiting_share(case: Case) -> float | None:
 
 
 def batch_seconds_at_qps(case: Case) -> float | None:
-    """Return the time that a batch needs because of QPS; None if that does not explain its duration."""
-    demand, settings, thresholds = case.signals.demand, case.signals.settings, case.thresholds
-    items = demand.items_in_burst.value
-    calls_per_item = demand.api_calls_per_item.value
+    """Return how long a batch of objects takes because of QPS alone, if that explains why the batch is slow.
+
+    For example, 500 objects with 4 API requests each, at a QPS of 20 and a Burst of 200, need (2,000 - 200) / 20 = 90
+    s. That explains the batch if it is at least 60% of the time that the batch really took. If that time is unknown,
+    the result must be at least 60 s, and the API requests must not be known to go out more slowly than QPS allows.
+
+    Return None if QPS does not explain the batch, if the result is below 5 s, or if the figures describe no batch.
+    """
+    demand = case.signals.demand
+    settings = case.signals.settings
+    thresholds = case.thresholds
+    item_count = demand.items_in_burst.value
+    requests_per_item = demand.api_calls_per_item.value
     qps = settings.qps.value
-    if not items or not calls_per_item or not qps or qps < 0:
+    if not item_count or not requests_per_item or not qps or qps < 0:
         return None
 
     # A full bucket lets the first Burst requests pass without a wait.
-    limited_calls = max(0.0, items * calls_per_item - (settings.burst.value or 0.0))
-    needed_seconds = limited_calls / qps
+    limited_requests = max(0.0, item_count * requests_per_item - (settings.burst.value or 0.0))
+    needed_seconds = limited_requests / qps
     if needed_seconds < thresholds.wait_target_seconds:
         return None
 
     observed_seconds = demand.drain_seconds.value
     if observed_seconds is None:
         # If requests go out more slowly than QPS allows, something else holds the batch up.
-        is_cause = needed_seconds >= thresholds.batch_seconds and not _rate_is_below_qps(case)
+        is_cause = needed_seconds >= thresholds.batch_seconds and not _is_rate_below_qps(case)
     else:
         is_cause = needed_seconds >= (1.0 - thresholds.batch_tolerance) * observed_seconds
     return needed_seconds if is_cause else None
 
 
-def _is_at_ceiling(case: Case) -> bool:
-    """Whether keys wait while requests go out at just the rate that QPS allows.
+def _is_rate_capped_at_qps(case: Case) -> bool:
+    """Whether objects wait for a worker while API requests go out at the rate that QPS allows, give or take 15%.
 
-    Any other limit would give that number only by chance.
+    Any other bottleneck would give just that rate only by chance. False if no objects wait, or if QPS is unknown.
     """
     signals = case.signals
     qps = signals.settings.qps.value
@@ -138,43 +189,58 @@ def _is_at_ceiling(case: Case) -> bool:
         return False
     tolerance = case.thresholds.plateau_tolerance * qps
 
-    # KubeRay's client has a bucket for each kind of object, so the rate of one kind is what QPS caps.
+    # KubeRay's client has a bucket for each kind of object, so QPS caps the rate of one kind, such as Pods.
     pods_per_second = signals.demand.sustained_pods_per_second.value
     if pods_per_second is not None:
         return abs(pods_per_second - qps) <= tolerance
-    if _rate_is_below_qps(case):
+
+    # The rate of one kind is unknown. If it may reach QPS, and the busy time shows slow writes, the limiter fits both.
+    if _is_rate_below_qps(case):
         return False
     if case.has_slow_untimed_writes:
         return True
 
-    # With several buckets, a sum over all kinds that equals QPS means nothing.
-    is_known_operator = any(case.is_known_controller(controller) for controller in signals.controllers)
+    # Only the rate of all API requests is left. With KubeRay's several buckets, it means nothing if that sum equals
+    # QPS. Another operator may have a single bucket.
+    has_several_buckets = any(case.is_known_controller(controller) for controller in signals.controllers)
     requests_per_second = case.ranges["client.requests_per_second"].low
-    return not is_known_operator and abs(requests_per_second - qps) <= tolerance
+    return not has_several_buckets and abs(requests_per_second - qps) <= tolerance
 
 
-def _rate_is_below_qps(case: Case) -> bool:
-    """Whether requests of the busiest kind are fewer than QPS allows; unknown QPS is client-go's default."""
+def _is_rate_below_qps(case: Case) -> bool:
+    """Whether even the busiest bucket of the rate limiter gets less than 85% of the API requests that QPS allows.
+
+    If QPS is unknown or 0, client-go's default of 5 is assumed. False if nothing is known about the rate.
+    """
     qps = case.signals.settings.qps.value or ZERO_QPS_MEANS
-    return _estimate_busiest_rate(case) < (1.0 - case.thresholds.plateau_tolerance) * qps
+    return _estimate_busiest_bucket_rate(case) < (1.0 - case.thresholds.plateau_tolerance) * qps
 
 
-def _estimate_busiest_rate(case: Case) -> float:
-    """Return the requests a second that share one bucket, by the most specific figure that is known."""
+def _estimate_busiest_bucket_rate(case: Case) -> float:
+    """Return how many API requests a second go through the busiest bucket of the rate limiter; infinity if unknown.
+
+    The most specific known figure is used: the rate of new Pods, or else the rate of all POST requests, or else an
+    upper bound on the rate of all API requests.
+    """
     for rate in (case.signals.demand.sustained_pods_per_second, case.signals.client.post_requests_per_second):
         if rate.value is not None:
             return rate.value
-    by_programs = sum(_bound_rate_by_program(case, controller) for controller in case.signals.controllers)
-    return min(case.ranges["client.requests_per_second"].high, by_programs or math.inf)
+    max_rate_by_reconciles = sum(_estimate_max_rate(case, controller) for controller in case.signals.controllers)
+    max_rate_by_laws = case.ranges["client.requests_per_second"].high
+    return min(max_rate_by_laws, max_rate_by_reconciles or math.inf)
 
 
-def _bound_rate_by_program(case: Case, controller: ControllerSignals) -> float:
-    """Return the requests a second of a controller if each reconcile made every request that it can make."""
+def _estimate_max_rate(case: Case, controller: ControllerSignals) -> float:
+    """Return the API requests a second that a controller would send if each reconcile made every request it can make.
+
+    The result is infinity if there is no such bound. That is so if the controller's requests are unknown, if their
+    number grows with the worker Pods of an object, or if its rate of reconciles is unknown or 0.
+    """
     program = case.signals.profile.program(controller.controller)
     reconciles_per_second = controller.reconciles_per_second.value
     if program is None or not reconciles_per_second:
         return math.inf
-    grows_with_pods = any(cost.count_per_worker_pod for cost in program.requests)
-    if grows_with_pods:
+    has_requests_per_pod = any(cost.count_per_worker_pod for cost in program.requests)
+    if has_requests_per_pod:
         return math.inf
     return reconciles_per_second * sum(cost.count for cost in program.requests)

@@ -1,8 +1,13 @@
-"""Whether long reconciles hang, or are at work.
+"""Tells long reconciles that hang from long reconciles that are at work.
 
 KubeRay creates or deletes all Pods of a worker group in one reconcile, one after the other (ray-project/kuberay,
 `reconcilePods` in ray-operator/controllers/ray/raycluster_controller.go). In the queue's metrics, a large scale-up
-therefore looks like a call that is never answered. But its API requests end, and are counted.
+therefore looks like a call that is never answered: a worker is busy for minutes, and no reconcile ends. The difference
+is that the API requests of a scale-up end, and are counted.
+
+Suppose that both workers of the RayCluster controller have been in one reconcile each for 100 s. The operator creates 6
+Pods a second, and each takes 0.3 s. By Little's law, 6 x 0.3 = 1.8 creations are in flight. That is more than half of
+the two workers, so they are at work. With 0.1 Pods a second, both workers would count as stuck.
 """
 
 from typing import Final
@@ -12,60 +17,98 @@ from advisor.diagnosis.causes.workers import count_unfinished_workers
 from advisor.model.signals import ControllerSignals, KeyLoad
 
 MANY_WRITES: Final = 30
-"""A reconcile with fewer is long only if each write is slow, and then any other reconcile is long too. Assumed."""
+"""A reconcile counts as a large one from this many writes. A reconcile with fewer writes is long only if each write is
+slow, and then all other reconciles are long too. The value is assumed."""
 _MOST: Final = 0.5
+"""The share from which a part counts as most of a time."""
 
 
 def count_stuck_workers(case: Case, controller: ControllerSignals) -> float:
-    """Return the workers whose reconciles neither end nor make progress."""
-    unfinished = count_unfinished_workers(controller)
-    return 0.0 if _are_writing(case, controller, unfinished) else unfinished
+    """Return how many workers of a controller are, on average, in reconciles that neither end nor make progress.
+
+    The result is 0 if the workers in unusually long reconciles spend most of their time creating or deleting objects,
+    as in a large scale-up.
+    """
+    unfinished_workers = count_unfinished_workers(controller)
+    if _is_mostly_writing(case, controller, unfinished_workers):
+        return 0.0
+    return unfinished_workers
 
 
 def are_workers_held(case: Case, controller: ControllerSignals) -> bool:
-    """Whether keys wait for the end of single reconciles with many writes, so that another worker lets them pass."""
+    """Whether objects wait because a few large reconciles, such as scale-ups, occupy all workers of a controller.
+
+    Another worker would then let the waiting objects pass. All of these must hold:
+
+    - A reconcile has run for at least 5 s, and for at least as long as 30 API requests take.
+    - That is at least half of the longest queue wait, so objects wait for single reconciles and not for many in a row.
+    - The queued objects wait for a free worker, and not for their own running reconcile.
+    - The busy workers spend most of their time creating or deleting objects, so they do not hang.
+    """
     longest_seconds = controller.longest_running_seconds.or_else(0.0)
-    is_long = longest_seconds >= max(case.thresholds.wait_target_seconds, MANY_WRITES * _get_request_seconds(case))
-    is_one_turn = longest_seconds >= _MOST * controller.oldest_wait_seconds_peak.or_else(0.0)
+    min_seconds = max(case.thresholds.wait_target_seconds, MANY_WRITES * _get_request_seconds(case))
+    is_long = longest_seconds >= min_seconds
+    is_most_of_wait = longest_seconds >= _MOST * controller.oldest_wait_seconds_peak.or_else(0.0)
+    if not is_long or not is_most_of_wait:
+        return False
     busy_workers = controller.busy_workers_mean.or_else(0.0)
-    return (
-        is_long and is_one_turn and do_others_queue(case, controller) and _are_writing(case, controller, busy_workers)
-    )
+    return do_others_queue(case, controller) and _is_mostly_writing(case, controller, busy_workers)
 
 
 def do_others_queue(case: Case, controller: ControllerSignals) -> bool:
-    """Whether a controller's keys wait for a worker, and not mostly for their own running reconcile."""
-    return case.has_backlog(controller) and not controller.blocked_ratio.at_least(case.thresholds.hot_key_share)
+    """Whether objects of a controller wait for a free worker.
+
+    False if, at half of the scrapes or more, keys were queued although a worker was idle. Such keys wait for their own
+    running reconcile, which another worker would not shorten.
+    """
+    is_mostly_blocked = controller.blocked_ratio.at_least(case.thresholds.hot_key_share)
+    return case.has_backlog(controller) and not is_mostly_blocked
 
 
 def is_scaling_up(key: KeyLoad) -> bool:
-    """Whether a key's time goes into creating many Pods, and not into many reconciles."""
+    """Whether the operator created more Pods for an object than it ran reconciles of that object.
+
+    The object's time then goes into a few large reconciles, and not into many small ones.
+    """
     return key.pods_created > key.reconciles
 
 
-def _are_writing(case: Case, controller: ControllerSignals, workers: float) -> bool:
-    """Whether creations and deletions take most of the time of some of a controller's workers."""
+def _is_mostly_writing(case: Case, controller: ControllerSignals, workers: float) -> bool:
+    """Whether creations and deletions keep more than half of the given number of a controller's workers busy.
+
+    Either of two sources can show that: the time that the log gives for objects which scale up, or the number of
+    creations and deletions in flight according to the metrics.
+    """
     signals = case.signals
-    scaling = (key for key in signals.keys if key.controller == controller.controller and is_scaling_up(key))
-    logged = sum(key.busy_seconds for key in scaling) / signals.window.seconds
-    # The client's series name no controller. One that calls other services may hang while another one writes.
-    counted = _count_writes_in_flight(case) if signals.profile.stays_inside(controller.controller) else 0.0
-    return max(logged, counted) > _MOST * workers
+    controller_keys = (key for key in signals.keys if key.controller == controller.controller)
+    scaling_seconds = sum(key.busy_seconds for key in controller_keys if is_scaling_up(key))
+    writing_workers_by_log = scaling_seconds / signals.window.seconds
+
+    # The metrics of API requests do not say which controller sent them. A controller that calls other services may hang
+    # in such a call while another controller writes. So they count only for a controller that makes no such calls.
+    writing_workers_by_metrics = 0.0
+    if signals.profile.stays_inside(controller.controller):
+        writing_workers_by_metrics = _count_writes_in_flight(case)
+    return max(writing_workers_by_log, writing_workers_by_metrics) > _MOST * workers
 
 
 def _count_writes_in_flight(case: Case) -> float:
-    """Return the mean number of creations and deletions under way, by Little's law."""
-    client, usual_seconds = case.signals.client, _get_request_seconds(case)
+    """Return how many creations and deletions are under way on average: their rate times their duration (Little's law).
+
+    If the operator's metrics have no durations by HTTP verb, only creations are counted, with the mean request time.
+    """
+    client = case.signals.client
+    mean_request_seconds = _get_request_seconds(case)
     if not client.verbs:
-        return client.post_requests_per_second.or_else(0.0) * usual_seconds
+        return client.post_requests_per_second.or_else(0.0) * mean_request_seconds
     return sum(
-        verb.requests_per_second.or_else(0.0) * verb.request_seconds_mean.or_else(usual_seconds)
+        verb.requests_per_second.or_else(0.0) * verb.request_seconds_mean.or_else(mean_request_seconds)
         for verb in client.verbs
         if verb.verb in ("POST", "DELETE")
     )
 
 
 def _get_request_seconds(case: Case) -> float:
-    """Return the time for which a request holds its worker, with the wait in the client limiter; 0 if unknown."""
+    """Return the mean time for which an API request occupies its worker, including the rate limiter; 0 if unknown."""
     client = case.signals.client
     return client.request_seconds_mean.or_else(client.inferred_write_seconds_mean.or_else(0.0))

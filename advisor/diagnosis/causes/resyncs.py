@@ -1,7 +1,15 @@
-"""Whether keys wait for a wave of reconciles without any change: a periodic resync, or the initial list.
+"""Whether objects wait because of a wave of reconciles that change nothing: a periodic resync, or the initial list.
 
-Such a wave drains by itself, and so calls for no more workers. Samples show it as many reconciles with hardly a write.
-Facts show it as a rate of reconciles that objects / period explains, while the workers are idle in between.
+KubeRay reconciles each RayCluster again every 300 s even if nothing has changed, which is the resync. A new operator
+process reconciles all existing objects once, which is the initial list. In both cases, many objects can be queued at
+the same time. Such a wave drains by itself, and so is no reason for more workers.
+
+Suppose that 1,000 RayClusters are resynced every 300 s, a reconcile takes 0.06 s, and there is one worker. The wave
+takes 60 s, so the average object waits 30 s, which looks alarming. But the worker is busy for only 20% of the period.
+With 5,000 RayClusters, the worker would be busy all the time. The queue would never drain, and that is a real shortage.
+
+Sampled metrics show a wave as many reconciles with hardly a write. Facts, which are single figures without a course
+over time, show it as a rate of reconciles close to objects / period, with workers that are not always busy.
 """
 
 import math
@@ -13,21 +21,32 @@ from advisor.model.formatting import format_value
 from advisor.model.signals import ControllerSignals
 
 _MIN_RESYNC_SHARE = 0.6
-"""Share of the reconciles from which the resync, and not the changes, is the load. Assumed: clearly above half."""
+"""The periodic resync counts as the operator's load if it explains at least this share of the reconciles. The value is
+assumed, as one that is clearly above a half."""
 _MAX_DRAINING_UTILISATION = 0.9
-"""Busy share of the workers up to which a backlog is gone before the next resync. Assumed: just below all."""
+"""If the workers are busy for less than this share of the time, the backlog of one resync is gone before the next
+resync comes. The value is assumed, as one that is just below 100%."""
 _MAX_WRITES_PER_RECONCILE = 0.2
-"""A change makes about one write for each reconcile, or more; a resync makes none. Assumed, between the two."""
+"""With at most this many writes for each reconcile, the reconciles are taken to change nothing. A real change makes
+about one write for each reconcile, or more, and a resync makes none. The value is assumed, as one between the two."""
 _MIN_WAVE_SHARE = 0.5
-"""Share of all objects from which they come together. Assumed: waves spread out over the periods."""
-_MIN_WAVE_RATE = 1.3
-"""Factor by which the reconciles of a wave are more frequent than those of an evenly spread resync. Assumed."""
-_START_SECONDS = 60.0
-"""Longest usual time from a process start to its initial list. Assumed: a lease of 15 s, then filling the caches."""
+"""A resync counts as a wave if at least this share of all objects is queued together. The value is assumed. It is well
+below 1, because a wave spreads out from one period to the next."""
+_MIN_WAVE_RATE_FACTOR = 1.3
+"""Reconciles count as a wave if they are at least this many times as frequent as those of a resync that is spread
+evenly over its period. The value is assumed."""
+_MAX_START_SECONDS = 60.0
+"""A new operator process usually begins to reconcile all existing objects within this time. The value is assumed: the
+process waits 15 s for the lease, and then fills its caches."""
 
 
 def is_periodic_backlog(case: Case, controller: ControllerSignals) -> bool | None:
-    """Whether keys wait for a resync that is over before the next one; None if the facts leave that open."""
+    """Whether a controller's objects wait only for a wave of reconciles that change nothing, and that drains by itself.
+
+    True if sampled metrics show such a wave. Also True if the periodic resync explains most reconciles, and the workers
+    are less than 90% busy. False if objects do not wait noticeably, or if the workers are too busy for the queue to
+    drain. None if the input is a facts file that fits a resync, but lacks a figure to prove it.
+    """
     if is_wave_without_writes(case, controller):
         return True
     if not case.has_backlog(controller) or case.harm_of(controller) is Severity.INFO:
@@ -38,162 +57,224 @@ def is_periodic_backlog(case: Case, controller: ControllerSignals) -> bool | Non
     if not is_period_stated and not is_facts_file:
         return False
     utilisation = controller.utilisation.value or _estimate_resync_utilisation(case, controller)
-    never_drains = utilisation is not None and utilisation >= _MAX_DRAINING_UTILISATION
-    if never_drains:
+    is_too_busy_to_drain = utilisation is not None and utilisation >= _MAX_DRAINING_UTILISATION
+    if is_too_busy_to_drain:
         return False
 
-    is_resync = _is_most_of_the_load(case, controller) if is_period_stated else _comes_in_waves(case, controller)
+    is_resync = _is_resync_most_of_load(case, controller) if is_period_stated else _has_waves(case, controller)
     if is_resync is False:
         return False
     if is_resync and utilisation is not None:
         return True
 
-    # A figure is missing. Only facts are asked for it, and only if nothing else explains their backlog.
+    # A figure is missing. The result None makes the report ask for it, which is useful only for a facts file. Even
+    # then, the resync is excluded if a batch of new objects explains the backlog, or if the queue grows.
     is_batch = case.signals.demand.items_in_burst.known
     is_growing = controller.depth_trend_per_second.or_else(0.0) > 0.0
-    return None if is_facts_file and not is_batch and not is_growing else False
+    if is_facts_file and not is_batch and not is_growing:
+        return None
+    return False
 
 
 def get_period_seconds(case: Case, controller: ControllerSignals) -> float | None:
-    """Return the stated period, or else KubeRay's default, which no series shows."""
-    if stated_seconds := case.signals.demand.resync_seconds.value:
+    """Return after how many seconds a controller reconciles an unchanged object again.
+
+    No metric shows this period. If the user has not stated it, the result is KubeRay's default of 300 s for the
+    RayCluster controller, and None for any other controller.
+    """
+    stated_seconds = case.signals.demand.resync_seconds.value
+    if stated_seconds:
         return stated_seconds
     has_default = case.signals.profile.is_kuberay and controller.controller == "raycluster"
     return DEFAULT_RESYNC_SECONDS if has_default else None
 
 
 def _estimate_resync_utilisation(case: Case, controller: ControllerSignals) -> float | None:
-    """Return the share of the workers' time that one reconcile of each object in each period takes."""
-    period, objects = get_period_seconds(case, controller), case.count_objects(controller)
-    work_seconds, workers = controller.work_seconds_mean.value, controller.max_concurrent_reconciles.value
-    if not period or not objects or not work_seconds or not workers:
+    """Return the share of the workers' time that the periodic resync needs; None if a figure is missing.
+
+    For example, 1,000 objects of 0.06 s each, every 300 s, need 0.2 of the time of one worker.
+    """
+    period_seconds = get_period_seconds(case, controller)
+    object_count = case.count_objects(controller)
+    work_seconds = controller.work_seconds_mean.value
+    workers = controller.max_concurrent_reconciles.value
+    if not period_seconds or not object_count or not work_seconds or not workers:
         return None
-    return objects / period * work_seconds / workers
+    return object_count / period_seconds * work_seconds / workers
 
 
 def describe_timer_demand(case: Case) -> str:
-    """Say how many workers a stated period needs, if it alone keeps them all busy; "" otherwise.
+    """Return sentences that say how many workers the periodic resync needs, if it alone fills a controller's workers.
 
-    4,000 objects that take 0.6 s each, every 120 s, need 20 workers. That holds whatever makes a reconcile slow.
+    For example, 4,000 objects that take 0.6 s each, every 120 s, need 20 workers. That holds whatever makes a reconcile
+    slow. The sentences are about the first controller whose resync needs at least 90% of its workers; an unknown number
+    of workers counts as one. The result is "" if there is no such controller, or if the user has stated no period.
     """
-    period = case.signals.demand.resync_seconds.value
+    period_seconds = case.signals.demand.resync_seconds.value
+    if not period_seconds:
+        return ""
     for controller in case.signals.controllers:
         objects = case.signals.demand.objects.get(controller.controller)
-        work_seconds, workers = controller.work_seconds_mean.value, controller.max_concurrent_reconciles.value
-        if not period or objects is None or not work_seconds:
+        work_seconds = controller.work_seconds_mean.value
+        workers = controller.max_concurrent_reconciles.value
+        if objects is None or not work_seconds:
             continue
-        needed = objects.or_else(0.0) * work_seconds / period
-        if needed < _MAX_DRAINING_UTILISATION * (workers or 1.0):
+        object_count = objects.or_else(0.0)
+        needed_workers = object_count * work_seconds / period_seconds
+        if needed_workers < _MAX_DRAINING_UTILISATION * (workers or 1.0):
             continue
-        present = "" if workers is None else f", and it has {workers:.0f}"
+        decimals = 0 if needed_workers >= 10.0 else 1
+        present_workers = "" if workers is None else f", and it has {workers:.0f}"
         return (
-            f"The periodic resync of {controller.controller} alone needs {needed:,.{0 if needed >= 10.0 else 1}f} "
-            f"reconcile workers ({objects.or_else(0.0):,.0f} objects x {format_value(work_seconds, 'seconds')} every "
-            f"{period:g} s){present}. A longer period needs fewer."
+            f"The periodic resync of {controller.controller} alone needs {needed_workers:,.{decimals}f} "
+            f"reconcile workers ({object_count:,.0f} objects x {format_value(work_seconds, 'seconds')} every "
+            f"{period_seconds:g} s){present_workers}. A longer period needs fewer."
         )
     return ""
 
 
-def _is_most_of_the_load(case: Case, controller: ControllerSignals) -> bool | None:
-    """Whether objects / period explains the reconciles; None if a figure is missing."""
-    period, objects = get_period_seconds(case, controller), case.count_objects(controller)
-    rate = controller.reconciles_per_second.value
-    if not period:
-        return None
-    if objects and rate is not None:
-        return _MIN_RESYNC_SHARE * rate <= objects / period <= rate / _MIN_RESYNC_SHARE
+def _is_resync_most_of_load(case: Case, controller: ControllerSignals) -> bool | None:
+    """Whether the periodic resync explains most reconciles of a controller; None if a figure is missing.
 
-    # The peak of the queue can stand in for either figure. It can prove a resync, but not exclude one.
-    if objects:
-        is_proven = controller.depth_peak.at_least(case.thresholds.initial_list_ratio * objects)
-    elif rate and case.signals.demand.resync_seconds.known:
-        is_proven = controller.depth_peak.at_least(_MIN_RESYNC_SHARE * rate * period)
+    A resync of 3,000 objects every 300 s makes 10 reconciles a second. That explains a measured rate from 6 to about
+    16.7 a second: the smaller of the two rates must be at least 60% of the larger.
+    """
+    period_seconds = get_period_seconds(case, controller)
+    if not period_seconds:
+        return None
+    object_count = case.count_objects(controller)
+    measured_rate = controller.reconciles_per_second.value
+    if object_count and measured_rate is not None:
+        resync_rate = object_count / period_seconds
+        return _MIN_RESYNC_SHARE * measured_rate <= resync_rate <= measured_rate / _MIN_RESYNC_SHARE
+
+    # One of the two figures is missing, and the peak of the queue can stand in for it. A resync is proven if 80% of all
+    # objects were queued together, or 60% of the reconciles of one period. A lower peak does not exclude a resync.
+    if object_count:
+        is_proven = controller.depth_peak.at_least(case.thresholds.initial_list_ratio * object_count)
+    elif measured_rate and case.signals.demand.resync_seconds.known:
+        is_proven = controller.depth_peak.at_least(_MIN_RESYNC_SHARE * measured_rate * period_seconds)
     else:
         is_proven = False
     return True if is_proven else None
 
 
-def _comes_in_waves(case: Case, controller: ControllerSignals) -> bool | None:
-    """Judge facts that state no period: only a queue that comes in waves points to a resync."""
-    period, rate = get_period_seconds(case, controller), controller.reconciles_per_second.value
-    peak, mean = controller.depth_peak.or_else(0.0), controller.depth_mean.or_else(0.0)
+def _has_waves(case: Case, controller: ControllerSignals) -> bool | None:
+    """Whether a controller's queue fills in waves, as from a resync, according to a facts file that states no period.
 
-    # Only KubeRay has a period here, and its resync writes nothing.
+    True if KubeRay's default period explains most reconciles, and at least half of all objects were queued together.
+    False if a figure contradicts a resync, as writes or a queue of fewer than 10 keys do. None if the figures fit a
+    resync without proving it.
+    """
+    period_seconds = get_period_seconds(case, controller)
+    reconciles_per_second = controller.reconciles_per_second.value
+    peak_depth = controller.depth_peak.or_else(0.0)
+    mean_depth = controller.depth_mean.or_else(0.0)
+
+    # No period is stated, so a known period is KubeRay's default. KubeRay's resync writes nothing.
     has_writes = _has_few_writes(case) is False or controller.api_calls_per_reconcile.at_least(1.0)
-    if period and has_writes:
+    if period_seconds and has_writes:
         return False
-    is_most_of_the_load = _is_most_of_the_load(case, controller)
-    is_shallow = (peak or mean) < case.thresholds.initial_list_keys
-    if is_most_of_the_load is False or is_shallow:
+    is_most_of_load = _is_resync_most_of_load(case, controller)
+    is_queue_shallow = (peak_depth or mean_depth) < case.thresholds.initial_list_keys
+    if is_most_of_load is False or is_queue_shallow:
         return False
 
-    objects = case.count_objects(controller)
-    if not objects and period and rate:
-        objects = _MIN_RESYNC_SHARE * period * rate  # the fewest whose resync would be most of the load
-    if objects and peak:
-        if peak < _MIN_WAVE_SHARE * objects:
+    object_count = case.count_objects(controller)
+    if not object_count and period_seconds and reconciles_per_second:
+        # Assume the fewest objects whose resync would still be most of the load.
+        object_count = _MIN_RESYNC_SHARE * period_seconds * reconciles_per_second
+    if object_count and peak_depth:
+        if peak_depth < _MIN_WAVE_SHARE * object_count:
             return False
-        return True if rate is not None and is_most_of_the_load else None
+        is_proven = reconciles_per_second is not None and is_most_of_load is True
+        return True if is_proven else None
 
-    # A queue that fills all at the same time and drains evenly is half as deep as its peak, on average.
-    is_often_empty = 0.0 < mean < case.thresholds.target_utilisation * peak / 2.0
-    return None if is_often_empty or controller.utilisation.below(_MAX_DRAINING_UTILISATION) else False
+    # A queue that fills in an instant and then drains evenly is, on average, half as deep as its peak. If the mean is
+    # clearly lower than that, the queue must be empty for a part of the time, as it is between two waves.
+    is_often_empty = 0.0 < mean_depth < case.thresholds.target_utilisation * peak_depth / 2.0
+    has_idle_time = controller.utilisation.below(_MAX_DRAINING_UTILISATION)
+    return None if is_often_empty or has_idle_time else False
 
 
 def _has_few_writes(case: Case) -> bool | None:
-    """Whether hardly any reconcile wrote; None if the writes or the reconciles are unknown."""
+    """Whether the operator's reconciles hardly write; None if the writes are unknown, or no reconciles are known.
+
+    There may be at most one write for every five reconciles, and the writes may take at most 40% of the workers' busy
+    time. The renewals of the leader lease are not counted.
+    """
     writes_per_second = case.signals.client.write_requests_per_second.value
     if writes_per_second is None or not case.reconciles:
         return None
-    writes = max(0.0, writes_per_second - LEASE_WRITES_PER_SECOND) * case.signals.window.seconds
-    # A few slow writes, such as the Pods of one large cluster, can take more time than many quick reconciles.
-    write_seconds = writes * case.signals.client.request_seconds_mean.or_else(0.0)
-    take_little_time = write_seconds <= (1.0 - _MIN_RESYNC_SHARE) * case.busy_seconds
-    return take_little_time and writes <= _MAX_WRITES_PER_RECONCILE * case.reconciles
+    write_count = max(0.0, writes_per_second - LEASE_WRITES_PER_SECOND) * case.signals.window.seconds
+    # The count alone is not enough. A few slow writes, such as the Pods of one large RayCluster, can take more time
+    # than many quick reconciles, and are then what the objects wait for.
+    writing_seconds = write_count * case.signals.client.request_seconds_mean.or_else(0.0)
+    is_writing_time_short = writing_seconds <= (1.0 - _MIN_RESYNC_SHARE) * case.busy_seconds
+    return is_writing_time_short and write_count <= _MAX_WRITES_PER_RECONCILE * case.reconciles
 
 
 def has_just_started(case: Case) -> bool:
-    """Whether the process started in the episode or shortly before."""
-    return case.signals.process.uptime_seconds.below(case.signals.window.seconds + _START_SECONDS)
+    """Whether the operator process started during the episode, or less than 60 s before it; False if unknown."""
+    return case.signals.process.uptime_seconds.below(case.signals.window.seconds + _MAX_START_SECONDS)
 
 
 def is_wave_without_writes(case: Case, controller: ControllerSignals) -> bool:
-    """Whether samples show that keys waited while each object was reconciled once, with hardly a write."""
+    """Whether sampled metrics show that objects waited in a wave of reconciles that hardly wrote, as in a resync.
+
+    The waits must be worth a warning, and the wave must have at least 10 keys. If the number of objects and the period
+    of the resync are known, the resync must explain most of those keys, must leave the workers some idle time, and must
+    have come as a wave. If either is unknown, the episode must be short and come at the time of a start or a resync.
+
+    False for single figures such as those of a facts file, and for a controller that polls other services.
+    """
     if case.scrapes is None or case.harm_of(controller) is Severity.INFO or not _has_few_writes(case):
         return False
     if controller.controller in case.signals.profile.external_callers:
-        return False  # polls do not write either
+        return False  # its polls of running jobs write nothing either, but they are real load
 
-    # A short wave can fall between two scrapes, so its keys are counted by their reconciles and not by the depth.
-    keys = controller.reconciles.or_else(0.0) + controller.depth_end.or_else(0.0)
-    if keys < case.thresholds.initial_list_keys:
+    # A short wave can fall between two scrapes, so that the depth of the queue never shows it. So the keys of the wave
+    # are counted as those that were reconciled, plus those that are still queued.
+    key_count = controller.reconciles.or_else(0.0) + controller.depth_end.or_else(0.0)
+    if key_count < case.thresholds.initial_list_keys:
         return False
-    period, objects = get_period_seconds(case, controller), case.count_objects(controller)
-    if not period or not objects:
-        return _is_time_for_a_wave(case, period)
+    period_seconds = get_period_seconds(case, controller)
+    object_count = case.count_objects(controller)
+    if not period_seconds or not object_count:
+        return _is_time_for_a_wave(case, period_seconds)
 
-    seconds = case.signals.window.seconds
+    episode_seconds = case.signals.window.seconds
     utilisation = _estimate_resync_utilisation(case, controller) or 0.0
-    max_resync_keys = objects * math.ceil(seconds / period)
-    if utilisation >= _MAX_DRAINING_UTILISATION or max_resync_keys < _MIN_RESYNC_SHARE * keys:
+    max_resync_keys = object_count * math.ceil(episode_seconds / period_seconds)
+    is_too_busy_to_drain = utilisation >= _MAX_DRAINING_UTILISATION
+    has_much_other_load = max_resync_keys < _MIN_RESYNC_SHARE * key_count
+    if is_too_busy_to_drain or has_much_other_load:
         return False
 
-    # The resync is the load. Any of three signs shows that it came as a wave, and not evenly spread.
-    are_reconciles_dense = keys >= objects * max(_MIN_WAVE_SHARE, _MIN_WAVE_RATE * seconds / period)
-    is_queue_deep = controller.depth_peak.at_least(_MIN_WAVE_SHARE * objects)
-    wave_seconds = _MIN_WAVE_SHARE * utilisation * period
-    is_wait_long = controller.queue_wait_seconds_mean.at_least(wave_seconds / 2.0)  # on average, half of the wave
+    # The resync is the load. Any of three signs shows that it came as a wave, and was not spread over its period.
+    min_share_of_objects = max(_MIN_WAVE_SHARE, _MIN_WAVE_RATE_FACTOR * episode_seconds / period_seconds)
+    are_reconciles_dense = key_count >= object_count * min_share_of_objects
+    is_queue_deep = controller.depth_peak.at_least(_MIN_WAVE_SHARE * object_count)
+    # In the smallest wave, half of the objects are queued together. The average object waits for half of that wave.
+    smallest_wave_seconds = _MIN_WAVE_SHARE * utilisation * period_seconds
+    is_wait_long = controller.queue_wait_seconds_mean.at_least(smallest_wave_seconds / 2.0)
     return are_reconciles_dense or is_queue_deep or is_wait_long
 
 
 def _is_time_for_a_wave(case: Case, period_seconds: float | None) -> bool:
-    """Whether a short episode follows the start of the process, or a whole number of periods after it."""
-    seconds = case.signals.window.seconds
-    if seconds >= (period_seconds or DEFAULT_RESYNC_SECONDS):
+    """Whether an episode is shorter than the period of the resync, and lies where a wave of reconciles is expected.
+
+    The first wave follows the start of the process, and the others come whole periods later. With a period of 300 s, an
+    episode of 40 s fits if it ends 650 s after the start, but not if it ends 800 s after the start. If the period is
+    unknown, the episode must be shorter than 300 s, and only the first wave counts.
+    """
+    episode_seconds = case.signals.window.seconds
+    if episode_seconds >= (period_seconds or DEFAULT_RESYNC_SECONDS):
         return False
     if has_just_started(case):
         return True
     uptime_seconds = case.signals.process.uptime_seconds.value
     if not period_seconds or not uptime_seconds:
         return False
-    return uptime_seconds % period_seconds < seconds + _START_SECONDS
+    seconds_into_period = uptime_seconds % period_seconds
+    return seconds_into_period < episode_seconds + _MAX_START_SECONDS

@@ -1,19 +1,34 @@
-"""Whether the retry bucket of the classic work queue sets the pace of a controller."""
+"""Whether the work queue's own rate limit on retries sets the pace of a controller.
+
+In controller-runtime's classic work queue, all retries of one controller pass a token bucket, by default at 10 a
+second. The newer priority queue has no such bucket, and it is separate from the rate limiter for API requests. A key
+that waits for the bucket is not in the queue yet, so no metric shows its wait.
+
+Suppose that 2,000 objects fail and are retried. Each then gets a turn at most every 200 s, while the queue is empty and
+the workers are mostly idle. The only sign is that keys are added to the queue at a steady 10 a second.
+"""
 
 from advisor.diagnosis.case import Case
 from advisor.knowledge.defaults import RETRY_BUCKET_PER_SECOND
 from advisor.model.signals import ControllerSignals
 
-_HALF_BUSY = 0.5
-"""Utilisation up to which a worker is idle often enough for no key to wait for one. Assumed."""
-_NO_CHANCE = 0.05
-"""Relative distance of a rate from a limit up to which chance is unlikely. Assumed."""
+_MAX_IDLE_UTILISATION = 0.5
+"""If the workers are busy for less than this share of the time, they are idle often enough that no key has to wait for
+a worker. The value is assumed."""
+_CLOSE_RATE_TOLERANCE = 0.05
+"""If a rate is within this fraction of the retry limit, such as 9.5 to 10.5 a second for a limit of 10, it is unlikely
+to be that close by chance. The value is assumed."""
 
 
 def retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | None:
-    """Whether adds have just the rate of the classic queue's retry bucket while workers are idle."""
+    """Whether the work queue's limit on retries, by default 10 a second, holds a controller back.
+
+    True if keys are added to the queue at that rate, give or take 15%, these adds are shown to be retries, and the
+    workers are less than half busy. None if the adds of a controller that the advisor does not know are within 5% of
+    that rate, and may be retries. False in any other case, and always with the priority queue, which has no such limit.
+    """
     has_bucket = case.signals.queue != "priority"
-    are_workers_busy = controller.backlog_mean.at_least(1.0) or controller.utilisation.at_least(_HALF_BUSY)
+    are_workers_busy = controller.backlog_mean.at_least(1.0) or controller.utilisation.at_least(_MAX_IDLE_UTILISATION)
     all_adds_per_second = controller.adds_per_second.value or controller.reconciles_per_second.value
     adds_per_second = all_adds_per_second or controller.delayed_adds_per_second.value
     if not has_bucket or are_workers_busy or adds_per_second is None:
@@ -21,33 +36,43 @@ def retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | None
 
     bucket_rate = controller.retry_qps.value or RETRY_BUCKET_PER_SECOND
     tolerance = case.thresholds.retry_bucket_tolerance
-    distance = abs(adds_per_second - bucket_rate)
-    if distance > tolerance * bucket_rate:
+    rate_difference = abs(adds_per_second - bucket_rate)
+    if rate_difference > tolerance * bucket_rate:
         return False
 
-    # The rate fits. It proves the cause only if these adds are retries, since timers do not pass the bucket.
-    min_retries = (1.0 - tolerance) * bucket_rate
-    if all_adds_per_second and _estimate_retries_per_second(case, controller) >= min_retries:
+    # The rate fits. But a key can also be added by a timer (`RequeueAfter`), which does not pass the bucket. So the
+    # rate proves the cause only if the adds are retries.
+    min_retries_per_second = (1.0 - tolerance) * bucket_rate
+    if all_adds_per_second and _estimate_retries_per_second(case, controller) >= min_retries_per_second:
         return True
 
-    # An operator with unknown timers may have its own limit at that rate.
-    are_timers_unknown = not case.is_known_controller(controller)
-    may_be_retries = not controller.delayed_adds_per_second.below(min_retries)
-    is_very_close = distance <= _NO_CHANCE * bucket_rate
-    return None if are_timers_unknown and may_be_retries and is_very_close else False
+    # The advisor does not know how another operator requeues its objects. If the rate is very close to the limit, and
+    # no figure shows that the adds are something other than retries, the cause remains possible.
+    is_unknown_controller = not case.is_known_controller(controller)
+    may_be_retries = not controller.delayed_adds_per_second.below(min_retries_per_second)
+    is_very_close = rate_difference <= _CLOSE_RATE_TOLERANCE * bucket_rate
+    if is_unknown_controller and may_be_retries and is_very_close:
+        return None
+    return False
 
 
 def _estimate_retries_per_second(case: Case, controller: ControllerSignals) -> float:
-    """Return the adds a second that pass the retry bucket: delayed adds less timers, and at least the failures."""
-    failures = controller.errors_per_second.or_else(0.0)
-    delayed = controller.delayed_adds_per_second.value
-    if delayed is None:
-        return failures
+    """Return how many keys of a controller are retried per second. The result is never below its rate of errors.
 
-    timer_ratio, reconciles = controller.requeue_after_ratio.value, controller.reconciles_per_second.value
-    if timer_ratio is not None and reconciles is not None:
-        return max(failures, delayed - timer_ratio * reconciles)
-    # KubeRay's controllers use timers, so all their delayed adds may be timers.
+    The metric of delayed adds counts retries and timers together, so the timers are subtracted if their number is
+    known. If it is unknown, all delayed adds of a KubeRay controller may be timers, and only the errors count. For
+    another operator, all delayed adds then count as retries.
+    """
+    errors_per_second = controller.errors_per_second.or_else(0.0)
+    delayed_adds_per_second = controller.delayed_adds_per_second.value
+    if delayed_adds_per_second is None:
+        return errors_per_second
+
+    timer_ratio = controller.requeue_after_ratio.value
+    reconciles_per_second = controller.reconciles_per_second.value
+    if timer_ratio is not None and reconciles_per_second is not None:
+        timers_per_second = timer_ratio * reconciles_per_second
+        return max(errors_per_second, delayed_adds_per_second - timers_per_second)
     if case.is_known_controller(controller):
-        return failures
-    return max(failures, delayed)
+        return errors_per_second
+    return max(errors_per_second, delayed_adds_per_second)
