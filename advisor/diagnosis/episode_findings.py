@@ -1,4 +1,14 @@
-"""The findings of one episode, as the objective orders them: what explains late requests comes first."""
+"""Rates and reorders the findings of one episode by what happened to requests in that time.
+
+A request is something that a user waits for, such as a new job or a scale-up. It is late if it waits for the operator
+for longer than the objective allows, by default about 10 s. A time with too many late requests is an incident. The
+rules know nothing of this: they judge only figures such as the queue wait.
+
+Suppose that keys wait 6 s on average in an episode, so that the rules report ``workers-saturated``. If that is the
+cause of an incident, the finding comes first and is critical. If the objective was missed without an incident, it is a
+warning. If the requests were served in time, it becomes information with the title "Requests are served within the
+objective", and loses its instructions.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -9,78 +19,112 @@ from msgspec import structs
 from advisor.delay.measure import Measure
 from advisor.diagnosis.engine import Diagnosis, get_role, rule_for
 from advisor.diagnosis.findings import insufficient_data
-from advisor.diagnosis.incidents import Explained
+from advisor.diagnosis.incidents import ExplainedIncident
 from advisor.diagnosis.rating import Grounds, is_about_waits, rate
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 
-_MET_TITLE: Final = "Requests are served within the objective"
+_OBJECTIVE_MET_TITLE: Final = "Requests are served within the objective"
 _ALL_CLEAR: Final = Finding(
     code=FindingCode.HEALTHY,
     severity=Severity.INFO,
     confidence=Confidence.MEDIUM,
-    title=_MET_TITLE,
+    title=_OBJECTIVE_MET_TITLE,
     summary="Objects wait in the queue at times, but not for long enough to make requests late.",
     evidence=(),
 )
 
 
 def rate_episode(
-    diagnosis: Diagnosis, measure: Measure | None, incidents: Sequence[Explained], grounds: Grounds
+    diagnosis: Diagnosis, measure: Measure | None, incidents: Sequence[ExplainedIncident], grounds: Grounds
 ) -> Diagnosis:
-    """Return a diagnosis with its findings rated by the incident or the late requests of its time."""
-    window, findings = diagnosis.case.episode.window, diagnosis.findings
-    if own := [explained for explained in incidents if explained.diagnosis is diagnosis]:
-        cause = structs.replace(own[-1].finding, is_stated=False)
-        return _lead_with(cause, diagnosis, replace(grounds, incident=own[-1].incident))
-    # Such as the catch-up after an outage, whose waits end with that incident.
-    if shared := [known for known in grounds.incidents if window.overlap(known.since, known.last_late) > 0.0]:
-        return _rate_all(diagnosis, replace(grounds, incident=shared[-1]))
+    """Return the diagnosis of an episode with its findings rated by whether requests, such as new jobs, were late.
+
+    If the episode explains an incident, the incident's cause comes first and is critical. If requests were late in the
+    episode, and the observation misses the objective without any incident, the first finding is at least a warning.
+    If the objective shows no problem in this episode, findings about queue waits are lowered to information.
+
+    ``measure`` has the operator delay of the whole observation. If it is None or has too little data, it cannot show
+    that the waits were harmless, so no finding is lowered to information.
+    """
+    window = diagnosis.case.episode.window
+    explained_here = [explained for explained in incidents if explained.diagnosis is diagnosis]
+    if explained_here:
+        latest = explained_here[-1]
+        cause = structs.replace(latest.finding, is_stated=False)
+        return _lead_with(cause, diagnosis, replace(grounds, incident=latest.incident))
+
+    # An incident can reach into an episode that does not explain it, such as the catch-up after an outage. The waits of
+    # that episode then belong to the incident, and end with it.
+    overlapping = [incident for incident in grounds.incidents if window.overlap(incident.since, incident.last_late) > 0]
+    if overlapping:
+        return _rate_all(diagnosis, replace(grounds, incident=overlapping[-1]))
     if measure is None:
         return _rate_all(diagnosis, grounds)
-    late = [wait for wait in measure.late if window.overlap(wait.since, wait.until)]
-    if late and not (measure.delay.is_met or incidents):
-        return _warn_of_miss(diagnosis, replace(grounds, late=late))
+
+    late_waits = [wait for wait in measure.late if window.overlap(wait.since, wait.until)]
+    if late_waits and not measure.delay.is_met and not incidents:
+        return _warn_of_missed_objective(diagnosis, replace(grounds, late=late_waits))
     if not measure.has_enough_data:
         return _rate_all(diagnosis, grounds)
     if diagnosis.is_undecided and diagnosis.case.shows_delay:
-        return _rate_all(Diagnosis(diagnosis.case, (_ALL_CLEAR, *findings[1:])), grounds)
-    return _settle_waits(_rate_all(diagnosis, grounds), grounds)
+        # Keys wait for an unknown cause. Since the waits do no harm, the user need not be asked to find that cause.
+        all_clear = Diagnosis(diagnosis.case, (_ALL_CLEAR, *diagnosis.findings[1:]))
+        return _rate_all(all_clear, grounds)
+    return _lower_harmless_waits(_rate_all(diagnosis, grounds), grounds)
 
 
 def _rate_all(diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
     return replace(diagnosis, findings=tuple(rate(finding, grounds) for finding in diagnosis.findings))
 
 
-def _lead_with(first: Finding, diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
-    """Put what explains the delay first, and drop the findings that deny it."""
-    others = (found for found in diagnosis.findings if found.code is not first.code and _agrees_with_delay(found))
-    rated = rate(first, replace(grounds, explains_delay=True))
-    return replace(diagnosis, findings=(rated, *(rate(finding, grounds) for finding in others)))
+def _lead_with(cause: Finding, diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
+    """Return a rated diagnosis whose first finding is ``cause``, as the explanation of the late requests.
+
+    The other findings follow in their order, without those that say that all is well or that refuse advice.
+    """
+    rated_findings = [rate(cause, replace(grounds, explains_delay=True))]
+    for finding in diagnosis.findings:
+        if finding.code is not cause.code and _can_stand_beside_delay(finding):
+            rated_findings.append(rate(finding, grounds))
+    return replace(diagnosis, findings=tuple(rated_findings))
 
 
-def _agrees_with_delay(finding: Finding) -> bool:
+def _can_stand_beside_delay(finding: Finding) -> bool:
+    """Whether a finding may be shown when requests were late. An all-clear or a refusal of advice may not."""
     return get_role(finding) is not Role.ALL_CLEAR and not finding.refuses
 
 
-def _warn_of_miss(diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
-    """Rate an episode with late requests, which gets a warning even if no rule gives one."""
+def _warn_of_missed_objective(diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
+    """Rate an episode in which requests were late without an incident, and make sure that it leads with a warning.
+
+    If the rules gave only information, the first finding about queue waits is raised to a warning. If there is no such
+    finding, the warning says that the cause is not proven.
+    """
     if diagnosis.primary.severity is not Severity.INFO:
         return _rate_all(diagnosis, grounds)
-    possible = filter(_agrees_with_delay, diagnosis.findings)
-    first = next((finding for finding in possible if rule_for(finding.code).is_about_waits), None)
-    first = first or insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
-    return _lead_with(first, diagnosis, grounds)
+    for finding in diagnosis.findings:
+        if _can_stand_beside_delay(finding) and rule_for(finding.code).is_about_waits:
+            return _lead_with(finding, diagnosis, grounds)
+    open_cause = insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
+    return _lead_with(open_cause, diagnosis, grounds)
 
 
-def _settle_waits(diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
-    """Put waits that meet the objective after the findings that remain problems."""
-    findings, harmless = diagnosis.findings, replace(grounds, is_harmless=True)
-    if not (waits := list(filter(is_about_waits, findings))):
+def _lower_harmless_waits(diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
+    """Lower the warnings about queue waits to information, for an episode whose requests were served in time.
+
+    The lowered findings lose their instructions. They follow the findings that remain problems, and precede the other
+    information. If no problem remains, the first of them gets the title "Requests are served within the objective".
+    """
+    about_waits = [finding for finding in diagnosis.findings if is_about_waits(finding)]
+    if not about_waits:
         return diagnosis
-    settled = [structs.replace(rate(finding, harmless), next_steps=()) for finding in waits]
-    problems = [finding for finding in findings if finding not in waits and finding.severity is not Severity.INFO]
-    notes = [finding for finding in findings if finding.severity is Severity.INFO]
+    harmless_grounds = replace(grounds, is_harmless=True)
+    lowered = [structs.replace(rate(finding, harmless_grounds), next_steps=()) for finding in about_waits]
+
+    other_findings = [finding for finding in diagnosis.findings if finding not in about_waits]
+    problems = [finding for finding in other_findings if finding.severity is not Severity.INFO]
+    notes = [finding for finding in other_findings if finding.severity is Severity.INFO]
     if not problems:
-        settled[0] = structs.replace(settled[0], title=_MET_TITLE)
-    return replace(diagnosis, findings=(*problems, *settled, *notes))
+        lowered[0] = structs.replace(lowered[0], title=_OBJECTIVE_MET_TITLE)
+    return replace(diagnosis, findings=(*problems, *lowered, *notes))

@@ -1,49 +1,77 @@
-"""The cause of an incident, or of a part of its time."""
+"""Chooses the one cause of an incident, or of a part of its time.
 
-from collections.abc import Container, Iterable, Sequence
+An incident is a time in which too many requests, such as new jobs and scale-ups, waited too long for the operator.
+Several findings and several reasons usually hold during it. (A reason is a failure that Kubernetes or the operator
+states in words.) `explain_time` takes the first of these that applies:
+
+1. The operator seemed to be down or lost its lease, and its CPU limit starved it.
+2. The operator lost its lease, and no reason says more about that.
+3. A reason stopped the operator or its writes, or drove a loop that made most of its work (`incident_reasons`).
+4. The operator answered no scrapes, and nothing says why.
+5. A new operator process was idle for so long that most of the requests became late.
+6. The finding that fits what the requests waited for (`waits`). If no finding fits, the cause is left open.
+
+Suppose that requests are late from 10:00 to 10:10, and the figures show both busy workers and failing reconciles. If
+Events say that a webhook was unreachable from 09:59 to 10:08, that reason held in the middle of the incident, and is
+the cause. If the reason was over at 10:02, it is not the cause, and the figures decide.
+"""
+
+from collections.abc import Container, Sequence
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
-from advisor.delay.measure import CALM_SECONDS, LateWait, Measure
+from advisor.delay.measure import Measure
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes import find_slow_part
 from advisor.diagnosis.causes.cpu import SIGNS_OF_SLOWNESS, is_starved_of_cpu
-from advisor.diagnosis.causes.loops import LOOP_TITLE, find_delaying_loop, name_driver
+from advisor.diagnosis.causes.loops import LOOP_TITLE, add_loop_to_hot_key
 from advisor.diagnosis.engine import Diagnosis, diagnose, is_cause, rule_for
 from advisor.diagnosis.findings import cpu_limited, insufficient_data, not_leader, operator_fails, resync_load
 from advisor.diagnosis.holders import list_holders
+from advisor.diagnosis.incident_reasons import RECOVERY_SECONDS, choose_reason, give_quoted_to_platform
 from advisor.diagnosis.waits import CIRCUMSTANCES, WaitCause, covers_most, explain_wait
-from advisor.knowledge.logs import is_server_error
 from advisor.model.finding import Confidence, Finding, FindingCode
-from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
 from advisor.model.phase import IncidentPhase, PhaseKind
-from advisor.model.reason import Owner, Reason, ReasonKind, Statement, StatementSource
+from advisor.model.reason import Reason, ReasonKind
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
-from advisor.reasons.component import Stage
-from advisor.reasons.kinds import PAGES, get_owner
-from advisor.reasons.matching import find_fault
+from advisor.reasons.kinds import PAGES
 from advisor.reasons.ranking import rate_reason
 
-EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
-_OWN_EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.LEASE_LOST, ReasonKind.RBAC_DENIED)
-"""Reasons that say more than that the lease was lost."""
-RECOVERY_SECONDS: Final = 60.0
-"""After an exit, a new process takes the lease and lists all objects within this time, and its Pod becomes ready.
-It is also the longest pause before an informer repeats a list that was refused."""
+_EXPLAINS_LOST_LEASE: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.LEASE_LOST, ReasonKind.RBAC_DENIED)
+"""If the figures show that the operator lost its lease, a stated failure of one of these kinds is still preferred as
+the cause, because it says more than the figures do. A failure of any other kind yields to the lost lease."""
 
 
 @dataclass(frozen=True, slots=True)
-class Explained:
-    """An incident with its cause: the finding, the diagnosis of its time, and the reason if the cause is stated."""
+class ExplainedIncident:
+    """An incident together with its cause.
+
+    Attributes:
+        incident: The incident, with its phases.
+        finding: The finding of its cause, or ``insufficient-data`` if the cause is open.
+        diagnosis: The diagnosis of the episode that covers most of the time which that cause explains.
+        reason: The failure that Kubernetes or the operator stated, if that is the cause. None if the figures gave it.
+    """
 
     incident: Incident
     finding: Finding
     diagnosis: Diagnosis
     reason: Reason | None = None
+
+
+class _Explanation(NamedTuple):
+    """The cause that was chosen for a time, with the details that the phase of that time stores."""
+
+    finding: Finding
+    reason: Reason | None = None  # the stated failure, if that is the cause
+    meaning: str = ""  # what the stated failure or the lost lease means, in words
+    wait: WaitCause = WaitCause(None)  # where the workers' time went, if that belongs to this cause
+    is_starved: bool = False  # the operator gets so little CPU that it counts as down
+    is_silent: bool = False  # the operator answered no scrapes, so the other findings of the time are not listed
 
 
 def explain_incidents(
@@ -52,269 +80,313 @@ def explain_incidents(
     reasons: Sequence[Reason],
     measure: Measure | None = None,
     recorded: Container[float] = (),
-) -> tuple[list[Explained], list[Reason]]:
-    """Return the incidents with their causes, and the reasons, of which a cause becomes the platform's.
+) -> tuple[list[ExplainedIncident], list[Reason]]:
+    """Return each incident with its cause, and the stated failures with updated owners.
 
-    One without phases gets a single one, from the episode that has most of its time. ``recorded`` has the begins of
-    those that only a service's record may end.
+    An incident that already has phases or a cause keeps them. Any other incident gets a single phase, whose cause comes
+    from the diagnosis of the episode that covers most of its time. A stated failure that most late requests of an
+    incident had becomes the platform's problem, even if it would otherwise be a team's.
+
+    An ongoing incident is ended here if nothing waits and the operator has become idle. ``recorded`` has the start
+    times of the incidents that a service follows. Those are never ended here, since only the service may end them.
     """
-    explained, reasons = list[Explained](), list(reasons)
-    for incident in incidents:
-        reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
-        closed = incident if incident.since in recorded else _close_if_idle(incident, diagnoses)
-        if closed.phases or closed.cause is not None:
-            explained.append(_recall(closed.with_phases(closed.list_phases()), diagnoses, reasons))
+    explained = []
+    updated_reasons = list(reasons)
+    for given in incidents:
+        updated_reasons = give_quoted_to_platform(updated_reasons, given)
+        incident = given if given.since in recorded else _end_if_idle(given, diagnoses)
+        is_already_judged = bool(incident.phases) or incident.cause is not None
+        if is_already_judged:
+            with_phases = incident.with_phases(incident.list_phases())
+            explained.append(_look_up_cause(with_phases, diagnoses, updated_reasons))
             continue
-        diagnosis = _choose_diagnosis(closed.window, diagnoses)
-        start = diagnosis.case.episode.window.start
-        before = next((other.case for other in reversed(diagnoses) if other.case.episode.window.end <= start), None)
-        phase, finding, reason = explain_time(closed, diagnosis, before, reasons, measure)
-        explained.append(Explained(closed.with_phases((phase,)), finding, diagnosis, reason))
-    return explained, reasons
+        diagnosis = _choose_diagnosis(incident.window, diagnoses)
+        case_before = _find_case_before(diagnosis, diagnoses)
+        phase, finding, reason = explain_time(incident, diagnosis, case_before, updated_reasons, measure)
+        explained.append(ExplainedIncident(incident.with_phases((phase,)), finding, diagnosis, reason))
+    return explained, updated_reasons
 
 
-def _recall(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]) -> Explained:
-    """Return an incident with what this observation has of its leading phase."""
+def _end_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incident:
+    """Return an ongoing incident as ended at its last late request, if the operator has clearly been idle since.
+
+    Usually an incident is over only when no request has been late for 80 s. That wait is unnecessary if no late request
+    still waits, and the data ends with a later episode in which the operator runs and is quiet. In any other case, the
+    incident is returned unchanged.
+    """
+    if incident.until is not None or incident.waiting_count:
+        return incident
+    last_episode = diagnoses[-1].case.episode
+    is_idle = last_episode.kind is EpisodeKind.QUIET and not last_episode.is_outage
+    is_in_earlier_episode = _choose_diagnosis(incident.window, diagnoses) is not diagnoses[-1]
+    has_later_data = last_episode.window.end > incident.last_late
+    if is_idle and is_in_earlier_episode and has_later_data:
+        return msgspec.structs.replace(incident, until=incident.last_late)
+    return incident
+
+
+def _choose_diagnosis(window: Window, diagnoses: Sequence[Diagnosis]) -> Diagnosis:
+    """Return the diagnosis of the episode that overlaps most with ``window``.
+
+    If several overlap equally, or none overlaps at all, it is the episode whose end is closest to the window's end.
+    """
+
+    def measure_fit(diagnosis: Diagnosis) -> tuple[float, float]:
+        episode_window = diagnosis.case.episode.window
+        return episode_window.overlap(window.start, window.end), -abs(episode_window.end - window.end)
+
+    return max(diagnoses, key=measure_fit)
+
+
+def _find_case_before(diagnosis: Diagnosis, diagnoses: Sequence[Diagnosis]) -> Case | None:
+    """Return the figures of the episode just before that of ``diagnosis``; None if it is the first episode."""
+    start = diagnosis.case.episode.window.start
+    for other in reversed(diagnoses):
+        if other.case.episode.window.end <= start:
+            return other.case
+    return None
+
+
+def _look_up_cause(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]) -> ExplainedIncident:
+    """Return an incident that already has its phases, with the finding and the stated failure for its known cause.
+
+    The cause is that of the present phase, or of the costliest phase if the incident is over. It is not judged again.
+    If the data still has the stated failure behind it, the finding is made from that failure. Otherwise it is the
+    finding that the phase has stored, or else the episode's finding with the same code. Without any of these, the
+    finding says that the cause is not proven.
+    """
     phase = incident.leading_phase
     diagnosis = _choose_diagnosis(Window(phase.since, phase.until), diagnoses)
     reason = _find_reason(phase, reasons)
-    finding = phase.finding or next((found for found in diagnosis.findings if found.code is phase.cause), None)
+    finding = phase.finding or _get_finding(diagnosis.findings, phase.cause)
     if reason is not None:
         finding = make_stated_finding(reason, finding)
     elif finding is not None:
         finding = msgspec.structs.replace(finding, is_stated=False)
     else:
         finding = insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
-    return Explained(incident, finding, diagnosis, reason)
+    return ExplainedIncident(incident, finding, diagnosis, reason)
+
+
+def _get_finding(findings: Sequence[Finding], code: FindingCode | None) -> Finding | None:
+    return next((finding for finding in findings if finding.code is code), None)
 
 
 def _find_reason(phase: IncidentPhase, reasons: Sequence[Reason]) -> Reason | None:
-    """Return the reason that a phase was explained by, if this observation still has it.
+    """Return the stated failure by which a phase was explained earlier, or None if ``reasons`` no longer has it.
 
-    A reason quotes its first object, which may be another one by now. So if no reason has the phase's quote, the only
-    reason of the phase's kind is taken. A reason whose objects just await their retry explains only a back-off.
+    The failure must be of the phase's kind, and should have the message that the phase quotes. But a failure has the
+    message of its first object, which may be a different object by now. So if no message matches and exactly one
+    failure is of the right kind, that failure is returned.
     """
-    alike = [
-        reason
-        for reason in reasons
-        if reason.kind is phase.reason_kind
-        and get_finding_code(reason) is phase.cause
-        and (reason.retry_by is None or phase.kind is PhaseKind.BACK_OFF)
-    ]
-    quoted = [reason for reason in alike if reason.message == phase.quote]
-    if quoted:
-        return quoted[0]
-    return alike[0] if len(alike) == 1 else None
+    same_kind = [reason for reason in reasons if _can_explain_phase(reason, phase)]
+    for reason in same_kind:
+        if reason.message == phase.quote:
+            return reason
+    return same_kind[0] if len(same_kind) == 1 else None
+
+
+def _can_explain_phase(reason: Reason, phase: IncidentPhase) -> bool:
+    """Whether a stated failure is of the kind that a phase has as its cause.
+
+    If the failure's cause is gone and its objects only await their retry, it can explain only a phase of back-off.
+    """
+    if reason.kind is not phase.reason_kind or get_finding_code(reason) is not phase.cause:
+        return False
+    return reason.retry_by is None or phase.kind is PhaseKind.BACK_OFF
 
 
 def diagnose_with_reasons(case: Case, reasons: Sequence[Reason]) -> Diagnosis:
-    """Return the diagnosis of a case, in which a hot key has the loop that drives it."""
+    """Return the diagnosis of an episode, like `diagnose`, but with a better explanation of a hot object.
+
+    If one object keeps the operator busy, and one of ``reasons`` shows that the operator repeats a step on that object,
+    the finding ``hot-key`` gets the summary and the fix of that reason. All other findings are unchanged.
+    """
     diagnosis = diagnose(case)
-    return replace(diagnosis, findings=tuple(name_driver(finding, reasons) for finding in diagnosis.findings))
-
-
-def drop_operator_waits(reasons: Iterable[Reason], late: Sequence[LateWait]) -> list[Reason]:
-    """Drop the reasons that only say "not ready" of objects which were measured to wait for the operator."""
-
-    def is_operator_wait(reason: Reason) -> bool:
-        if reason.kind is not ReasonKind.CLUSTER_NOT_READY or not reason.is_vague:
-            return False
-        recent = (wait for wait in late if format_instant(wait.until + CALM_SECONDS) >= reason.last_seen)
-        return {wait.request.subject for wait in recent if wait.request}.issuperset(reason.objects)
-
-    return [reason for reason in reasons if not is_operator_wait(reason)]
-
-
-def end_operator_failures(reasons: Sequence[Reason], incidents: Iterable[Incident], last: Case) -> list[Reason]:
-    """End the operator's failures with an incident after which it has worked; its Pod and log go on showing them."""
-    reasons = list(reasons)
-    for incident in (incident for incident in incidents if incident.until is not None):
-        for place, reason in enumerate(reasons):
-            if _covers(reason, incident) and _has_recovered(reason, incident, last):
-                last_seen = format_instant(incident.last_late)
-                reasons[place] = msgspec.structs.replace(reason, is_ongoing=False, last_seen=last_seen)
-    return sorted(reasons, key=lambda reason: not reason.is_ongoing)
-
-
-def _give_to_platform(reason: Reason) -> Reason:
-    """Return a reason that has stopped the requests of an incident; even a policy's refusal is then the platform's."""
-    if reason.is_vague and is_server_error(reason.message):
-        summary = f"{reason.summary.removesuffix(reason.meaning)}the API server fails the operator's writes"
-        fix = "Check the health and load of the API server, of etcd, and of any proxy in front of them."
-        command = PAGES[ReasonKind.API_UNREACHABLE].commands[0]
-        reason = msgspec.structs.replace(reason, summary=summary, fix=fix, next_step=command, is_recognised=True)
-    if reason.kind is ReasonKind.ADMISSION_DENIED:
-        fix = "The check stops all new work, not one wrong object: undo its last change, or exempt Ray's Pods from it."
-        reason = msgspec.structs.replace(reason, fix=fix)
-    return msgspec.structs.replace(reason, owner=Owner.PLATFORM)
-
-
-def _has_recovered(reason: Reason, incident: Incident, last: Case) -> bool:
-    """Whether the operator's present process began in an incident that is over, or it has had its rights since."""
-    if reason.kind is ReasonKind.RBAC_DENIED and reason.is_operator:
-        retried_by = min(incident.last_late, last.episode.window.end - RECOVERY_SECONDS)
-        return reason.last_seen <= format_instant(retried_by)
-    started_at = get_process_start(last)
-    return reason.kind in EXITS and started_at is not None and incident.since <= started_at <= incident.last_late
-
-
-def _is_earlier_exit(reason: Reason, incident: Incident, case: Case) -> bool:
-    """Whether a reason is an exit from which the operator had recovered when an incident began."""
-    if reason.kind not in EXITS or (started_at := get_process_start(case)) is None:
-        return False
-    recovered_at = started_at + RECOVERY_SECONDS
-    return reason.last_seen <= format_instant(recovered_at) and recovered_at < incident.since
-
-
-def get_process_start(case: Case) -> float | None:
-    """Return the Unix time at which the last process of an episode started, if that is known."""
-    uptime_seconds = case.signals.process.uptime_seconds.value
-    return None if uptime_seconds is None else case.episode.window.end - uptime_seconds
-
-
-def _close_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incident:
-    """End an incident without a calm time if no request waits, and the operator has been idle since."""
-    last = diagnoses[-1].case.episode
-    is_idle = last.kind is EpisodeKind.QUIET and not last.is_outage
-    is_later = (
-        _choose_diagnosis(incident.window, diagnoses) is not diagnoses[-1] and last.window.end > incident.last_late
-    )
-    if incident.until is None and not incident.waiting_count and is_idle and is_later:
-        return msgspec.structs.replace(incident, until=incident.last_late)
-    return incident
+    findings = tuple(add_loop_to_hot_key(finding, reasons) for finding in diagnosis.findings)
+    return replace(diagnosis, findings=findings)
 
 
 def explain_time(
     incident: Incident, diagnosis: Diagnosis, before: Case | None, reasons: Sequence[Reason], measure: Measure | None
 ) -> tuple[IncidentPhase, Finding, Reason | None]:
-    """Find the one cause of an incident's time: a stated failure, a downtime, a restart, or what its wait shows."""
-    case, window = diagnosis.case, incident.window
-    causes = sorted(filter(_can_delay_requests, diagnosis.findings), key=lambda found: found.code in CIRCUMSTANCES)
-    wait, downtimes = explain_wait(incident, diagnosis, before, causes), () if measure is None else measure.downtimes
-    is_down = case.episode.is_outage or covers_most(downtimes, window)
-    reasons = [_give_to_platform(reason) if _is_quoted(reason, incident) else reason for reason in reasons]
-    reason = _choose_reason(incident, case, reasons, wait, is_down=is_down)
-    words = "" if reason is None else reason.meaning
-    has_lost_lease = _has_lost_lease(incident, case, causes, is_down=is_down)
-    may_be_slow = reason is None or reason.kind in SIGNS_OF_SLOWNESS
-    is_starved = (is_down or has_lost_lease) and may_be_slow and is_starved_of_cpu(case)
-    if is_starved:
-        finding, reason, words, wait = cpu_limited.describe_starvation(case), None, "", WaitCause(None)
-    elif has_lost_lease and (reason is None or reason.kind not in _OWN_EXITS):
-        finding, reason, words, wait = not_leader.describe_loss(case), None, not_leader.LOST_LEASE, WaitCause(None)
-    elif reason is not None:
-        code, wait = get_finding_code(reason), WaitCause(None, worker_time=wait.worker_time if reason.loops else None)
-        finding = make_stated_finding(reason, next((found for found in causes if found.code is code), None))
-    elif is_down and not case.episode.is_outage:
-        down_seconds = sum(window.overlap(down.start, down.end) for down in downtimes)
-        finding, causes, wait = operator_fails.describe_silence(case, down_seconds), [], WaitCause(None)
-    elif measure is not None and not is_down and (idle := measure.find_delaying_start(incident)):
-        finding = resync_load.describe_idle_start(case, idle.seconds)
-        wait = WaitCause(finding, finding.summary)
+    """Choose the one cause of an incident, or of a part of it.
+
+    An operator that is starved of CPU or has lost its lease comes first. Then follow a stated failure that stopped the
+    operator or its writes, an operator that is down for no stated reason, a slow start, and last the finding that fits
+    what the requests waited for.
+
+    Args:
+        incident: The incident, or a copy that is narrowed to a part of its time.
+        diagnosis: The diagnosis of that time.
+        before: The figures of the time before, to tell whether the API server has become slower; None if no earlier
+            time was observed.
+        reasons: The failures that Kubernetes or the operator has stated.
+        measure: The operator delay and the operator's downtimes; None if they are unknown.
+
+    Returns:
+        A phase that covers the time, the finding of its cause, and the stated failure if that is the cause, or else
+        None. If nothing explains the time, the finding is ``insufficient-data``, and the phase's cause is None.
+    """
+    possible_causes = [finding for finding in diagnosis.findings if _can_delay_requests(finding)]
+    possible_causes.sort(key=lambda finding: finding.code in CIRCUMSTANCES)  # mere circumstances last
+    wait = explain_wait(incident, diagnosis, before, possible_causes)
+    explanation = _choose_explanation(incident, diagnosis, possible_causes, wait, reasons, measure)
+    phase = _make_phase(incident.window, explanation, diagnosis, possible_causes, measure)
+    return phase, explanation.finding, explanation.reason
+
+
+def _can_delay_requests(finding: Finding) -> bool:
+    """Whether a finding is a problem that can make jobs wait for the operator.
+
+    RayClusters that wait for something else, such as nodes or images, are a problem too, but not that of an incident.
+    """
+    return is_cause(finding) and not rule_for(finding.code).lists_unready_clusters
+
+
+def _choose_explanation(
+    incident: Incident,
+    diagnosis: Diagnosis,
+    possible_causes: Sequence[Finding],
+    wait: WaitCause,
+    reasons: Sequence[Reason],
+    measure: Measure | None,
+) -> _Explanation:
+    """Return the first explanation that applies, in the order that the docstring of this module lists.
+
+    ``wait`` is the cause that the figures alone suggest. It is the result if the operator ran normally, and no stated
+    failure held it up. If ``wait`` has no finding either, the result says that the cause is not proven.
+    """
+    case = diagnosis.case
+    downtimes = () if measure is None else measure.downtimes
+    is_down = case.episode.is_outage or covers_most(downtimes, incident.window)
+    has_lost_lease = _has_lost_lease(incident, case, possible_causes, is_down=is_down)
+    reason = choose_reason(incident, case, give_quoted_to_platform(reasons, incident), wait.finding, is_down=is_down)
+
+    has_stopped_working = is_down or has_lost_lease
+    can_be_due_to_cpu = reason is None or reason.kind in SIGNS_OF_SLOWNESS
+    if has_stopped_working and can_be_due_to_cpu and is_starved_of_cpu(case):
+        return _Explanation(cpu_limited.describe_starvation(case), is_starved=True)
+
+    has_reason_for_lost_lease = reason is not None and reason.kind in _EXPLAINS_LOST_LEASE
+    if has_lost_lease and not has_reason_for_lost_lease:
+        return _Explanation(not_leader.describe_loss(case), meaning=not_leader.LOST_LEASE)
+
+    if reason is not None:
+        finding = make_stated_finding(reason, _get_finding(possible_causes, get_finding_code(reason)))
+        # A loop delays other objects by keeping the workers busy. Other failures have nothing to do with their time.
+        worker_time = wait.worker_time if reason.loops else None
+        return _Explanation(finding, reason, reason.meaning, WaitCause(None, worker_time=worker_time))
+
+    # If the whole episode is an outage, its diagnosis already has the finding for that, and so does `wait`.
+    if is_down and not case.episode.is_outage:
+        down_seconds = sum(incident.window.overlap(downtime.start, downtime.end) for downtime in downtimes)
+        return _Explanation(operator_fails.describe_silence(case, down_seconds), is_silent=True)
+
+    if measure is not None and not is_down:
+        idle_start = measure.find_delaying_start(incident)
+        if idle_start is not None:
+            finding = resync_load.describe_idle_start(case, idle_start.seconds)
+            return _Explanation(finding, wait=WaitCause(finding, finding.summary))
+
+    finding = wait.finding or insufficient_data.leave_open(case, diagnosis.supported, diagnosis.open_causes)
+    return _Explanation(finding, wait=wait)
+
+
+def _has_lost_lease(incident: Incident, case: Case, possible_causes: Sequence[Finding], *, is_down: bool) -> bool:
+    """Whether the requests of an incident waited because the operator lost its leader lease, or could not get it.
+
+    That is so if the finding ``not-leader`` is among the possible causes. It is also so if the lease was lost at a
+    fitting time while the operator was down, or while its writes failed for most of the incident. The failed writes are
+    then not the cause: without the lease, the operator would do nothing even if they succeeded.
+    """
+    if any(finding.code is FindingCode.NOT_LEADER for finding in possible_causes):
+        return True
+    if is_down:
+        # The loss may come shortly before the downtime. It may also come late in it, because an overloaded operator
+        # stops answering its scrapes before it loses the lease and exits.
+        earliest = incident.since - RECOVERY_SECONDS
+        latest = incident.last_late
+    elif covers_most(case.signals.failing_writes, incident.window):
+        # If the lease was lost only in the second half of the time, the failing writes explain most of the waiting.
+        earliest = incident.since
+        latest = (incident.since + incident.last_late) / 2.0
     else:
-        finding = wait.finding or insufficient_data.leave_open(case, diagnosis.supported, diagnosis.open_causes)
-    is_open = finding.code is FindingCode.INSUFFICIENT_DATA
-    slow_part = find_slow_part(case) if finding.code is FindingCode.API_SERVER_SLOW else None
-    phase = IncidentPhase(
+        return False
+    return any(loss.start <= latest and loss.end >= earliest for loss in case.signals.lost_leases)
+
+
+def _make_phase(
+    window: Window,
+    explanation: _Explanation,
+    diagnosis: Diagnosis,
+    possible_causes: Sequence[Finding],
+    measure: Measure | None,
+) -> IncidentPhase:
+    """Return the phase of an incident for ``window``, with the chosen cause and the codes of the other findings."""
+    finding = explanation.finding
+    reason = explanation.reason
+    wait = explanation.wait
+    is_cause_open = finding.code is FindingCode.INSUFFICIENT_DATA
+    slow_part = find_slow_part(diagnosis.case) if finding.code is FindingCode.API_SERVER_SLOW else None
+    listed_findings = () if explanation.is_silent else possible_causes
+    other_codes = [other.code for other in listed_findings if other.code is not finding.code]
+    return IncidentPhase(
         since=window.start,
         until=window.end,
-        kind=PhaseKind.DOWN if is_starved else _find_kind(finding, reason, wait),
+        kind=_find_phase_kind(explanation),
         waiting_seconds=0.0 if measure is None else round(measure.sum_waiting(window), 3),
-        cause=None if is_open else finding.code,
-        reason=words,
+        cause=None if is_cause_open else finding.code,
+        reason=explanation.meaning,
         reason_kind=None if reason is None else reason.kind,
         quote="" if reason is None else reason.message,
-        finding=None if is_open else finding,
-        findings=tuple(dict.fromkeys(other.code for other in causes if other.code is not finding.code)),
-        holders=() if reason is not None else list_holders(diagnosis, finding, wait.worker_time),
+        finding=None if is_cause_open else finding,
+        findings=tuple(dict.fromkeys(other_codes)),
+        holders=list_holders(diagnosis, finding, wait.worker_time) if reason is None else (),
         slow_part="" if slow_part is None else slow_part.subject,
         account=wait.account,
         worker_time=wait.worker_time,
     )
-    return phase, finding, reason
 
 
-def _choose_reason(
-    incident: Incident, case: Case, reasons: Sequence[Reason], wait: WaitCause, *, is_down: bool
-) -> Reason | None:
-    """Return the statement that explains a time. While the operator is down, no failed write holds anything up."""
-    reasons = [reason for reason in reasons if not _is_earlier_exit(reason, incident, case)]
-    if is_down:
-        since, until = format_instant(incident.since - RECOVERY_SECONDS), format_instant(incident.last_late)
-        own = (reason for reason in reasons if reason.is_operator and reason.first_seen <= until)
-        return next((reason for reason in own if reason.is_ongoing or reason.last_seen >= since), None)
-    reason = next((reason for reason in reasons if _stops_requests(reason, incident)), None)
-    return reason or find_delaying_loop(incident, wait.finding, reasons, case.thresholds.hot_key_share)
+def _find_phase_kind(explanation: _Explanation) -> PhaseKind:
+    """Return what the requests of a phase wait for: an operator that is down, failing writes, a retry, or the queue.
 
-
-def _has_lost_lease(incident: Incident, case: Case, causes: Sequence[Finding], *, is_down: bool) -> bool:
-    """Whether a time follows from the loss of the lease. The writes that failed beside it matter only afterwards."""
-    if any(found.code is FindingCode.NOT_LEADER for found in causes):
-        return True
-    if not (is_down or covers_most(case.signals.failing_writes, incident.window)):
-        return False
-    # An operator that is short of time stops answering its scrapes before it exits.
-    latest = incident.last_late if is_down else (incident.since + incident.last_late) / 2.0
-    earliest = incident.since - RECOVERY_SECONDS if is_down else incident.since
-    return any(lost.start <= latest and lost.end >= earliest for lost in case.signals.lost_leases)
-
-
-def _find_kind(finding: Finding, reason: Reason | None, wait: WaitCause) -> PhaseKind:
-    if finding.code in (FindingCode.OPERATOR_FAILS, FindingCode.NOT_LEADER) or (reason and reason.is_operator):
+    A stated failure of objects means failing writes while its cause lasts, and back-off once only the retry is awaited.
+    A loop is the exception: it makes other objects wait in the queue.
+    """
+    reason = explanation.reason
+    is_down_by_finding = explanation.finding.code in (FindingCode.OPERATOR_FAILS, FindingCode.NOT_LEADER)
+    is_down_by_reason = reason is not None and reason.is_operator
+    if explanation.is_starved or is_down_by_finding or is_down_by_reason:
         return PhaseKind.DOWN
     if reason is not None and not reason.loops:
         return PhaseKind.BACK_OFF if reason.retry_by else PhaseKind.FAILING_WRITES
-    return PhaseKind.FAILING_WRITES if wait.is_for_failing_writes else PhaseKind.QUEUE
-
-
-def _choose_diagnosis(window: Window, diagnoses: Sequence[Diagnosis]) -> Diagnosis:
-    """Return the diagnosis of the episode that has most of a time."""
-
-    def count_shared_seconds(diagnosis: Diagnosis) -> tuple[float, float]:
-        own = diagnosis.case.episode.window
-        return own.overlap(window.start, window.end), -abs(own.end - window.end)
-
-    return max(diagnoses, key=count_shared_seconds)
-
-
-def _can_delay_requests(finding: Finding) -> bool:
-    return is_cause(finding) and not rule_for(finding.code).lists_unready_clusters
-
-
-def _stops_requests(reason: Reason, incident: Incident) -> bool:
-    """Whether a reason stopped the operator, or its writes, in most of an incident's time."""
-    stops_writes = PAGES[reason.kind].stage is Stage.REQUEST and get_owner(reason) is Owner.PLATFORM
-    return (reason.is_operator or stops_writes or _is_quoted(reason, incident)) and _covers(reason, incident)
-
-
-def _is_quoted(reason: Reason, incident: Incident) -> bool:
-    """Whether a reason is the error that most late requests of an incident had."""
-    if not incident.quote or not _covers(reason, incident):
-        return False
-    own, quoted = (
-        find_fault(Statement(source=StatementSource.LOG, message=text)) for text in (reason.message, incident.quote)
-    )
-    if own is None or quoted is None:
-        return incident.quote in reason.message
-    return own.blame is quoted.blame and (own.policies == quoted.policies or bool(own.policies & quoted.policies))
-
-
-def _covers(reason: Reason, incident: Incident) -> bool:
-    middle = format_instant((incident.since + incident.last_late) / 2.0)
-    return reason.first_seen <= middle and (reason.is_ongoing or reason.last_seen >= middle)
+    return PhaseKind.FAILING_WRITES if explanation.wait.is_for_failing_writes else PhaseKind.QUEUE
 
 
 def get_finding_code(reason: Reason) -> FindingCode:
-    """Return the finding under which a reason is reported."""
+    """Return the code of the finding under which a report lists a stated failure.
+
+    A failure that makes the operator repeat a step in a loop is ``hot-key``. A failure of the operator itself is
+    ``operator-fails``, except that a kill for lack of memory is ``memory-limited``. Any other failure has the finding
+    of its kind, such as ``error-retries`` for an exceeded quota.
+    """
     if reason.loops:
         return FindingCode.HOT_KEY
     if not reason.is_operator:
         return PAGES[reason.kind].finding
-    return FindingCode.MEMORY_LIMITED if reason.kind is ReasonKind.OPERATOR_OOM_KILLED else FindingCode.OPERATOR_FAILS
+    if reason.kind is ReasonKind.OPERATOR_OOM_KILLED:
+        return FindingCode.MEMORY_LIMITED
+    return FindingCode.OPERATOR_FAILS
 
 
 def make_stated_finding(reason: Reason, computed: Finding | None) -> Finding:
-    """Return the finding of a reason; it replaces the one that the figures gave."""
+    """Return the finding for a failure that Kubernetes or the operator has stated, with its summary and its fix.
+
+    ``computed`` is the finding with the same code that the figures gave, if there is one; the result replaces it. The
+    result takes over its lost time. It also takes over its evidence, unless ``computed`` is already over.
+    """
     code = get_finding_code(reason)
     return Finding(
         code=code,

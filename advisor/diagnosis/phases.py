@@ -1,7 +1,16 @@
-"""Joins the judged parts of an incident into its phases.
+"""Joins the parts of an incident into phases, each of which has one cause and one set of settings.
 
-A stop of the operator or of its writes begins a phase immediately, and so does a rollout. Any other change has to last.
-So a crash loop or an intermittent failure is one phase, and the noise of a minute is none.
+An incident is a time in which too many jobs wait too long for the operator. Its cause can change while it lasts. So
+`advisor.analysis.phase_finding` cuts the incident into parts, and finds the cause of each part from that part's data
+alone. This module decides which of those parts begin a new phase, and which only continue the present phase.
+
+A rollout begins a phase immediately. So does a stop, in which the operator is down or its writes fail. A new cause of
+a queue has to last for 90 s, so that the noise of a minute does not become a phase. A stop that returns within five
+minutes continues its earlier phase, so that a crash loop is one phase and not twenty.
+
+Suppose that the workers are too few from 0 s to 300 s. A part from 300 s to 360 s blames the API server, but it is too
+short, and only extends the first phase. A later analysis judges the time from 300 s to 390 s, and blames the API server
+again. Now a second phase begins, at 300 s. If the operator is killed at 400 s, a third phase begins immediately.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -16,109 +25,208 @@ from advisor.model.reason import ReasonKind
 from advisor.reasons.holds import BACKOFF_SECONDS
 
 LASTING_SECONDS: Final = 90.0
-"""A queue's cause is judged on this much data: longer than the catch-up after a restart, and short enough to be
-known within two minutes."""
+"""A new cause of a queue begins a new phase of an incident only if at least this much data shows it. That is longer
+than the catch-up after a restart, and short enough for a new cause to be known within two minutes."""
 BACKLOG_CAUSES: Final = (FindingCode.WORKERS_SATURATED, FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
-"""These say no more than that there is a backlog, which any other cause leaves behind."""
+"""The findings that say little more than that many objects are queued. Any other cause, such as a slow API server, also
+leaves such a backlog behind, so that other cause is the better explanation when both are found."""
 _MAX_PHASES: Final = 30
+"""An incident keeps at most this many phases, so that its record stays small even if it lasts for days."""
 
 
 class JudgedPart(NamedTuple):
-    """A time that was judged by itself."""
+    """A stretch of an incident whose cause was found from the data of that stretch alone.
+
+    Attributes:
+        phase: The times and the cause of the part, as if it were a phase of its own.
+        has_lasted: Whether the part has enough data, usually 90 s, to show that the cause of a queue has changed.
+        shown: The codes of all findings of the part, including those that are only information.
+        suspect_parts: The admission webhooks and priority levels of the API server that may be slow in this time. An
+            empty set means that all were measured to be quick. None means that they were not measured.
+    """
 
     phase: IncidentPhase
-    has_lasted: bool = True  # it is long enough to show a queue's cause
-    shown: frozenset[FindingCode] = frozenset()  # all its findings, whatever their severity
-    suspect_parts: frozenset[str] | None = None  # of the API server, those that it does not clear; None means all
+    has_lasted: bool = True
+    shown: frozenset[FindingCode] = frozenset()
+    suspect_parts: frozenset[str] | None = None
 
     def loses_slow_part(self, known: IncidentPhase) -> bool:
-        """Whether it omits the webhook or priority level that a phase names, without any figure that clears it."""
+        """Whether this part would wrongly drop the slow webhook or priority level that the phase ``known`` names.
+
+        That is so if this part names none, although no measurement shows that the named one has become quick. The
+        caller then keeps the phase's explanation. False if the phase names none, or if this part names one itself.
+        """
         if not known.slow_part or self.phase.slow_part:
             return False
         return self.suspect_parts is None or known.slow_part in self.suspect_parts
 
 
 def add_up(parts: Iterable[JudgedPart], lasting_seconds: float) -> Iterator[JudgedPart]:
-    """Yield the parts; short ones of a queue last together, unless their causes differ or a rollout divides them."""
-    since, before = 0.0, None
+    """Yield each part of an incident, and let short consecutive parts with the same cause of a queue count together.
+
+    Suppose that ``lasting_seconds`` is 90, and two parts from 300 s to 330 s and from 330 s to 390 s both blame the API
+    server. Neither is long enough to begin a phase. The first is yielded unchanged, and the second is yielded as a part
+    from 300 s to 390 s that has lasted. The same happens if the first part has no cause. Parts do not count together
+    if their causes differ, or if a rollout lies between them.
+    """
+    cause_since = 0.0
+    previous: IncidentPhase | None = None
     for part in parts:
-        found = part.phase
-        goes_on = before is not None and before.kind is found.kind and before.cause in (None, found.cause)
-        since, before = since if goes_on and not found.is_rollout else found.since, found
-        is_short = found.kind is PhaseKind.QUEUE and not part.has_lasted and since < found.since
-        if is_short and found.cause is not None and found.until - since >= lasting_seconds:
-            yield part._replace(phase=replace(found, since=since), has_lasted=True)
+        current = part.phase
+        if current.is_rollout or not _can_have_same_cause(previous, current):
+            cause_since = current.since
+        previous = current
+
+        is_short_queue = current.kind is PhaseKind.QUEUE and not part.has_lasted
+        has_begun_earlier = current.cause is not None and cause_since < current.since
+        has_lasted_in_total = current.until - cause_since >= lasting_seconds
+        if is_short_queue and has_begun_earlier and has_lasted_in_total:
+            yield part._replace(phase=replace(current, since=cause_since), has_lasted=True)
         else:
             yield part
 
 
-def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> list[IncidentPhase]:
-    """Return some phases after the parts that follow, of which the first may lie in the last phase.
+def _can_have_same_cause(previous: IncidentPhase | None, current: IncidentPhase) -> bool:
+    """Whether there is a previous part of the same kind, whose cause is that of the current part or is unknown."""
+    if previous is None or previous.kind is not current.kind:
+        return False
+    return previous.cause is None or previous.cause is current.cause
 
-    Only that phase can change; the others are past.
+
+def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> list[IncidentPhase]:
+    """Return the phases of an incident after newly judged parts have been added to them, in order of time.
+
+    ``phases`` are the phases so far, of which there must be at least one. The first part may overlap the last phase.
+    Each part does one of four things: it continues the last phase, corrects the cause of that phase, resumes a stop
+    that the last phase has only interrupted, or begins a new phase. The causes of earlier phases are not judged again.
     """
     joined = list(phases)
-    reported = {(phase.since, phase.cause) for phase in phases if phase.cause is not None}
+    reported_causes = {(phase.since, phase.cause) for phase in phases if phase.cause is not None}
     for part in parts:
-        present, found = joined[-1], part.phase
-        was_reported = (present.since, present.cause) in reported
-        if not _begins_phase(present, part):
-            joined[-1] = _continue(present, part)
-        elif found.since <= present.since or (_is_lead_in(present, found) and not was_reported):
-            joined[-1] = replace(found, since=present.since, is_rollout=present.is_rollout or found.is_rollout)
-        elif len(joined) > 1 and _is_pause(joined[-2], present, found):
-            joined[-2:] = [_continue(joined[-2], part)]
+        present = joined[-1]
+        new = part.phase
+        if not _can_begin_phase(present, part):
+            joined[-1] = _continue_phase(present, part)
+            continue
+
+        # A short queue just before the new cause may only be the time that this cause took to show. It is absorbed,
+        # unless an earlier analysis has already reported it with a cause of its own.
+        was_reported = (present.since, present.cause) in reported_causes
+        is_unreported_lead_in = _is_lead_in(present, new) and not was_reported
+        is_same_time_judged_again = new.since <= present.since
+        if is_same_time_judged_again or is_unreported_lead_in:
+            joined[-1] = replace(new, since=present.since, is_rollout=present.is_rollout or new.is_rollout)
+        elif len(joined) > 1 and _is_pause(joined[-2], present, new):
+            joined.pop()
+            joined[-1] = _continue_phase(joined[-1], part)
         else:
-            joined[-1:] = [replace(present, until=found.since), found]
+            joined[-1] = replace(present, until=new.since)
+            joined.append(new)
     return joined
 
 
-def _begins_phase(present: IncidentPhase, part: JudgedPart) -> bool:
-    found = part.phase
-    if found.is_rollout:
+def _can_begin_phase(present: IncidentPhase, part: JudgedPart) -> bool:
+    """Whether a part of an incident differs enough from the present phase to begin a new phase.
+
+    A rollout always does. A stop, in which the operator is down or its writes fail, does so however short it is, unless
+    it continues the same stop. A part in which objects merely queue has to last, usually for 90 s.
+    """
+    new = part.phase
+    if new.is_rollout:
         return True
-    if found.kind is not PhaseKind.QUEUE:
-        # What first is only a silence later gets its reason, and a crash loop has several.
-        return found.kind is not present.kind or (found.kind is not PhaseKind.DOWN and not present.has_cause_of(found))
+    if new.kind is not PhaseKind.QUEUE:
+        return _is_other_stop(present, new)
+    if not part.has_lasted:
+        return False
     if present.kind is not PhaseKind.QUEUE:
-        # Keys in back-off are in no queue, so idle workers do not show that failures are over.
-        is_over = present.kind is PhaseKind.DOWN or found.cause not in (None, present.cause)
-        return is_over and part.has_lasted and found.since > present.since
-    return part.has_lasted and _has_other_cause(present, part)
+        return _has_stop_ended(present, new)
+    return _has_other_cause(present, part)
+
+
+def _is_other_stop(present: IncidentPhase, stop: IncidentPhase) -> bool:
+    """Whether a stop of the operator or of its writes is something new, and does not just continue the present phase.
+
+    Writes that fail for another cause than before are new. But a downtime always continues a downtime, whatever its
+    cause: at first a downtime is only a silence and gets its reason later, and one crash loop can show several reasons.
+    """
+    if stop.kind is not present.kind:
+        return True
+    return stop.kind is not PhaseKind.DOWN and not present.has_cause_of(stop)
+
+
+def _has_stop_ended(stop: IncidentPhase, queue: IncidentPhase) -> bool:
+    """Whether a part in which objects merely queue shows that a stop of the operator or of its writes is over.
+
+    Any such part ends a downtime. To end failing writes or their back-off, the part needs a different cause of its own.
+    Objects that await a retry are in no queue, so idle workers do not show that the failures are over.
+
+    The part must also begin later than the stop. Otherwise it is the time of the stop itself, judged again after the
+    evidence for the stop has left the data.
+    """
+    if queue.since <= stop.since:
+        return False
+    if stop.kind is PhaseKind.DOWN:
+        return True
+    return queue.cause is not None and queue.cause is not stop.cause
 
 
 def _has_other_cause(present: IncidentPhase, part: JudgedPart) -> bool:
-    """Whether something has changed. Two findings that both hold all the time may lead in turn by chance."""
-    old, new = present.cause, part.phase.cause
-    if old is None or new is None or old is new:
+    """Whether the cause of a queue has really changed between the present phase and a later part.
+
+    Two findings can both hold all the time, and take turns at ranking first by chance. So a different first finding is
+    not enough. If the old cause is no longer found at all, the cause has changed. If the old cause is still found, the
+    new cause has to be more specific than a mere backlog. It must also either replace a mere backlog, or not have been
+    among the findings of the present phase. False if either cause is unknown.
+    """
+    old_cause = present.cause
+    new_cause = part.phase.cause
+    if old_cause is None or new_cause is None or old_cause is new_cause:
         return False
-    if old not in part.shown:
+    if old_cause not in part.shown:
         return True
-    return new not in BACKLOG_CAUSES and (old in BACKLOG_CAUSES or new not in present.findings)
+    if new_cause in BACKLOG_CAUSES:
+        return False
+    return old_cause in BACKLOG_CAUSES or new_cause not in present.findings
 
 
-def _continue(present: IncidentPhase, part: JudgedPart) -> IncidentPhase:
-    """Return a phase up to the end of a part. It takes the newer evidence for its cause, unless that says less."""
-    found = part.phase
+def _continue_phase(present: IncidentPhase, part: JudgedPart) -> IncidentPhase:
+    """Return the present phase, extended to the end of a part that continues it.
+
+    The phase takes over the part's newer cause and evidence, unless they say less than its own. It keeps the action
+    that was last advised in it as long as its cause stays the same.
+    """
+    new = part.phase
     if not _has_better_evidence(present, part):
-        return replace(present, until=found.until)
-    step = (present.next_step, present.command) if present.cause is found.cause else ("", "")
-    return replace(found, since=present.since, is_rollout=present.is_rollout, next_step=step[0], command=step[1])
+        return replace(present, until=new.until)
+    continued = replace(new, since=present.since, is_rollout=present.is_rollout)
+    if present.cause is new.cause:
+        return replace(continued, next_step=present.next_step, command=present.command)
+    return replace(continued, next_step="", command="")
 
 
 def _has_better_evidence(present: IncidentPhase, part: JudgedPart) -> bool:
-    """Whether a part that continues a phase explains that phase at least as well as the phase does itself."""
-    found = part.phase
-    if found.kind is not present.kind or found.cause is None:
+    """Whether a part that continues a phase explains that phase at least as well as the phase does itself.
+
+    The part must be of the same kind, and have a cause. In a downtime, the more specific cause wins. In any other
+    phase, the part must not name a different cause, and must not lose a detail that the phase has: a failure that was
+    stated in words, or the name of a slow webhook or priority level.
+    """
+    new = part.phase
+    if new.kind is not present.kind or new.cause is None:
         return False
     if present.kind is PhaseKind.DOWN:
-        return _rank_downtime(found) >= _rank_downtime(present)
-    has_lost_detail = (present.is_stated and not found.is_stated) or part.loses_slow_part(present)
-    return present.cause in (None, found.cause) and not has_lost_detail
+        return _rank_downtime(new) >= _rank_downtime(present)
+    has_lost_statement = present.is_stated and not new.is_stated
+    if has_lost_statement or part.loses_slow_part(present):
+        return False
+    return present.cause is None or present.cause is new.cause
 
 
 def _rank_downtime(phase: IncidentPhase) -> int:
     """Return how much a phase says about why the operator is down; a higher number says more.
+
+    A stated failure that is a cause in itself, such as a kill for lack of memory, gets 3. The CPU limit gets 2. A lost
+    lease, an unreachable API server or a crash gets 1, since each may follow from another cause. A mere silence gets 0.
 
     An operator that is starved of CPU first falls silent, then loses its lease and exits. Each of these is true of some
     part of that time, but only the CPU limit tells the reader what to change.
@@ -131,26 +239,42 @@ def _rank_downtime(phase: IncidentPhase) -> int:
     return 1 if phase.is_stated else 0
 
 
-def _is_lead_in(present: IncidentPhase, found: IncidentPhase) -> bool:
-    """Whether a phase is so short a queue that it may only have been the time until the next phase showed."""
-    return present.kind is PhaseKind.QUEUE and found.since - present.since < LASTING_SECONDS
+def _is_lead_in(present: IncidentPhase, new: IncidentPhase) -> bool:
+    """Whether the present phase is a queue that began less than 90 s before the new phase.
+
+    Such a queue may have had the cause of the new phase already, which only took some time to show in the data.
+    """
+    return present.kind is PhaseKind.QUEUE and new.since - present.since < LASTING_SECONDS
 
 
-def _is_pause(before: IncidentPhase, present: IncidentPhase, found: IncidentPhase) -> bool:
-    """Whether a stop has only paused, as between the exits of a crash loop."""
-    is_same_stop = found.kind is before.kind is not PhaseKind.QUEUE and before.has_cause_of(found)
-    is_short = found.since - present.since < BACKOFF_SECONDS
-    is_calm = present.kind in (PhaseKind.QUEUE, PhaseKind.BACK_OFF)
-    return is_same_stop and is_short and is_calm and not (present.is_rollout or found.is_rollout)
+def _is_pause(earlier: IncidentPhase, present: IncidentPhase, new: IncidentPhase) -> bool:
+    """Whether the present phase is only a pause between two stops with the same cause, as between two crashes.
+
+    A stop is a time in which the operator is down or its writes fail. The pause must be a queue or a wait for retries,
+    and shorter than 300 s, which is the kubelet's longest back-off. Neither the pause nor the new stop may begin with a
+    rollout.
+    """
+    if present.is_rollout or new.is_rollout:
+        return False
+    is_same_stop = earlier.kind is not PhaseKind.QUEUE and new.kind is earlier.kind and earlier.has_cause_of(new)
+    is_short = new.since - present.since < BACKOFF_SECONDS
+    is_operator_working = present.kind in (PhaseKind.QUEUE, PhaseKind.BACK_OFF)
+    return is_same_stop and is_short and is_operator_working
 
 
 def limit_phases(phases: Sequence[IncidentPhase]) -> tuple[IncidentPhase, ...]:
-    """Keep an incident of days small: the past phases with the least waiting go into the one before them."""
+    """Return at most 30 phases, so that the record of an incident stays small even if it lasts for days.
+
+    While there are more, the phase in which jobs waited least is merged into the phase before it, which takes over its
+    time and its waiting. The first and the last phase are never removed.
+    """
     kept = list(phases)
     while len(kept) > _MAX_PHASES:
-        index = min(range(1, len(kept) - 1), key=lambda place: kept[place].waiting_seconds)
-        before, dropped = kept[index - 1], kept.pop(index)
-        kept[index - 1] = replace(
-            before, until=dropped.until, waiting_seconds=before.waiting_seconds + dropped.waiting_seconds
+        inner_indexes = range(1, len(kept) - 1)
+        dropped_index = min(inner_indexes, key=lambda index: kept[index].waiting_seconds)
+        dropped = kept.pop(dropped_index)
+        previous = kept[dropped_index - 1]
+        kept[dropped_index - 1] = replace(
+            previous, until=dropped.until, waiting_seconds=previous.waiting_seconds + dropped.waiting_seconds
         )
     return tuple(kept)

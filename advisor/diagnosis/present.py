@@ -1,4 +1,21 @@
-"""What holds at the end of the data: an ongoing incident leads, then stated reasons and lasting findings."""
+"""Puts the findings of a whole observation in the order of a report: what holds now comes before what is over.
+
+The observation is divided into episodes, which are stretches of time with one kind of load. Each episode has its own
+diagnosis, and three of the diagnoses matter here:
+
+- The verdict is the diagnosis of the main episode, whose figures the report shows. That is usually the episode in
+  which most time was lost, and it may be long over.
+- The last episode says which problems exist at the end of the data.
+- The tail, which is the last 20 minutes or so of the last episode, says which of those problems still show.
+
+An ongoing incident, in which too many jobs wait too long, leads the report. Without one, the ongoing reasons lead:
+failures that Kubernetes or the operator states in words. Then follow the findings that still hold, and last the
+findings that are over.
+
+Suppose that 200 RayJobs filled the workers from 10:00 to 10:10, and a quota has refused the Pods of one RayCluster
+since 10:40. At 11:00, the verdict is the episode of 10:00. But the report leads with the quota, as ongoing since 10:40,
+and then lists ``workers-saturated`` as over since 10:10.
+"""
 
 import math
 from collections.abc import Container, Iterable, Sequence
@@ -19,11 +36,10 @@ from advisor.diagnosis.engine import (
     verdict_index,
 )
 from advisor.diagnosis.episode_findings import rate_episode
+from advisor.diagnosis.incident_reasons import drop_operator_waits, end_operator_failures
 from advisor.diagnosis.incidents import (
-    Explained,
+    ExplainedIncident,
     diagnose_with_reasons,
-    drop_operator_waits,
-    end_operator_failures,
     explain_incidents,
     get_finding_code,
     make_stated_finding,
@@ -42,10 +58,20 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Present:
-    """The findings of a report in order, and whether the first one still holds.
+    """What a report says about the end of the data: its findings in order, and whether the first finding still holds.
 
-    ``basis`` is the diagnosis of the first finding, and ``reason`` its reason if it is stated. ``overrules`` means that
-    the figures of the verdict's episode must give no advice: what holds now matters more, and no setting helps it.
+    Attributes:
+        findings: The findings of the report. Those that still hold come first.
+        state: Since when the first finding has held, and whether it is over. None if the input has no times.
+        basis: The diagnosis of the episode on which the first finding rests.
+        reason: The failure that Kubernetes or the operator has stated, if the first finding reports such a failure.
+        overrules: Whether the report must advise no change of settings, whatever the figures of its main episode
+            suggest. That is so if a failure matters more than the load, and no setting helps against that failure.
+        is_all_clear: Whether the input is a log or pasted text that shows nothing wrong. The report then asks for no
+            further figures.
+        incidents: The incidents, each with its cause.
+        reasons: All stated failures, in the order of the report.
+        by_episode: The findings of each episode, rated by whether jobs were late in it.
     """
 
     findings: tuple[Finding, ...]
@@ -53,10 +79,10 @@ class Present:
     basis: Diagnosis
     reason: Reason | None = None
     overrules: bool = False
-    is_all_clear: bool = False  # a paste states no failure, so no figure is asked for
+    is_all_clear: bool = False
     incidents: tuple[Incident, ...] = ()
-    reasons: tuple[Reason, ...] = ()  # all of them, in the order of a report
-    by_episode: tuple[tuple[Finding, ...], ...] = ()  # the findings of each episode, as the objective rates them
+    reasons: tuple[Reason, ...] = ()
+    by_episode: tuple[tuple[Finding, ...], ...] = ()
 
 
 def diagnose_observation(
@@ -70,126 +96,143 @@ def diagnose_observation(
     incidents: Sequence[Incident] = (),
     recorded: Container[float] = (),
 ) -> tuple[list[Diagnosis], Diagnosis, Present]:
-    """Return the diagnosis of each episode, the verdict's, and what holds at the end, which ``tail`` shows.
+    """Diagnose each episode of an observation, give each incident its cause, and decide what the report leads with.
 
-    The objective decides the severities of what holds. The diagnoses keep their own, since other settings can also
-    shorten waits that meet it. ``recorded`` has the begins of the incidents that a service follows.
+    Args:
+        cases: The figures of each episode, in order of time. There must be at least one.
+        tail: The figures of the last minutes; None if the last episode is short enough to stand for them.
+        reasons: The failures that Kubernetes or the operator has stated.
+        all_clear: For a log or pasted text, the title to use if it shows nothing wrong. Otherwise "".
+        remedy: The instruction to give with that title, if the usual instructions do not fit.
+        measure: The operator delay; None if the input has no course over time.
+        incidents: The times in which too many jobs waited too long, in order of time.
+        recorded: The start times of those incidents that a service follows, and that only the service may end.
+
+    Returns:
+        The diagnosis of each episode, the diagnosis of the main episode, and what holds at the end of the data. Only
+        the findings in the third are rated by whether jobs were late. The diagnoses keep the severities of their rules,
+        because other settings can also shorten waits that meet the objective.
     """
     reasons = drop_operator_waits(reasons, () if measure is None else measure.late)
     diagnoses = [diagnose_with_reasons(case, reasons) for case in cases]
-    explained, reasons = explain_incidents(incidents, diagnoses, reasons, measure, recorded)
-    # The measure also has the incidents before a rollout, with which the cases may begin.
-    measured = () if measure is None else measure.find_incidents()
-    reasons = end_operator_failures(reasons, (*(known.incident for known in explained), *measured), cases[-1])
-    grounds = Grounds(
-        delay=None if measure is None else measure.delay,
-        incidents=[known.incident for known in explained],
-        reasons=reasons,
-        last_episode_start=cases[-1].episode.window.start,
-        end=math.inf if measure is None else measure.now,
+    explained_incidents, reasons = explain_incidents(incidents, diagnoses, reasons, measure, recorded)
+    grounds = _make_grounds(cases[-1], explained_incidents, reasons, measure)
+
+    rate_diagnosis = partial(rate_episode, measure=measure, incidents=explained_incidents, grounds=grounds)
+    rated_diagnoses = [rate_diagnosis(diagnosis) for diagnosis in diagnoses]
+    main_index = _choose_main_episode(diagnoses, explained_incidents)
+    if measure is not None and not measure.delay.is_met:
+        main_index = _prefer_episode_with_warning(main_index, rated_diagnoses)
+    verdict = rated_diagnoses[main_index]
+
+    has_nothing_to_report = (
+        not grounds.reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates
     )
-    rate_diagnosis = partial(rate_episode, measure=measure, incidents=explained, grounds=grounds)
-    rated = list(map(rate_diagnosis, diagnoses))
-    index = _choose_verdict(diagnoses, explained)
-    if measure is not None and not measure.delay.is_met and rated[index].primary.severity is Severity.INFO:
-        warned = (place for place, other in enumerate(rated) if other.primary.severity is not Severity.INFO)
-        index = next(warned, index)
-    verdict, last = rated[index], rated[-1]
-    if all_clear and not reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates:
+    has_ongoing_incident = bool(explained_incidents) and explained_incidents[-1].incident.until is None
+    if all_clear and has_nothing_to_report:
         finding = _make_all_clear(all_clear, remedy, verdict.case)
         present = Present((rate(finding, grounds),), None, verdict, is_all_clear=True)
-    elif explained and explained[-1].incident.until is None:
-        present = _lead_with_incident(explained[-1], rate_diagnosis(explained[-1].diagnosis), grounds)
+    elif has_ongoing_incident:
+        ongoing = explained_incidents[-1]
+        present = _lead_with_incident(ongoing, rate_diagnosis(ongoing.diagnosis), grounds)
     else:
-        present = judge_present(verdict, last, last if tail is None else rate_diagnosis(diagnose(tail)), grounds)
-        if any(known.diagnosis is diagnoses[index] and known.reason and known.reason.loops for known in explained):
-            present = replace(present, overrules=True)  # more workers would only make the next loop faster
-    return (
-        diagnoses,
-        diagnoses[index],
-        replace(
-            present,
-            findings=drop_settled_checks(present.findings),
-            basis=next(diagnosis for diagnosis in diagnoses if diagnosis.case is present.basis.case),
-            incidents=tuple(grounds.incidents),
-            reasons=tuple(sorted(reasons, key=lambda reason: reason is not present.reason)),
-            by_episode=tuple(diagnosis.findings for diagnosis in rated),
-        ),
+        last = rated_diagnoses[-1]
+        rated_tail = last if tail is None else rate_diagnosis(diagnose(tail))
+        present = judge_present(verdict, last, rated_tail, grounds)
+        if _has_incident_of_loop(diagnoses[main_index], explained_incidents):
+            # The figures call for more workers, but the work was a loop. They would only speed up the next loop.
+            present = replace(present, overrules=True)
+
+    unrated_basis = next(diagnosis for diagnosis in diagnoses if diagnosis.case is present.basis.case)
+    leading_reason_first = sorted(grounds.reasons, key=lambda reason: reason is not present.reason)
+    completed = replace(
+        present,
+        findings=drop_settled_checks(present.findings),
+        basis=unrated_basis,
+        incidents=tuple(grounds.incidents),
+        reasons=tuple(leading_reason_first),
+        by_episode=tuple(diagnosis.findings for diagnosis in rated_diagnoses),
+    )
+    return diagnoses, diagnoses[main_index], completed
+
+
+def _make_grounds(
+    last_case: Case,
+    explained_incidents: Sequence[ExplainedIncident],
+    reasons: Sequence[Reason],
+    measure: "Measure | None",
+) -> Grounds:
+    """Collect what is known about the whole observation, by which its findings are rated.
+
+    Failures of the operator from which it has recovered are marked as over.
+    """
+    incidents = [explained.incident for explained in explained_incidents]
+    # The episodes may begin only at the last rollout. The measure also has the incidents before that rollout, and a
+    # failure of the operator may have ended with one of those.
+    measured_incidents = () if measure is None else measure.find_incidents()
+    return Grounds(
+        delay=None if measure is None else measure.delay,
+        incidents=incidents,
+        reasons=end_operator_failures(reasons, (*incidents, *measured_incidents), last_case),
+        last_episode_start=last_case.episode.window.start,
+        end=math.inf if measure is None else measure.now,
     )
 
 
-def _choose_verdict(diagnoses: Sequence[Diagnosis], incidents: Sequence[Explained]) -> int:
-    """Return the index of the episode that figures and advice are about: the costliest incident, if there is any.
+def _choose_main_episode(diagnoses: Sequence[Diagnosis], incidents: Sequence[ExplainedIncident]) -> int:
+    """Return the index of the episode that the report's figures and advice are about.
 
-    While one lasts, only those with its cause count. It may have just begun, and then shows less than an earlier one.
+    Of the episodes that explain an incident, it is the episode in which most time was lost. Without any incident,
+    `verdict_index` decides.
+
+    While an incident lasts, only incidents with the same cause count. The ongoing incident may have just begun, so an
+    earlier incident with that cause can show more. An incident with another cause would lead to the wrong advice.
     """
     if not incidents:
         return verdict_index(diagnoses)
-    last = incidents[-1].incident
-    relevant = [known for known in incidents if last.until is not None or known.incident.cause is last.cause]
-    costliest = max(relevant, key=lambda known: known.diagnosis.case.lost_seconds).diagnosis
-    return next(index for index, diagnosis in enumerate(diagnoses) if diagnosis is costliest)
+    latest = incidents[-1].incident
+    if latest.until is None:
+        incidents = [explained for explained in incidents if explained.incident.cause is latest.cause]
+    costliest = max(incidents, key=lambda explained: explained.diagnosis.case.lost_seconds)
+    return next(index for index, diagnosis in enumerate(diagnoses) if diagnosis is costliest.diagnosis)
 
 
-def _lead_with_incident(ongoing: Explained, rated: Diagnosis, grounds: Grounds) -> Present:
-    """Put the cause of the ongoing incident first, then the other reasons that last, then its other findings."""
-    grounds = replace(grounds, incident=ongoing.incident)
-    cause = rate(ongoing.finding, replace(grounds, explains_delay=True))
-    lasting = [reason for reason in grounds.reasons if reason.is_ongoing and not (reason.is_vague or reason.is_usual)]
-    stated = [finding for finding in _state_reasons(lasting, rated.findings, grounds) if finding.code is not cause.code]
-    codes = {finding.code for finding in (cause, *stated)}
-    others = [finding for finding in rated.findings if finding.code not in codes]
-    state = State(is_ongoing=True, since=format_instant(ongoing.incident.since), until=None)
-    findings = (cause, *stated, *others)
-    return Present(findings, state, rated, ongoing.reason, overrules=ongoing.reason is not None)
+def _prefer_episode_with_warning(chosen_index: int, rated_diagnoses: Sequence[Diagnosis]) -> int:
+    """Return the index of the first episode with a warning or worse, if the chosen episode has only information.
 
-
-def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds: Grounds) -> Present:
-    """Put what lasts to the end before what is over.
-
-    Args:
-        verdict: the episode that lost most time.
-        last: the last episode.
-        tail: the last minutes of that, which show whether its findings still hold.
-        grounds: those of the whole observation, with the reasons in the order of a report.
+    This is for an observation that misses the objective, whose report must not look as if all was well. If the chosen
+    episode has a warning itself, or no episode has one, ``chosen_index`` is returned.
     """
-    reasons = grounds.reasons
-    if verdict.case.scrapes is None:
-        return _judge_without_times(verdict, grounds)
-    lasting = _find_lasting(verdict, last, tail)
-    ongoing = [reason for reason in reasons if reason.is_ongoing and not reason.is_usual]
-    if any(is_cause(finding) for finding in lasting):
-        ongoing = [reason for reason in ongoing if not (reason.is_vague or reason.kind.may_follow_from_load)]
-    findings = _join(verdict, lasting, grounds)
-    if ongoing:
-        return _add_reasons(verdict, last, findings, ongoing, grounds)
-    first = findings[0]
-    basis = last if any(first is finding for finding in lasting) else verdict
-    window = (last if first.until is None and is_cause(first) else basis).case.episode.window
-    began = first.incident_since or first.since or window.start
-    is_problem = is_cause(first) or first.incident_since is not None
-    starts = [format_instant(began if is_problem else verdict.case.whole.window.start)]
-    rule = rule_for(first.code)
-    if first.until is None:
-        starts += [reason.first_seen for reason in reasons if reason.is_ongoing and reason.kind is rule.dated_by]
-    state = State(
-        is_ongoing=first.until is None,
-        since=min(starts),
-        until=None if first.until is None else format_instant(first.until),
-    )
-    stuck = last.case.signals.demand.stuck_clusters.or_else(0.0)
-    is_stuck = first.until is None and rule.is_about_stuck_objects
-    overrules = is_stuck and stuck >= max(1.0, verdict.case.waiting_peak)
-    return Present(findings, state, basis, overrules=overrules)
+    if rated_diagnoses[chosen_index].primary.severity is not Severity.INFO:
+        return chosen_index
+    for index, diagnosis in enumerate(rated_diagnoses):
+        if diagnosis.primary.severity is not Severity.INFO:
+            return index
+    return chosen_index
+
+
+def _has_incident_of_loop(diagnosis: Diagnosis, incidents: Iterable[ExplainedIncident]) -> bool:
+    """Whether an episode explains an incident whose cause is a loop, in which the operator repeats a step in vain."""
+    reasons = (explained.reason for explained in incidents if explained.diagnosis is diagnosis)
+    return any(reason is not None and reason.loops for reason in reasons)
 
 
 def _make_all_clear(title: str, remedy: str, case: Case) -> Finding:
-    """Return the finding for a log or a paste that has no reason, and no figure that points to a cause."""
-    steps = (
-        "if a Ray object is stuck, give `kubectl describe` of it and of its Pods",
-        "if the operator is slow, run `kubectl kuberay-advisor analyze` while users wait",
-    )
-    for_other_operator = "if the operator is slow, give its metrics meanwhile: `kuberay-advisor analyze --scrape URL`"
+    """Return the finding for a log or pasted text that states no failure, and has no figure that points to a cause.
+
+    Such input cannot prove that the operator is healthy. So the finding is ``insufficient-data``, as information, and
+    says what to collect next. If ``remedy`` is given, it is the only instruction.
+    """
+    instructions: tuple[str, ...]
+    if remedy:
+        instructions = (remedy,)
+    elif case.signals.profile.is_kuberay:
+        instructions = (
+            "if a Ray object is stuck, give `kubectl describe` of it and of its Pods",
+            "if the operator is slow, run `kubectl kuberay-advisor analyze` while users wait",
+        )
+    else:
+        instructions = ("if the operator is slow, give its metrics meanwhile: `kuberay-advisor analyze --scrape URL`",)
     return Finding(
         code=FindingCode.INSUFFICIENT_DATA,
         severity=Severity.INFO,
@@ -197,101 +240,276 @@ def _make_all_clear(title: str, remedy: str, case: Case) -> Finding:
         title=title,
         summary="The input is too little to say whether the operator is fast enough.",
         evidence=(),
-        next_steps=(remedy,) if remedy else steps if case.signals.profile.is_kuberay else (for_other_operator,),
+        next_steps=instructions,
         refuses=True,
     )
 
 
+def _lead_with_incident(ongoing: ExplainedIncident, rated_diagnosis: Diagnosis, grounds: Grounds) -> Present:
+    """Return the findings of a report during an incident.
+
+    The incident's cause comes first. Then follow the other stated failures that still last, except vague ones and usual
+    waits for a node, and then the other findings of the incident's episode. If the cause is a stated failure, the
+    report advises no change of settings.
+    """
+    grounds = replace(grounds, incident=ongoing.incident)
+    cause = rate(ongoing.finding, replace(grounds, explains_delay=True))
+
+    specific_reasons = [reason for reason in _list_ongoing_problems(grounds.reasons) if not reason.is_vague]
+    stated_findings = _make_stated_findings(specific_reasons, rated_diagnosis.findings, grounds)
+    findings = [cause]
+    findings += [finding for finding in stated_findings if finding.code is not cause.code]
+    listed_codes = {finding.code for finding in findings}
+    findings += [finding for finding in rated_diagnosis.findings if finding.code not in listed_codes]
+
+    state = State(is_ongoing=True, since=format_instant(ongoing.incident.since), until=None)
+    return Present(tuple(findings), state, rated_diagnosis, ongoing.reason, overrules=ongoing.reason is not None)
+
+
+def _list_ongoing_problems(reasons: Iterable[Reason]) -> list[Reason]:
+    """Return the stated failures that still last, without waits for a node that are no longer than usual."""
+    return [reason for reason in reasons if reason.is_ongoing and not reason.is_usual]
+
+
+def _drop_weak_reasons(reasons: Iterable[Reason]) -> list[Reason]:
+    """Return the stated failures without those that must not displace a cause which the figures show.
+
+    A failure is dropped if it is vague, as "the RayCluster is not ready" is, or if a slow operator can itself cause it.
+    """
+    return [reason for reason in reasons if not (reason.is_vague or reason.kind.may_follow_from_load)]
+
+
+def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds: Grounds) -> Present:
+    """Return the findings of a report without an ongoing incident, with what still holds before what is over.
+
+    Stated failures that still last usually come first. Then follow the causes that the end of the data still shows, and
+    then the other findings of the main episode, whose causes are marked as over.
+
+    Args:
+        verdict: The diagnosis of the main episode, which is usually the episode that lost most time.
+        last: The diagnosis of the last episode.
+        tail: The diagnosis of the last minutes, which shows whether the findings of the last episode still hold.
+        grounds: What is known about the whole observation, with its stated failures in the order of a report.
+    """
+    if verdict.case.scrapes is None:
+        return _judge_without_times(verdict, grounds)
+    lasting_causes = _find_lasting_causes(verdict, last, tail)
+    findings = _put_lasting_first(verdict, lasting_causes, grounds)
+    ongoing_reasons = _list_ongoing_problems(grounds.reasons)
+    if any(is_cause(finding) for finding in lasting_causes):
+        ongoing_reasons = _drop_weak_reasons(ongoing_reasons)
+    if ongoing_reasons:
+        return _add_reasons(verdict, last, findings, ongoing_reasons, grounds)
+
+    first_finding = findings[0]
+    is_from_last_episode = any(first_finding is finding for finding in lasting_causes)
+    basis = last if is_from_last_episode else verdict
+    # A cause that still holds is dated by the last episode, even if its figures are those of the main episode.
+    dating_episode = last if _is_unended_cause(first_finding) else basis
+    state = _make_state(first_finding, dating_episode.case, verdict.case, grounds.reasons)
+
+    # If at least as many RayClusters are stuck now as keys queued for a worker in the main episode, the stuck
+    # RayClusters matter more than the operator's settings.
+    is_still_stuck = first_finding.until is None and rule_for(first_finding.code).is_about_stuck_objects
+    stuck_count = last.case.signals.demand.stuck_clusters.or_else(0.0)
+    overrules = is_still_stuck and stuck_count >= max(1.0, verdict.case.waiting_peak)
+    return Present(findings, state, basis, overrules=overrules)
+
+
+def _make_state(finding: Finding, finding_case: Case, main_case: Case, reasons: Iterable[Reason]) -> State:
+    """Return since when a report's first finding has held, and when it ended if it is over.
+
+    A problem began with its incident, or else at the time that the finding gives, or else with the episode of
+    ``finding_case``. A finding that is no problem, such as ``healthy``, holds since the start of the observation. An
+    ongoing stated failure can move the start back, if the finding's rule names its kind in ``dated_by``.
+    """
+    is_problem = is_cause(finding) or finding.incident_since is not None
+    if is_problem:
+        since = format_instant(finding.incident_since or finding.since or finding_case.episode.window.start)
+    else:
+        since = format_instant(main_case.whole.window.start)
+    if finding.until is not None:
+        return State(is_ongoing=False, since=since, until=format_instant(finding.until))
+
+    dating_kind = rule_for(finding.code).dated_by
+    for reason in reasons:
+        if reason.is_ongoing and reason.kind is dating_kind:
+            since = min(since, reason.first_seen)
+    return State(is_ongoing=True, since=since, until=None)
+
+
 def _judge_without_times(verdict: Diagnosis, grounds: Grounds) -> Present:
-    """Let pasted reasons lead; vague ones and those that are over only if the figures show no cause."""
+    """Return the findings of a report for input without a course over time, such as pasted text or a facts file.
+
+    Stated failures that still last come first. But if the figures show a cause or a delay, a failure is passed over if
+    it is vague, or if a slow operator can itself cause it. A failure that is over comes first only if the figures show
+    neither a cause nor a delay.
+    """
     reasons = grounds.reasons
-    has_cause = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
-    ongoing = [reason for reason in reasons if reason.is_ongoing and not (has_cause and reason.is_vague)]
-    ongoing = [reason for reason in ongoing if not (has_cause and reason.kind.may_follow_from_load)]
-    if ongoing:
-        # Both follow from the same lines, and one loss does not show that the operator keeps losing the lease.
-        is_lost = any(reason.kind is ReasonKind.LEASE_LOST for reason in ongoing)
-        findings = [found for found in verdict.findings if not (is_lost and found.code is FindingCode.NOT_LEADER)]
-        return _add_reasons(verdict, verdict, findings, ongoing, grounds)
-    if has_cause or not reasons:
-        return Present(verdict.findings, _date_finding(verdict.primary), verdict)
-    state = State(is_ongoing=False, since=reasons[0].first_seen, until=reasons[0].last_seen)
-    return replace(_add_reasons(verdict, verdict, verdict.findings, reasons[:1], grounds), state=state)
+    has_problem_in_figures = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
+    ongoing_reasons = [reason for reason in reasons if reason.is_ongoing]
+    if has_problem_in_figures:
+        ongoing_reasons = _drop_weak_reasons(ongoing_reasons)
+
+    if ongoing_reasons:
+        findings = list(verdict.findings)
+        if any(reason.kind is ReasonKind.LEASE_LOST for reason in ongoing_reasons):
+            # The finding `not-leader` comes from the same log lines as the stated loss of the lease. It would repeat
+            # that failure, and claim that the operator keeps losing the lease, which one loss does not show.
+            findings = [finding for finding in findings if finding.code is not FindingCode.NOT_LEADER]
+        return _add_reasons(verdict, verdict, findings, ongoing_reasons, grounds)
+    if has_problem_in_figures or not reasons:
+        return Present(verdict.findings, _make_state_from_log(verdict.primary), verdict)
+
+    past_reason = reasons[0]
+    present = _add_reasons(verdict, verdict, verdict.findings, [past_reason], grounds)
+    return replace(present, state=State(is_ongoing=False, since=past_reason.first_seen, until=past_reason.last_seen))
 
 
-def _date_finding(finding: Finding) -> State | None:
-    """Return the state by a finding's own times, which it has if a log shows them."""
+def _make_state_from_log(finding: Finding) -> State | None:
+    """Return since when a finding has held and whether it is over, by the times that a log gave the finding.
+
+    Return None if the finding has no start time, as with a facts file.
+    """
     if finding.since is None:
         return None
     until = None if finding.until is None else format_instant(finding.until)
     return State(is_ongoing=until is None, since=format_instant(finding.since), until=until)
 
 
-def _find_lasting(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -> list[Finding]:
-    """Return the causes of the last episode that its end still shows."""
-    codes = {finding.code for finding in (last if tail.refuses else tail).findings if is_cause(finding)}
-    stuck = last.case.signals.demand.stuck_clusters
-    if stuck.value == 0.0:
+def _find_lasting_causes(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -> list[Finding]:
+    """Return the problems of the last episode that still hold at the end of the data.
+
+    A problem holds if it has not ended with an incident, and the last minutes (``tail``) still show it. If those
+    minutes have too little data or leave the cause open, the whole last episode stands for them.
+    """
+    latest = last if tail.refuses else tail
+    codes = {finding.code for finding in latest.findings if is_cause(finding)}
+
+    # A finding that lists unready RayClusters is over once no RayCluster is stuck.
+    stuck_clusters = last.case.signals.demand.stuck_clusters
+    if stuck_clusters.value == 0.0:
         codes = {code for code in codes if not rule_for(code).lists_unready_clusters}
-    if last.case.episode.window.seconds < MIN_USUAL_START_SECONDS and not stuck.at_least(1.0):
-        # The first seconds after a load show its last starts, not a new cause.
+
+    # If the data ends less than a minute after a load, the last episode shows only how the last RayClusters of that
+    # load start. That is no new problem, so only causes that the main episode has too can last.
+    is_last_episode_short = last.case.episode.window.seconds < MIN_USUAL_START_SECONDS
+    if is_last_episode_short and not stuck_clusters.at_least(1.0):
         codes &= {finding.code for finding in verdict.findings}
-    return [finding for finding in last.findings if _may_last(finding) and finding.code in codes]
+    return [finding for finding in last.findings if _is_unended_cause(finding) and finding.code in codes]
 
 
-def _may_last(finding: Finding) -> bool:
-    """Whether a finding is a cause that has not ended with its incident."""
+def _is_unended_cause(finding: Finding) -> bool:
+    """Whether a finding names a problem, and has not been given an end, such as the end of its incident."""
     return is_cause(finding) and finding.until is None
 
 
-def _join(verdict: Diagnosis, lasting: Sequence[Finding], grounds: Grounds) -> tuple[Finding, ...]:
-    """Return the lasting causes, then the verdict's other findings; its causes among those are over."""
-    own = {finding.code: finding for finding in verdict.findings if _may_last(finding)}
-    by_code = {finding.code: finding for finding in lasting}
-    # With the verdict's figures, which the advice follows from; but the clusters that wait now are not those of then.
-    now = [finding for code, finding in own.items() if code in by_code]
-    now = [by_code[finding.code] if rule_for(finding.code).lists_unready_clusters else finding for finding in now]
-    now += [finding for finding in lasting if finding.code not in own]
-    gone = replace(grounds, gone_by=verdict.case.episode.window.end)
-    others = [
-        rate(finding, gone) if _may_last(finding) else finding
-        for finding in verdict.findings
-        if finding.code not in by_code
-    ]
-    return (*now, *(_demote(others) if now else others))
+def _put_lasting_first(verdict: Diagnosis, lasting_causes: Sequence[Finding], grounds: Grounds) -> tuple[Finding, ...]:
+    """Return the causes that still hold, followed by the other findings of the main episode, ``verdict``.
+
+    A cause of the main episode that no longer holds is marked as over at the end of that episode.
+    """
+    main_causes = {finding.code: finding for finding in verdict.findings if _is_unended_cause(finding)}
+    lasting_by_code = {finding.code: finding for finding in lasting_causes}
+
+    # If both episodes have a cause, show the main episode's finding, because the advice follows from its figures. But a
+    # list of unready RayClusters has to name those that wait now, so that finding comes from the last episode.
+    current = []
+    for code, main_cause in main_causes.items():
+        if code in lasting_by_code:
+            current.append(lasting_by_code[code] if rule_for(code).lists_unready_clusters else main_cause)
+    current += [finding for finding in lasting_causes if finding.code not in main_causes]
+
+    ended_grounds = replace(grounds, gone_by=verdict.case.episode.window.end)
+    others = []
+    for finding in verdict.findings:
+        if finding.code not in lasting_by_code:
+            others.append(rate(finding, ended_grounds) if _is_unended_cause(finding) else finding)
+
+    if not current:
+        return tuple(others)
+    return (*current, *_drop_contradictions(others))
 
 
-def _demote(findings: Iterable[Finding]) -> list[Finding]:
-    """Return findings that follow a lasting one, without what would contradict it: checks of an earlier time."""
-    kept = (finding for finding in findings if get_role(finding) is not Role.ALL_CLEAR and not finding.refuses)
-    return [finding if finding.until is None else msgspec.structs.replace(finding, checks=()) for finding in kept]
+def _drop_contradictions(findings: Iterable[Finding]) -> list[Finding]:
+    """Return findings that will follow a present problem in a report, without anything that would contradict it.
+
+    All-clears and refusals of advice are dropped. A finding that is over loses its checks, because they answer for an
+    earlier time: a check may say that no reconcile failed, right below the news that reconciles fail now.
+    """
+    kept = []
+    for finding in findings:
+        if get_role(finding) is Role.ALL_CLEAR or finding.refuses:
+            continue
+        is_over = finding.until is not None
+        kept.append(msgspec.structs.replace(finding, checks=()) if is_over else finding)
+    return kept
 
 
-def _state_reasons(reasons: Sequence[Reason], found: Sequence[Finding], grounds: Grounds) -> list[Finding]:
-    """Return a finding for each code that the reasons have, with the evidence of the one that the figures gave."""
-    computed = {finding.code: finding for finding in found}
-    by_code: dict[FindingCode, list[Reason]] = {}
+def _make_stated_findings(
+    reasons: Sequence[Reason], computed_findings: Sequence[Finding], grounds: Grounds
+) -> list[Finding]:
+    """Return the rated findings for some stated failures, one for each finding code that the failures have.
+
+    If several failures have the same code, the finding has the words of the first and the severity of the worst. It
+    takes its evidence from the finding with that code in ``computed_findings``, which the figures gave.
+    """
+    computed_by_code = {finding.code: finding for finding in computed_findings}
+    reasons_by_code: dict[FindingCode, list[Reason]] = {}
     for reason in reasons:
-        by_code.setdefault(get_finding_code(reason), []).append(reason)
-    return [
-        rate(make_stated_finding(own[0], computed.get(code)), replace(grounds, stated=own))
-        for code, own in by_code.items()
-    ]
+        reasons_by_code.setdefault(get_finding_code(reason), []).append(reason)
+
+    findings = []
+    for code, reasons_of_code in reasons_by_code.items():
+        finding = make_stated_finding(reasons_of_code[0], computed_by_code.get(code))
+        findings.append(rate(finding, replace(grounds, stated=reasons_of_code)))
+    return findings
 
 
 def _add_reasons(
-    verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], ongoing: Sequence[Reason], grounds: Grounds
+    verdict: Diagnosis,
+    last: Diagnosis,
+    computed_findings: Sequence[Finding],
+    reasons: Sequence[Reason],
+    grounds: Grounds,
 ) -> Present:
-    """Let ongoing reasons lead, unless more objects wait for the operator now than the first one holds up."""
-    reason, stated = ongoing[0], _state_reasons(ongoing, found, grounds)
-    rest = [finding for finding in found if all(finding.code is not other.code for other in stated)]
-    is_lasting = bool(rest) and rest[0].until is None and (is_cause(rest[0]) or verdict.is_undecided)
-    if is_lasting and not reason.is_operator and last.case.waiting_peak > reason.object_count:
-        since = format_instant(rest[0].since or last.case.episode.window.start)
-        basis = last if rest[0] in last.findings else verdict
-        return Present((rest[0], *stated, *rest[1:]), State(is_ongoing=True, since=since, until=None), basis)
-    rest = [finding for finding in _demote(rest) if not (reason.is_operator and get_role(finding) is Role.ABOUT_DATA)]
-    needs_tuning = any(map(_may_last, rest)) or verdict.case.waiting_peak > reason.object_count
-    state = State(is_ongoing=True, since=reason.first_seen, until=None)
-    overrules = reason.is_operator or verdict.refuses or not needs_tuning
-    return Present((*stated, *rest), state, verdict, reason, overrules)
+    """Return the findings of a report that has stated failures, which usually come before the findings from figures.
+
+    A problem from the figures stays first only if it still holds, and more objects queued for a worker in the last
+    episode than the first failure holds up. For example, 200 queued RayJobs come before one RayCluster with a wrong
+    image. A failure of the operator itself always comes first. ``reasons`` must not be empty.
+    """
+    first_reason = reasons[0]
+    stated_findings = _make_stated_findings(reasons, computed_findings, grounds)
+    stated_codes = {finding.code for finding in stated_findings}
+    others = [finding for finding in computed_findings if finding.code not in stated_codes]
+
+    if others and _can_precede_reason(others[0], first_reason, verdict, last):
+        leading = others[0]
+        since = format_instant(leading.since or last.case.episode.window.start)
+        basis = last if leading in last.findings else verdict
+        return Present((leading, *stated_findings, *others[1:]), State(is_ongoing=True, since=since, until=None), basis)
+
+    others = _drop_contradictions(others)
+    if first_reason.is_operator:
+        # An operator that fails has no proper metrics, so notes about missing data would only distract.
+        others = [finding for finding in others if get_role(finding) is not Role.ABOUT_DATA]
+
+    # The failure rules out advice on settings, unless the operator works and has a problem of its own besides.
+    has_other_problem = any(map(_is_unended_cause, others))
+    had_larger_backlog = verdict.case.waiting_peak > first_reason.object_count
+    may_need_other_settings = has_other_problem or had_larger_backlog
+    overrules = first_reason.is_operator or verdict.refuses or not may_need_other_settings
+    state = State(is_ongoing=True, since=first_reason.first_seen, until=None)
+    return Present((*stated_findings, *others), state, verdict, first_reason, overrules)
+
+
+def _can_precede_reason(finding: Finding, reason: Reason, verdict: Diagnosis, last: Diagnosis) -> bool:
+    """Whether a finding from figures is a lasting problem that holds up more objects than a stated failure does.
+
+    A delay whose cause is undecided counts as a problem too. False if the failure is one of the operator itself.
+    """
+    if reason.is_operator or finding.until is not None:
+        return False
+    is_problem = is_cause(finding) or verdict.is_undecided
+    return is_problem and last.case.waiting_peak > reason.object_count

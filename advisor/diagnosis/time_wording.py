@@ -1,4 +1,14 @@
-"""A controller's worker time in words. An incident stores its sentence, so that every channel has the same."""
+"""Puts into words where the workers of a controller spent their time.
+
+An example is:
+
+    The RayCluster controller's 4 reconcile workers spent at least 80% of their busy time in API requests.
+
+An incident stores such a sentence, so that reports, pages and notices all show the same words.
+
+A poll is a reconcile in which the operator only asks a running RayJob or RayService for its state. A resync is the
+periodic reconcile of an object that has not changed.
+"""
 
 import math
 from collections.abc import Iterable
@@ -9,70 +19,108 @@ from advisor.model.signal import Unit
 from advisor.model.worker_time import PollLoad, TimeShare, WorkerTime
 
 PART_NAMES: Final = {
+    # What the reconciles were for:
     "changes": "starts, repairs and clean-ups",
     "polls": "polls",
     "resyncs": "resyncs",
     "hot-key": "a hot key",
     "retries": "retries",
+    # Where the reconciles spent their time:
     "api_server": "API requests",
     "client_limiter": "the client limiter",
     "cpu": "CPU work",
     "external": "external calls",
 }
-_MOST: Final = 0.5
-_MIN_USED_SHARE: Final = 0.1
-"""Of the workers. Fewer polls say too little about the number that would fill them."""
+_MIN_NAMED_SHARE: Final = 0.5
+"""A sentence names a part of the workers' busy time only if that part certainly had at least this share."""
+_MIN_POLLING_SHARE: Final = 0.1
+"""The room for more running objects is estimated only if their polls already need this share of the workers. Fewer
+polls say too little about the number that would fill the workers."""
 
 
 def describe_time(time: WorkerTime) -> str:
-    """Say what most of the time was certainly for and in; "" if nothing had most of it."""
-    # Starts are what a reader expects, and the headline names them.
-    unusual = (share for share in time.purposes if share.part != "changes")
-    leaders = (("on", _find_leader(unusual)), ("in", _find_leader(time.places)))
-    clauses = [(_format_least(share), f"{word} {PART_NAMES[share.part]}") for word, share in leaders if share]
-    if not clauses:
+    """Return a sentence that says what certainly took at least half of a controller's busy time; "" if nothing did.
+
+    The sentence names up to two things: what the reconciles were for ("on retries"), and where they spent their time
+    ("in API requests"). It never says that the time went on starts, repairs and clean-ups, because a reader expects
+    that, and the report's headline names them.
+    """
+    purpose = _find_main_share(share for share in time.purposes if share.part != "changes")
+    place = _find_main_share(time.places)
+
+    if time.workers == 1.0:
+        workers = "only reconcile worker"
+        busy_time = "its busy time"
+    else:
+        workers = f"{time.workers:g} reconcile workers"
+        busy_time = "their busy time"
+
+    if purpose is not None:
+        spent = f"{_format_lower_bound(purpose)} of {busy_time} on {PART_NAMES[purpose.part]}"
+        if place is not None:
+            spent += f", and {_format_lower_bound(place)} in {PART_NAMES[place.part]}"
+    elif place is not None:
+        spent = f"{_format_lower_bound(place)} of {busy_time} in {PART_NAMES[place.part]}"
+    else:
         return ""
-    workers, whose = (
-        ("only reconcile worker", "its") if time.workers == 1.0 else (f"{time.workers:g} reconcile workers", "their")
-    )
-    (share, part), *others = clauses
-    spent = ", and ".join((f"{share} of {whose} busy time {part}", *map(" ".join, others)))
     return f"The {format_kind(time.controller)} controller's {workers} spent {spent}."
 
 
-def _find_leader(shares: Iterable[TimeShare]) -> TimeShare | None:
-    return next((share for share in shares if share.low >= _MOST and share.part in PART_NAMES), None)
+def _find_main_share(shares: Iterable[TimeShare]) -> TimeShare | None:
+    """Return the first share that is certainly at least half, or None. Time that is unexplained is never returned."""
+    for share in shares:
+        if share.low >= _MIN_NAMED_SHARE and share.part in PART_NAMES:
+            return share
+    return None
 
 
-def _format_least(share: TimeShare) -> str:
-    return f"at least {min(99, math.floor(100.0 * share.low))}%"
+def _format_lower_bound(share: TimeShare) -> str:
+    """Return the lower end of a share's range as in "at least 87%". It is rounded down, and never above 99%."""
+    percent = min(99, math.floor(100.0 * share.low))
+    return f"at least {percent}%"
 
 
 def describe_polls(polls: PollLoad) -> str:
-    """Say how many workers the polls needed, and how many there were."""
-    each = format_value(polls.poll_seconds, Unit.SECONDS)
+    """Return a sentence that compares the workers which the polls of running objects needed with those there were.
+
+    An example is "The polls of 300 running RayJobs needed at least 9.7 reconcile workers, at 100 ms each; there were
+    4."
+    """
+    poll_time = format_value(polls.poll_seconds, Unit.SECONDS)
+    verb = "was" if polls.workers == 1.0 else "were"
     return (
-        f"The polls of {_count_running(polls)} needed at least {polls.needed_workers:.1f} reconcile workers, at {each} "
-        f"each; there {'was' if polls.workers == 1.0 else 'were'} {polls.workers:g}."
+        f"The polls of {_format_running_count(polls)} needed at least {polls.needed_workers:.1f} reconcile workers, "
+        f"at {poll_time} each; there {verb} {polls.workers:g}."
     )
 
 
 def describe_room(loads: Iterable[PollLoad]) -> str:
-    """Say how many more objects can run before their polls fill the workers; "" if that is far away."""
+    """Say for each controller how many more objects can run before the polls of their state fill its workers.
+
+    Suppose that the polls of 100 running RayJobs need 2 of 10 workers, and other work needs 1. Then 7 workers are free,
+    which is room for about 350 more RayJobs. A controller is left out if its polls need less than a tenth of its
+    workers. If all are left out, the result is "".
+    """
     sentences = []
     for polls in loads:
-        if polls.needed_workers < _MIN_USED_SHARE * polls.workers:
+        if polls.needed_workers < _MIN_POLLING_SHARE * polls.workers:
             continue
         free_workers = polls.workers - polls.needed_workers - polls.other_workers
-        more = math.floor(free_workers * polls.running_count / polls.needed_workers)
-        room = f"room for at most about {float(f'{more:.2g}'):,.0f} more" if more > 0 else "no room for more"
+        more_objects = math.floor(free_workers * polls.running_count / polls.needed_workers)
+        if more_objects > 0:
+            rounded_to_two_digits = float(f"{more_objects:.2g}")
+            room = f"room for at most about {rounded_to_two_digits:,.0f} more"
+        else:
+            room = "no room for more"
         sentences.append(
-            f"The polls of {_count_running(polls)} need {polls.needed_workers:.1f} reconcile workers, and other work "
-            f"{polls.other_workers:.1f}. With {polls.workers:g}, there is {room}."
+            f"The polls of {_format_running_count(polls)} need {polls.needed_workers:.1f} reconcile workers, "
+            f"and other work {polls.other_workers:.1f}. With {polls.workers:g}, there is {room}."
         )
     return " ".join(sentences)
 
 
-def _count_running(polls: PollLoad) -> str:
+def _format_running_count(polls: PollLoad) -> str:
+    """Return the number of polled objects with their kind, as in "1,200 running RayJobs" or "1 RayService"."""
     noun = "running RayJob" if polls.controller == "rayjob" else format_kind(polls.controller)
-    return f"{polls.running_count:,} {noun}{'' if polls.running_count == 1 else 's'}"
+    plural_ending = "" if polls.running_count == 1 else "s"
+    return f"{polls.running_count:,} {noun}{plural_ending}"

@@ -1,4 +1,13 @@
-"""What loops explain: a hot key, and late requests of other objects."""
+"""Connects loops with their effects: a hot object, and late requests of other objects.
+
+In a loop, the operator repeats the same step on one object without progress. For example, a head Pod is evicted as soon
+as it starts, and the operator replaces it again and again. `advisor.reasons` finds such loops, and attaches them to the
+stated failure that drives them.
+
+Suppose that new jobs are late, and the figures say only that all workers are busy. If loops take 70% of the operator's
+reconcile time, which is above the limit of 50%, the cause of the incident is the failure behind the costliest loops.
+The report then says how to end the loops, instead of recommending more workers.
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -10,19 +19,26 @@ from advisor.model.incident import Incident
 from advisor.model.reason import Reason
 
 LOOP_TITLE: Final = "The operator repeats a step without progress"
-_OF_LOAD: Final = (
+_FINDINGS_OF_OVERLOAD: Final = (
     FindingCode.WORKERS_SATURATED,
     FindingCode.CLIENT_THROTTLED,
     FindingCode.CPU_LIMITED,
     FindingCode.QUEUE_LIMITER_BOUND,
 )
-"""Findings that say only that there is too much work."""
+"""The findings which say that the operator has more work than one of its limits allows, but not where that work comes
+from. A loop can be the real cause behind each of them."""
 
 
-def name_driver(finding: Finding, reasons: Sequence[Reason]) -> Finding:
-    """Return the finding of a hot key with the step that fits its loop, if it has one."""
-    for reason in reasons if finding.code is FindingCode.HOT_KEY else ():
-        if any(finding.subject == f"{loop.namespace}/{loop.name}" for loop in reason.loops):
+def add_loop_to_hot_key(finding: Finding, reasons: Sequence[Reason]) -> Finding:
+    """Return the finding ``hot-key`` with the summary and the fix of the stated failure that makes its object loop.
+
+    The finding is returned unchanged if it has another code, or if none of ``reasons`` has a loop of its object.
+    """
+    if finding.code is not FindingCode.HOT_KEY:
+        return finding
+    for reason in reasons:
+        looping_objects = {f"{loop.namespace}/{loop.name}" for loop in reason.loops}
+        if finding.subject in looping_objects:
             return replace(finding, summary=f"{reason.summary}.", next_steps=(reason.fix, reason.next_step))
     return finding
 
@@ -30,15 +46,34 @@ def name_driver(finding: Finding, reasons: Sequence[Reason]) -> Finding:
 def find_delaying_loop(
     incident: Incident, cause: Finding | None, reasons: Sequence[Reason], min_share: float
 ) -> Reason | None:
-    """Return the costliest loop of an incident's time, if loops were most of the work that made requests late."""
-    if cause is None or cause.code not in _OF_LOAD:
+    """Return the stated failure whose loops made most of the work that caused an incident, or None.
+
+    In a loop, the operator repeats a step on one object without progress. ``cause`` is the cause that the figures give
+    for the incident, and must say that there was too much work, as "all workers are busy" does. The loops of all
+    ``reasons`` together must have had at least the share ``min_share`` of the operator's work. The failure with the
+    largest share is then returned.
+    """
+    if cause is None or cause.code not in _FINDINGS_OF_OVERLOAD or not reasons:
         return None
+    total_share = sum(_sum_loop_shares(reason, incident) for reason in reasons)
+    if total_share < min_share:
+        return None
+    return max(reasons, key=lambda reason: _sum_loop_shares(reason, incident))
+
+
+def _sum_loop_shares(reason: Reason, incident: Incident) -> float:
+    """Return the share of the operator's work that the loops of a stated failure had in the middle of an incident.
+
+    The share of a loop is that of the reconcile time, or else that of the API requests, or else 0. If an object has
+    several loops, only the last of them counts.
+    """
     middle = (incident.since + incident.last_late) / 2.0
-
-    def get_share(reason: Reason) -> float:
-        # A sidecar keeps only the last rounds of a loop, so one that lasts may have begun before they did.
-        is_current = reason.is_ongoing and incident.until is None
-        loops = (loop for loop in reason.loops if is_current or loop.since <= middle <= loop.last)
-        return sum({loop.subject: loop.busy_share or loop.request_share or 0.0 for loop in loops}.values())
-
-    return max(reasons, key=get_share) if reasons and sum(map(get_share, reasons)) >= min_share else None
+    # The watcher keeps only the latest repetitions of a loop, so a loop may have begun earlier than its data says.
+    # While both the failure and the incident last, a loop therefore counts even if it seems to have begun after the
+    # middle.
+    are_both_ongoing = reason.is_ongoing and incident.until is None
+    share_by_object = {}
+    for loop in reason.loops:
+        if are_both_ongoing or loop.since <= middle <= loop.last:
+            share_by_object[loop.subject] = loop.busy_share or loop.request_share or 0.0
+    return sum(share_by_object.values())
