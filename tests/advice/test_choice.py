@@ -288,6 +288,7 @@ DID_WORSE = [measure_change(SimpleNamespace(outcome=Outcome.WORSE))]
         pytest.param(16.0, [ask_for(8.0)], {}, 16.0, id="fewer than that"),
         pytest.param(16.0, [ask_for(8.0)], {"policy": Policy(cautious=True)}, 8.0, id="cautious"),
         pytest.param(16.0, [ask_for(8.0), ask_for(None), ask_for(4.0, HARMFUL)], {}, 4.0, id="they do harm"),
+        pytest.param(16.0, [ask_for(8.0), ask_for(4.0, HARMFUL)], {}, 4.0, id="harm beside idle workers"),
         pytest.param(64.0, [ask_for(8.0)], {"changes": DID_WORSE}, 64.0, id="fewer did worse before"),
     ],
 )

@@ -115,6 +115,7 @@ def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
     loads = (inputs.findings.episode, *(kept.model for kept in inputs.loads))
     rulings = [load.rulings.concurrency for load in loads]
     do_all_loads_agree = all(ruling.lower_value is not None for ruling in rulings)
+    unchanged = knob
 
     for ruling in sorted(rulings, key=lambda ruling: ruling.lower_value or 0.0, reverse=True):
         lower_workers = ruling.lower_value
@@ -124,9 +125,10 @@ def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
             if not do_all_loads_agree:
                 continue
             if current_workers <= policy.max_workers and not policy.cautious:
-                return keep_setting(knob.current, "idle reconcile workers cost nothing, and a burst needs them")
+                unchanged = keep_setting(knob.current, "idle reconcile workers cost nothing, and a burst needs them")
+                continue
         worse_changes = find_ceilings(inputs.present, {"concurrency": lower_workers}, inputs.changes)
         if worse_changes:
             return keep_setting(knob.current, worse_changes["concurrency"].reason)
         return KnobAdvice(direction=Direction.LOWER, current=knob.current, value=lower_workers, reason=ruling.reason)
-    return knob
+    return unchanged
