@@ -82,6 +82,12 @@ def test_more_cpu_names_the_finding_or_the_workers_that_need_it(ruling, limit, w
     assert fact in knob.reason
 
 
+def test_unknown_cpu_limit_that_is_too_low_is_not_explained_by_qps():
+    knob = make_knob("cpu_cores", {"cpu_cores": NEEDED}, present={"cpu_limit_cores": None})
+    assert (knob.direction, knob.value) == (RAISE, None)
+    assert "QPS" not in knob.reason
+
+
 @pytest.mark.parametrize(
     ("ruling", "present", "direction", "fact"),
     [

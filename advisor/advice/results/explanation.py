@@ -71,6 +71,8 @@ def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Tar
         return keep_setting(current, ruling.reason)
 
     # A finding shows that the setting is too low, and yet no higher value was chosen.
+    if current is None and name == "cpu_cores":
+        return raise_setting(None, None, f"{ruling.reason}, but the data does not show the present limit")
     if current is None:
         remedy = "add the operator's arguments (--args)" if target.profile.qps.flag else "state it as a fact"
         return raise_setting(None, None, f"{ruling.reason}, but QPS is in no metric; {remedy}")
