@@ -121,12 +121,24 @@ def test_only_readings_of_an_undisturbed_drain_count(surprises, counted):
     assert list(list_estimated_ends(samples, readings, surprises)) == expected
 
 
+def test_a_few_turns_that_come_and_go_are_no_backlog_that_drains():
+    samples = list_samples(lambda seconds: max(0, 9 - seconds // 60))
+    assert not list(list_estimated_ends(samples, [Reading(seconds=200)], ()))
+
+
 @pytest.mark.parametrize(
     ("get_turns", "get_sufficient_turns", "values_at", "silence_seconds"),
     [
         pytest.param(lambda seconds: seconds, lambda _: 0, (), 315, id="grows"),
         pytest.param(lambda seconds: seconds, lambda _: 0, (300,), 615, id="values begin the five minutes anew"),
         pytest.param(lambda seconds: seconds, lambda seconds: seconds, (), None, id="no settings could stop it"),
+        pytest.param(
+            lambda seconds: min(seconds, 315),
+            lambda seconds: max(0, min(seconds, 300 - 10 * (seconds - 300))),
+            (),
+            None,
+            id="settings could stop it only at the end",
+        ),
         pytest.param(lambda seconds: 1200 - seconds, lambda _: 0, (), None, id="drains"),
         pytest.param(lambda seconds: 100 if seconds > 600 else 5, lambda _: 0, (), None, id="a burst comes"),
     ],

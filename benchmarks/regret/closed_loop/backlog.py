@@ -14,8 +14,8 @@ _TREND_SECONDS: Final = 60.0
 _MAX_ERROR_RATIO: Final = 1.5
 _MAX_ERROR_SECONDS: Final = 60.0
 MAX_SILENT_SECONDS: Final = 300.0
-_MIN_GROWTH_TURNS: Final = 10
-"""A backlog that grows by fewer turns in five minutes may do so by chance."""
+_MIN_TURNS: Final = 10
+"""Fewer owed turns come and go by chance. They are no backlog that drains, and no growth of one in five minutes."""
 
 
 class EstimatedEnd(NamedTuple):
@@ -39,14 +39,16 @@ def list_estimated_ends(
 ) -> Iterator[EstimatedEnd]:
     """Return the readings at which the backlog truly drained.
 
-    A backlog drains if a request is late, and fewer turns are owed than a minute before. It is gone when no waiting
-    request is late. Nobody can foresee a rollout or a new burst, so a reading does not count if one of the `surprises`
-    lies between the minute before it and the backlog's end. Nor does it count if the backlog outlasts the samples.
+    A backlog drains if a request is late, and fewer turns are owed than a minute before, when at least ten were. It is
+    gone when no waiting request is late. Nobody can foresee a rollout or a new burst, so a reading does not count if
+    one of the `surprises` lies between the minute before it and the backlog's end. Nor does it count if the backlog
+    outlasts the samples.
     """
     for reading in readings:
         now = reading.seconds
         present, earlier = _get_sample(samples, now), _get_sample(samples, now - _TREND_SECONDS)
-        if not present.late_count or present.owed_turns >= earlier.owed_turns:
+        has_shrunk = earlier.owed_turns >= _MIN_TURNS and present.owed_turns < earlier.owed_turns
+        if not (present.late_count and has_shrunk):
             continue
         gone = next((sample.seconds for sample in samples if sample.seconds > now and not sample.late_count), None)
         if gone is None or any(now - _TREND_SECONDS < surprise < gone for surprise in surprises):
@@ -59,7 +61,8 @@ def find_silence(samples: Sequence[Sample], readings: Sequence[Reading], suffici
     """Return the end of the first five minutes without values, in which a backlog grew that settings could stop.
 
     A request must be late at each of those readings, and the backlog must grow in both halves of that time. Settings
-    could stop it if it grows at most half as much in `sufficient`, the samples of a run with sufficient settings.
+    could stop it if, in each half, it grows at most half as much in `sufficient`. Those are the samples of a run with
+    sufficient settings.
     """
     silent_since: float | None = None
     for reading in readings:
@@ -76,10 +79,12 @@ def find_silence(samples: Sequence[Sample], readings: Sequence[Reading], suffici
 
 def _has_grown_needlessly(samples: Sequence[Sample], sufficient: Sequence[Sample], now: float) -> bool:
     begin, middle = now - MAX_SILENT_SECONDS, now - MAX_SILENT_SECONDS / 2.0
-    growth = _measure_growth(samples, begin, now)
-    has_kept_growing = _measure_growth(samples, begin, middle) > 0 and _measure_growth(samples, middle, now) > 0
-    could_be_stopped = _measure_growth(sufficient, begin, now) <= growth / 2.0
-    return growth >= _MIN_GROWTH_TURNS and has_kept_growing and could_be_stopped
+    for since, until in ((begin, middle), (middle, now)):
+        growth = _measure_growth(samples, since, until)
+        could_be_stopped = _measure_growth(sufficient, since, until) <= growth / 2.0
+        if growth <= 0 or not could_be_stopped:
+            return False
+    return _measure_growth(samples, begin, now) >= _MIN_TURNS
 
 
 def _measure_growth(samples: Sequence[Sample], since: float, until: float) -> int:
