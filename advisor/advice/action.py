@@ -91,8 +91,9 @@ def _overloads_server(report: Report) -> bool:
     """Whether the thing to do is to go back to fewer workers, because more only overload the API server.
 
     Fewer workers must be recommended for that reason, and the report must not lead with an unrelated problem. So the
-    report has to lead with an incident while a backlog has shown the capacity, or with the time of a load that met the
-    capacity, or with no problem at all. The result is False if the operator is down, since it first has to run again.
+    report has to lead with an incident while a backlog has shown the capacity, with the timeouts that show the
+    capacity, with the time of a load that met the capacity, or with no problem at all. The result is False if the
+    operator is down, since it first has to run again.
     """
     incident = get_leading_incident(report)
     recommendation = report.recommendation
@@ -102,10 +103,18 @@ def _overloads_server(report: Report) -> bool:
         return False
     if incident is not None and recommendation.capacity is not None:
         return True
-    if report.findings[0].severity is Severity.INFO:
+    if report.findings[0].severity is Severity.INFO or _leads_with_own_timeouts(report, recommendation):
         return True
     loads_at_capacity = [load for load in recommendation.loads if load.capacity is not None]
     return _leads_with_time_of(report, (occurrence for load in loads_at_capacity for occurrence in load.occurrences))
+
+
+def _leads_with_own_timeouts(report: Report, recommendation: Recommendation) -> bool:
+    """Whether the report leads with failed calls of a webhook, and this analysis shows that the workers cause them."""
+    reason = get_leading_reason(report)
+    if reason is None or reason.kind is not ReasonKind.WEBHOOK_UNREACHABLE:
+        return False
+    return recommendation.capacity is not None and recommendation.capacity.time >= report.source.window.end
 
 
 def _can_settings_help(report: Report) -> bool:

@@ -58,7 +58,11 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
             values[name] = choose_at_least(allowed[name], least)
     if current.cpu_cores == math.inf and values.get("cpu_cores") == allowed["cpu_cores"][0]:
         del values["cpu_cores"]  # the limit is not known, but the operator has been seen to get this much
-    return {name: value for name, value in values.items() if value != current.get(name)}
+    raised = {name: value for name, value in values.items() if value != current.get(name)}
+    is_only_unknown_limit = raised.keys() == {"cpu_cores"} and current.cpu_cores == math.inf
+    if is_only_unknown_limit and not inputs.may_be_at_unknown_limit(backlog.used_cores):
+        return {}  # nothing suggests that the limit binds, and the value might even be below the present limit
+    return raised
 
 
 def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInputs) -> float:

@@ -174,7 +174,7 @@ def _count_most_objects(models: Sequence[LoadModel]) -> float:
     """
     if any(model.load.has_just_begun for model in models):
         return math.inf
-    full_queues = [queue for model in models for queue in model.queues if queue.is_short or queue.steady_speedup]
+    full_queues = [queue for model in models for queue in model.queues if queue.is_bottleneck]
     return max((queue.keys or math.inf for queue in full_queues), default=math.inf)
 
 

@@ -29,7 +29,7 @@ from advisor.advice.results.choice import Choice, SizingMethod, make_advice
 from advisor.advice.results.recommendation import make_recommendation, number_recommendation, recommend_going_back
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.states import Trigger, find_next_state
-from advisor.advice.trial import follow_trials
+from advisor.advice.trial import drop_refuted_capacity, follow_trials
 from advisor.advice.values import get_values, is_at_least, list_moves, list_needed, lowers_workers, select_open
 from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
 
@@ -62,7 +62,9 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     last = previous.recommendation
     inputs = _add_needed_values(inputs, last)
     trial, capacity = follow_trials(inputs, last)
-    inputs = dataclasses.replace(inputs, backlog=_select_backlog(inputs), trial=trial, backlog_capacity=capacity)
+    loads = [drop_refuted_capacity(kept, trial) for kept in inputs.loads]
+    backlog = _select_backlog(inputs)
+    inputs = dataclasses.replace(inputs, loads=loads, backlog=backlog, trial=trial, backlog_capacity=capacity)
 
     choice = choose_values(inputs, previous.choice)
     advice = make_advice(choice, inputs)

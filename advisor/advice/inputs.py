@@ -11,13 +11,15 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from advisor.advice.changes import HarmfulChange, MeasuredChange
-from advisor.advice.loads.backlog import Backlog
+from advisor.advice.loads.backlog import Backlog, Overload
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
+from advisor.advice.loads.server_capacity import SAME_FACTOR
 from advisor.advice.patches import Target
 from advisor.advice.search import Model, Sizing
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.knowledge.profiles import KUBERAY
-from advisor.model.advice import Capacity, Day, RolloutTrial, Writes, find_latest
+from advisor.model.advice import Capacity, Day, RolloutTrial, find_latest
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
@@ -57,8 +59,8 @@ class AdviceInputs:
     backlog: Backlog | None = None
     # The creations of Pods before and after the last rollout; None unless that rollout happened during a backlog.
     trial: RolloutTrial | None = None
-    # The creations of Pods in the last minute; None unless some of them timed out while others succeeded.
-    overload: Writes | None = None
+    # Recent timeouts of Pods; None unless the operator's own workers cause them.
+    overload: Overload | None = None
     # The API server's capacity that `trial.py` has learnt from `backlog`, `trial` and `overload`, now or earlier.
     backlog_capacity: Capacity | None = None
     # Whether to skip all simulations and searches. They take seconds, which would hold up the report of an incident.
@@ -147,3 +149,14 @@ class AdviceInputs:
         capacity_rose_at = max((kept.load.capacity_rose_at or 0.0 for kept in self.loads), default=0.0)
         recent_changes = [change for change in self.changes if change.time >= capacity_rose_at]
         return [change for change in recent_changes if change.comparison.trial is None]
+
+    def may_be_at_unknown_limit(self, used_cores: float) -> bool:
+        """Whether the operator's CPU limit is unknown, and a use of some cores is about what a likely limit allows.
+
+        The likely limits are the 0.1 cores of KubeRay's chart, and a limit that was recommended before. So a use of
+        0.09 cores may be throttled, whereas nothing suggests that a use of 0.17 cores is.
+        """
+        if self.target.settings.cpu_limit_cores.known:
+            return False
+        likely_limits = (CHART_CPU_LIMIT_CORES, self.applied.get("cpu_cores", CHART_CPU_LIMIT_CORES))
+        return any(limit / SAME_FACTOR <= used_cores <= SAME_FACTOR * limit for limit in likely_limits)

@@ -7,7 +7,8 @@ a short queue, whose end will show that the capacity has risen. If ten workers c
 has risen with the workers, and nothing bounds the next step.
 
 Timeouts need no trial. If ten workers send Pods and half of them time out, then five get an answer in time, and half of
-that number is safe.
+that number is safe. If Pods time out only at the peaks of a load, the most workers that were busy without a timeout
+are safe too.
 """
 
 from typing import Final
@@ -15,8 +16,15 @@ from typing import Final
 from msgspec.structs import replace
 
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR, FULL_SLOWDOWN, SAME_FACTOR, has_new_failures
-from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
+from advisor.advice.loads.backlog import Overload
+from advisor.advice.loads.kept import KeptLoad
+from advisor.advice.loads.server_capacity import (
+    CLEAR_FACTOR,
+    FULL_SLOWDOWN,
+    MIN_POD_SHARE,
+    SAME_FACTOR,
+    has_new_failures,
+)
 from advisor.model.advice import KEPT_SECONDS, Capacity, Recommendation, RolloutTrial, Writes
 
 _SAFE_SHARE: Final = 0.75
@@ -51,6 +59,25 @@ def follow_trials(inputs: AdviceInputs, last: Recommendation | None) -> tuple[Ro
     return trial, _follow_rate(capacity, inputs)
 
 
+def drop_refuted_capacity(kept: KeptLoad, trial: RolloutTrial | None) -> KeptLoad:
+    """Return a load without its capacity, if the Pods of a rollout's trial show that the capacity is none.
+
+    Two bursts are compared by the mean time of all their creations, which also rises with the share of Pods among them.
+    Suppose that creations took 0.12 s with one worker and 0.39 s with ten, when a third of them were Pods. That looks
+    like a full server. But each Pod then took at most 3 x 0.39 = 1.2 s, and a trial has measured 0.85 s for the Pods of
+    one worker. So the Pods have hardly become slower. A capacity that timeouts or 429 responses have shown always
+    stays.
+    """
+    capacity = kept.load.capacity
+    if capacity is None or trial is None or has_new_failures(capacity.before, capacity.after):
+        return kept
+    is_comparable = not trial.before.is_distorted and trial.before.parallel <= SAME_FACTOR * capacity.before.parallel
+    most_pod_seconds = capacity.after.seconds / max(MIN_POD_SHARE, capacity.after.pod_share)
+    if not is_comparable or most_pod_seconds >= CLEAR_FACTOR * trial.before.seconds:
+        return kept
+    return replace(kept, load=replace(kept.load, capacity=None))
+
+
 def _follow_rollout(trial: RolloutTrial, known: Capacity | None, inputs: AdviceInputs) -> Capacity | None:
     """Return the capacity after a new trial; the ``known`` one if the trial shows nothing new.
 
@@ -78,7 +105,8 @@ def _measure_saturation(trial: RolloutTrial, inputs: AdviceInputs) -> Capacity |
     """
     before = trial.before
     after = trial.after
-    if after.parallel < CLEAR_FACTOR * before.parallel or after.is_distorted or _may_lack_cpu(trial, inputs):
+    may_lack_cpu = trial.cpu_cores is not None and inputs.may_be_at_unknown_limit(trial.cpu_cores)
+    if after.parallel < CLEAR_FACTOR * before.parallel or after.is_distorted or may_lack_cpu:
         return None
     served_count = after.per_second * before.seconds
     has_gained = served_count >= SAME_FACTOR * before.parallel
@@ -100,14 +128,6 @@ def _measure_saturation(trial: RolloutTrial, inputs: AdviceInputs) -> Capacity |
     )
 
 
-def _may_lack_cpu(trial: RolloutTrial, inputs: AdviceInputs) -> bool:
-    """Whether a CPU limit that no data shows may have held the rate down, as a full API server would."""
-    if inputs.target.settings.cpu_limit_cores.known or trial.cpu_cores is None:
-        return False
-    possible_limits = (CHART_CPU_LIMIT_CORES, inputs.applied.get("cpu_cores", CHART_CPU_LIMIT_CORES))
-    return any(limit / SAME_FACTOR <= trial.cpu_cores <= SAME_FACTOR * limit for limit in possible_limits)
-
-
 def _measure_overload(before: Writes, after: Writes, workers: float, time: float) -> Capacity | None:
     """Return the capacity that new timeouts or 429 responses show; None if the step did not cause them.
 
@@ -127,8 +147,9 @@ def _measure_overload(before: Writes, after: Writes, workers: float, time: float
     )
 
 
-def _follow_overload(writes: Writes, trial: RolloutTrial | None, inputs: AdviceInputs) -> Capacity | None:
-    """Return the capacity that the timeouts of the last minute show; None if the workers are not their cause."""
+def _follow_overload(overload: Overload, trial: RolloutTrial | None, inputs: AdviceInputs) -> Capacity | None:
+    """Return the capacity that recent timeouts show; None if the workers are not their cause."""
+    writes = overload.writes
     workers = inputs.current.concurrency
     now = inputs.findings.window.end
     if trial is not None and trial.workers == workers:
@@ -141,7 +162,8 @@ def _follow_overload(writes: Writes, trial: RolloutTrial | None, inputs: AdviceI
     # A burst that is compared with an earlier one shows the capacity more exactly than its timeouts alone.
     if any(kept.load.capacity and kept.load.capacity.tried_workers == workers for kept in inputs.loads):
         return None
-    safe_workers = float(max(_MIN_WORKERS, round(_UNCOMPARED_SHARE * writes.answered_parallel)))
+    answered_workers = round(_UNCOMPARED_SHARE * writes.answered_parallel)
+    safe_workers = float(max(_MIN_WORKERS, answered_workers, round(overload.harmless_workers)))
     if safe_workers >= workers:
         return None
     return Capacity(

@@ -158,16 +158,17 @@ def _add_loads(
 def _add_backlog(
     inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed, options: Options
 ) -> AdviceInputs:
-    """Add the present backlog, and what the last rollout and the last minute show of the API server's capacity."""
+    """Add the present backlog, and what the last rollout and recent timeouts show of the API server's capacity."""
     # Imported here: facts have no present, and their reports are faster without.
     from advisor.analysis.backlog_finding import find_backlog
-    from advisor.analysis.pod_rates import measure_overload, measure_trial
+    from advisor.analysis.overload_finding import find_overload
+    from advisor.analysis.pod_rates import measure_trial
 
     return dataclasses.replace(
         inputs,
         backlog=find_backlog(observed, diagnosed, options),
         trial=measure_trial(observed, diagnosed),
-        overload=measure_overload(observed, diagnosed),
+        overload=find_overload(observed, diagnosed),
     )
 
 

@@ -1,4 +1,4 @@
-"""Measures how many Pods the operator gets through: on both sides of a rollout, and while they time out.
+"""Measures how many Pods the operator gets through, and compares the two sides of a rollout by that.
 
 The mean time of all creations would not do. A webhook for Pods does not see Services and Events, so that mean rises
 whenever the share of Pods does, although no Pod has become slower.
@@ -16,7 +16,6 @@ from advisor.analysis.diagnosing import Diagnosed
 from advisor.delay.work import POD_CONTROLLER, TRIAL_SECONDS
 from advisor.diagnosis import causes
 from advisor.diagnosis.engine import Diagnosis
-from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import RolloutTrial, Writes
 from advisor.model.signal import Window
 from advisor.signals.metrics.controllers import ControllerSeries
@@ -25,13 +24,9 @@ from advisor.signals.requests.periods import skip_handover
 from advisor.signals.requests.queue_work import measure_long_seconds
 from advisor.signals.samples.curves import select_scrapes
 
-_MIN_SECONDS: Final = 30.0
+MIN_RATE_SECONDS: Final = 30.0
 """The shortest time that gives a rate, for a backlog that is gone sooner or for writes that fail."""
-_OVERLOAD_SECONDS: Final = 60.0
 _MIN_PODS: Final = 10
-_MIN_TIMEOUTS: Final = 5
-_TIMEOUT_CODES: Final = ("500", "504")
-"""The API server answers 500 if a webhook times out, and 504 if the whole request does."""
 
 
 def find_working_since(observed: Observations) -> float | None:
@@ -44,6 +39,11 @@ def find_working_since(observed: Observations) -> float | None:
         return scrapes[0]
     since = skip_handover(observed.select_series(), Window(start, max(start, scrapes[-1]))).start
     return since if since < scrapes[-1] else None
+
+
+def find_pod_controller(observed: Observations) -> ControllerSeries | None:
+    """Return the series of the controller that creates the Pods; None for an operator that has no such controller."""
+    return next((series for series in observed.controllers if series.name == POD_CONTROLLER), None)
 
 
 def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
@@ -77,7 +77,7 @@ def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
 
 def measure_trial(observed: Observations, diagnosed: Diagnosed) -> RolloutTrial | None:
     """Return the trial of the last rollout; None if it met no backlog, or its result is not known yet."""
-    controller = next((series for series in observed.controllers if series.name == POD_CONTROLLER), None)
+    controller = find_pod_controller(observed)
     if controller is None or not observed.all_rollouts:
         return None
     time, scrapes = observed.all_rollouts[-1], observed.answered_scrapes
@@ -119,7 +119,7 @@ def _select_busy(controller: ControllerSeries, times: Sequence[float]) -> Window
         seconds = abs(time - times[0])
         if seconds >= TRIAL_SECONDS:
             break
-    if seconds < _MIN_SECONDS:
+    if seconds < MIN_RATE_SECONDS:
         return None
     return Window(times[0], times[0] + seconds) if times[0] < times[-1] else Window(times[0] - seconds, times[0])
 
@@ -132,29 +132,3 @@ def _have_turns_slowed(controller: ControllerSeries, earlier: Window, later: Win
     """
     old_seconds, new_seconds = (measure_long_seconds(controller, window) for window in (earlier, later))
     return old_seconds is None or new_seconds is None or new_seconds >= SAME_FACTOR * old_seconds
-
-
-def measure_overload(observed: Observations, diagnosed: Diagnosed) -> Writes | None:
-    """Return the creations of Pods in the last minute if some of them timed out while others got through.
-
-    A webhook that is down or hangs lets nothing through, and fewer workers would not help. So both halves of the minute
-    must have Pods as well as timeouts.
-    """
-    working_since = find_working_since(observed)
-    if working_since is None:
-        return None
-    scrapes = observed.answered_scrapes
-    times = select_scrapes(scrapes, Window(max(working_since, scrapes[-1] - _OVERLOAD_SECONDS), scrapes[-1]))
-    if len(times) < 3 or times[-1] - times[0] < _MIN_SECONDS:  # two halves have three ends
-        return None
-    halves, client = (times[0], times[len(times) // 2], times[-1]), observed.select_series().client
-    timeouts = client.list_creations(halves, lambda code: code in _TIMEOUT_CODES)
-    successes = client.list_creations(halves, lambda code: code.startswith("2"))
-    # Each failure creates an Event, which counts as a success.
-    have_both = all(0.0 < failed < created / SAME_FACTOR for failed, created in zip(timeouts, successes, strict=True))
-    if not have_both or sum(timeouts) < _MIN_TIMEOUTS:
-        return None
-    writes = measure_pods(observed, diagnosed.diagnose(Window(times[0], times[-1])))
-    if writes is None or writes.has_outage or writes.seconds < MIN_WEBHOOK_TIMEOUT_SECONDS:
-        return None
-    return writes

@@ -89,6 +89,12 @@ def test_unknown_cpu_limit_is_named_only_if_the_default_of_the_chart_is_too_low(
     assert recommend(1, make_backlog(1, arriving=7.0, used_cores=used_cores)).advice.min_cpu_cores == cores
 
 
+@pytest.mark.parametrize(("used_cores", "cores"), [(0.1, 0.5), (0.17, None)])
+def test_unknown_cpu_limit_is_raised_alone_only_if_the_use_is_that_of_a_likely_limit(used_cores, cores):
+    made = recommend(10, make_backlog(10, waiting_seconds=150.0, used_cores=used_cores))
+    assert (made.advice.concurrency.moves, made.advice.min_cpu_cores) == (False, cores)
+
+
 def test_cautious_step_stays_small():
     assert list_advised(recommend(1, make_backlog(1, arriving=7.0), policy=Policy(cautious=True))) == {"concurrency": 4}
 

@@ -4,9 +4,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.advice.loads.backlog import Overload
 from advisor.model.advice import KEPT_SECONDS
 from advisor.model.advice import RecommendationState as State
 from tests.advice.backlogs import list_advised, make_backlog, make_pods, make_trial, recommend
+from tests.advice.trials import keep, occur
 
 ONE = make_pods(1, 1.0)
 """One worker, whose Pods take a second each."""
@@ -66,20 +68,45 @@ def test_step_back_without_failures_waits_until_the_backlog_has_drained():
 
 
 def test_timeouts_without_a_rollout_halve_the_pods_that_get_an_answer():
-    made = recommend(10, overload=make_pods(10, 2.0, failed_count=160))
+    made = recommend(10, overload=Overload(make_pods(10, 2.0, failed_count=160)))
     assert (made.state, made.needed) == (State.STEPPING_BACK, {"concurrency": 3})
     assert "instead of" not in made.advice.arithmetic
 
 
+def test_timeouts_at_peaks_keep_the_workers_that_were_busy_without_any():
+    overload = Overload(make_pods(10, 2.0, failed_count=160), harmless_workers=5.2)
+    assert recommend(10, overload=overload).needed == {"concurrency": 5}
+
+
+@pytest.mark.parametrize(
+    ("trial_before", "burst", "is_capacity"),
+    [
+        pytest.param(ONE, {"seconds": 0.4}, False, id="Pods took at most 1.2 s instead of 1 s"),
+        pytest.param(ONE, {"seconds": 0.6}, True, id="Pods may have taken 1.8 s"),
+        pytest.param(ONE, {"seconds": 0.6, "pod_share": 0.5}, False, id="half of the creations were Pods"),
+        pytest.param(ONE, {"seconds": 0.4, "failed_count": 50}, True, id="timeouts"),
+        pytest.param(make_pods(4, 4.0), {"seconds": 0.4}, True, id="the trial's Pods may have queued already"),
+    ],
+)
+def test_slower_creations_of_a_burst_are_no_capacity_if_its_pods_were_no_slower(trial_before, burst, is_capacity):
+    loads = keep(occur(1, 0.1), occur(10, day=0.001, **burst))
+    assert loads[0].load.capacity is not None
+    made = recommend(10, loads=loads, trial=make_trial(trial_before, make_pods(10, 10.0)))
+    assert (made.met_capacity is not None) is is_capacity
+
+
 def test_capacity_that_falls_later_is_compared_with_the_time_before_the_last_rollout():
     roomy = follow(10, trial=make_trial(ONE, make_pods(10, 10.0)))
-    assert recommend(10, None, roomy, overload=make_pods(10, 3.0, failed_count=40)).capacity.before == ONE
+    assert recommend(10, None, roomy, overload=Overload(make_pods(10, 3.0, failed_count=40))).capacity.before == ONE
 
 
 def test_failures_that_a_step_back_does_not_lessen_are_no_capacity():
     failing, still_failing = make_pods(10, 2.0, failed_count=160), make_pods(3, 0.6, failed_count=48)
-    back = recommend(10, overload=failing)
-    assert recommend(3, None, back, trial=make_trial(failing, still_failing), overload=still_failing).capacity is None
+    back = recommend(10, overload=Overload(failing))
+    assert (
+        recommend(3, None, back, trial=make_trial(failing, still_failing), overload=Overload(still_failing)).capacity
+        is None
+    )
 
 
 def test_capacity_stands_after_the_step_back_until_more_pods_get_through():

@@ -9,22 +9,25 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from advisor import Options, RecordingSource, analyse
+from advisor.advice.action import decide_action
 from advisor.advice.decision import advise
 from advisor.advice.loads.server_capacity import measure_capacity
 from advisor.analysis import load_source
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.bursts import Bursts
 from advisor.analysis.standing.sightings import Sighting
+from advisor.model.action import Situation
 from advisor.model.advice import DAY_SECONDS, HardLoad, LoadKind, Occurrence, Status, Writes
 from advisor.model.incident import Objective, Request, RequestKind
 from advisor.model.inputs.policy import Policy
+from advisor.model.reason import ReasonKind
 from advisor.model.signal import Window
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.load_wording import describe_status
 from tests.advice.test_chooser import burst, choose_for, load_of
 from tests.diagnosis.advising import make_inputs, make_previous
 from tests.diagnosis.builders import loaded_client, saturated, settings
-from tests.support import ROOT, SHARED
+from tests.support import ROOT, SHARED, UNSIMULATED
 
 STEPS = SHARED / "field" / "steps"
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
@@ -165,6 +168,15 @@ def test_real_overload_of_a_webhook_leads_back_without_a_forecast():
     assert standing.loads[0].then_seconds == pytest.approx(27.0, rel=0.2)
     assert [seen.value for seen in standing.curve.measured] == [1, 32]
     assert report.predictions == ()
+
+
+def test_real_timeouts_at_the_peaks_of_a_stream_lead_back_although_nothing_waits_for_a_worker():
+    """The webhook judged two Pods at a time in 1.2 s, so its timeout of 3 s allows four."""
+    report = analyse(RecordingSource(ROOT / "tests" / "data" / "timeouts-at-peaks"), UNSIMULATED)
+    assert report.reasons[0].kind is ReasonKind.WEBHOOK_UNREACHABLE
+    assert report.advice.concurrency.current == 10
+    assert 2 <= report.advice.concurrency.value <= 4
+    assert decide_action(report).situation is Situation.OVERLOADS_SERVER
 
 
 def test_hundreds_of_running_jobs_get_the_workers_for_their_polls():

@@ -104,3 +104,10 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
         A single flag sets the concurrency of all controllers, so that controller decides its value.
         """
         return max(self.demands, key=lambda demand: demand.count_needed_workers(policy))
+
+
+class Overload(NamedTuple):
+    """Timeouts of Pods that the operator's own workers cause. `advisor.analysis.overload_finding` finds them."""
+
+    writes: Writes  # the creations of Pods while they timed out
+    harmless_workers: float = 0.0  # the most that were recently busy without a timeout; 0 if the timeouts never paused

@@ -42,7 +42,7 @@ _MAX_EXCESS_SLOWDOWN: Final = 2.0
 long, here eight times, the server had a problem of its own, and the burst shows no capacity."""
 _PROMISED_SECONDS: Final = 1.0
 """Kubernetes promises writes within this time (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
-_MIN_POD_SHARE: Final = 1.0 / 3.0
+MIN_POD_SHARE: Final = 1.0 / 3.0
 """At least a third of the creations are taken to be Pods, as in the start of a small cluster. This also applies where
 only metrics were seen, which do not show the kind of a created object."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
@@ -246,7 +246,7 @@ def _get_noticed_seconds(writes: Writes) -> float:
     are Pods, and that they take all of the time. A mean of 0.4 s then means 0.8 s for the average Pod, and about 1 s
     for the slowest Pods. So the result is 0.4 s. It is never below a third of a second.
     """
-    return _PROMISED_SECONDS * max(_MIN_POD_SHARE, writes.pod_share / SAME_FACTOR)
+    return _PROMISED_SECONDS * max(MIN_POD_SHARE, writes.pod_share / SAME_FACTOR)
 
 
 def is_outage(writes: Writes) -> bool:

@@ -44,11 +44,11 @@ BACKLOGS: Final = {
         causes=("api-server-slow", "workers-saturated"),
     ),
     "few-seats": Backlog(
-        minutes=12.0,
+        minutes=18.0,
         concurrency=10,
         webhook=Webhook(seconds_per_pod=1.2, at_a_time=2, timeout_seconds=3),
         get_clusters_per_minute=lambda _seconds: 15.0,
-        obeying_minutes=(4, 6, 8, 10),
+        obeying_minutes=(4, 6, 8, 10, 12, 14),
         causes=("api-server-slow", "workers-saturated", "error-retries"),
     ),
 }

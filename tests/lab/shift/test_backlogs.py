@@ -44,7 +44,7 @@ def test_engineer_rolls_out_the_same_recommendation_once():
             step.action(platform)
     platform.infrastructure.limit_admission.assert_called_once_with(BACKLOGS["few-seats"].webhook, None)
     assert [call.args[0].concurrency for call in platform.infrastructure.roll_out.call_args_list] == [3]
-    assert platform.users.create.call_count == pytest.approx(15 * 12, rel=0.2)
+    assert platform.users.create.call_count == pytest.approx(15 * 18, rel=0.2)
 
 
 def test_timeouts_are_the_increases_of_failed_calls(tmp_path):

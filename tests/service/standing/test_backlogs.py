@@ -1,14 +1,17 @@
 """A service that follows a simulated backlog until it is gone, while an engineer applies its advice."""
 
 from dataclasses import replace
+from random import Random
 
 import pytest
 
+from advisor.advice.action import decide_action
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START
 from advisor.model.advice import RecommendationState as State
 from advisor.model.finding import FindingCode
 from advisor.model.results.comparison import Outcome
 from advisor.service.state.notices import NoticeKind
+from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.workload import Arrival, Restart
 from benchmarks.regret.admission import AdmissionQueue, Webhook
 from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
@@ -17,6 +20,7 @@ from tests.support import UNSIMULATED
 
 QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)
 POD_COUNT = 3
+SEED = 5
 
 
 def make_stream(since, until, busy_workers, pod_seconds):
@@ -94,6 +98,55 @@ def test_timeouts_end_after_one_step_back(has_sidecar, first_workers):
         failures = webhook.failures
         assert not platform.run(6).advice.changes_settings
         assert webhook.failures == failures > 0
+
+
+def make_random_stream(seed, until, per_minute):
+    """Return RayClusters of five Pods that arrive at random, so that several of them sometimes come together."""
+    random, arrivals, seconds = Random(seed), [], 10.0
+    while seconds < until:
+        arrivals.append(Arrival(seconds, f"team-c/stream-{len(arrivals)}", 4))
+        seconds += random.expovariate(per_minute / 60.0)
+    return tuple(arrivals)
+
+
+@pytest.mark.parametrize("has_sidecar", [False, True])
+def test_timeouts_at_the_peaks_of_a_stream_end_after_one_step_back(has_sidecar):
+    webhook = AdmissionQueue(Webhook(seats=2, seconds=1.2, timeout_seconds=3.0))
+    with open_behind(webhook, workers=10, has_sidecar=has_sidecar) as platform:
+        platform.watcher.options = UNSIMULATED
+        back = platform.run(10.25, arrivals=make_random_stream(SEED, 1200.0, per_minute=13.0))
+        assert back.state is State.STEPPING_BACK
+        assert 2 <= back.needed["concurrency"] <= 4
+        assert not decide_action(platform.report).is_beyond_settings
+
+        set_workers(platform, back.needed["concurrency"], minutes=0.25)
+        failures = webhook.failures
+        platform.run(5)
+        assert webhook.failures == failures
+
+
+class DroppingWebhook:
+    """A webhook with room, which lets one Pod in thirty time out whatever the load."""
+
+    def __init__(self, seed):
+        self.failures = 0
+        self._random = Random(seed)
+        self._queue = AdmissionQueue(Webhook(seats=64, seconds=1.2, timeout_seconds=3.0))
+
+    def admit(self, now_ns, request):
+        if (request.verb, request.kind) == ("POST", "Pod") and self._random.random() < 1 / 30:
+            self.failures += 1
+            return now_ns + to_ns(3.0), 500
+        return self._queue.admit(now_ns, request)
+
+
+def test_timeouts_that_come_at_any_load_are_no_reason_for_fewer_workers():
+    webhook = DroppingWebhook(SEED)
+    with open_behind(webhook, workers=10) as platform:
+        platform.watcher.options = UNSIMULATED
+        made = platform.run(10.25, arrivals=make_random_stream(SEED, 600.0, per_minute=13.0))
+        assert webhook.failures >= 10
+        assert made.capacity is None
 
 
 @pytest.mark.parametrize(

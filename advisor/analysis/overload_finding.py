@@ -1,0 +1,192 @@
+"""Finds timeouts of Pods that the operator's own workers cause, by sending a webhook more Pods than it can judge.
+
+A webhook that is down or hangs makes Pods time out too, and then fewer workers would not help. Two patterns rule that
+out:
+
+- During a backlog, the timeouts last. In both halves of the last minute, some Pods time out while others get through.
+- Without a backlog, the timeouts come only at the peaks of a load. Suppose that a webhook judges two Pods at a time in
+  1.2 s, and has a timeout of 3 s. Usually one or two Pods are under way. But every few minutes six RayClusters happen
+  to arrive together, and some of their Pods time out. If seven Pods have timed out, all of them during the busiest
+  third of the creations, then chance is no explanation. Three workers would have caused no timeout.
+"""
+
+import math
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from advisor.advice.loads.backlog import Overload
+from advisor.advice.loads.server_capacity import SAME_FACTOR
+from advisor.analysis.diagnosing import Diagnosed
+from advisor.analysis.pod_rates import MIN_RATE_SECONDS, find_pod_controller, find_working_since, measure_pods
+from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
+from advisor.model.advice import Writes
+from advisor.model.signal import Window
+from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.observations import Observations
+from advisor.signals.samples.curves import select_scrapes
+
+_LASTING_SECONDS: Final = 60.0
+_MIN_LASTING_SHARE: Final = 0.1
+_PEAKS_SECONDS: Final = 600.0
+"""Twice the usual time between two analyses, so that the few timeouts of several peaks add up."""
+_SPAN_SECONDS: Final = 15.0
+"""Peaks are found in spans of at least this length. It is longer than a webhook's default timeout of 10 s, so a Pod
+that times out was sent in the same span or in the span before it."""
+_PEAK_SHARE: Final = 1.0 / 3.0
+"""The peaks of a load are its busiest spans that together have this share of its creations."""
+_MIN_PEAKS: Final = 2
+_MAX_CHANCE: Final = 0.01
+_MIN_TIMEOUTS: Final = 5
+_TIMEOUT_CODES: Final = ("500", "504")
+"""The API server answers 500 if a webhook times out, and 504 if the whole request does."""
+
+
+class _Span(NamedTuple):
+    """The operator's creations between two scrapes, and the busy time of the controller that creates the Pods."""
+
+    window: Window
+    created_count: float
+    timeout_count: float
+    busy_seconds: float
+
+    @property
+    def busy_workers(self) -> float:
+        return self.busy_seconds / self.window.seconds
+
+    @property
+    def created_per_second(self) -> float:
+        return self.created_count / self.window.seconds
+
+    @property
+    def is_overloaded(self) -> bool:
+        """Whether some Pods timed out while others got through. Each failure creates an Event, which is a creation."""
+        return 0.0 < self.timeout_count < self.created_count / SAME_FACTOR
+
+
+def find_overload(observed: Observations, diagnosed: Diagnosed) -> Overload | None:
+    """Return the timeouts that the workers of the operator's present process cause; None if there are none."""
+    working_since = find_working_since(observed)
+    controller = find_pod_controller(observed)
+    if working_since is None or controller is None:
+        return None
+    scrapes = observed.answered_scrapes
+    times = select_scrapes(scrapes, Window(max(working_since, scrapes[-1] - _PEAKS_SECONDS), scrapes[-1]))
+    return _find_lasting(times, controller, observed, diagnosed) or _find_at_peaks(
+        times, controller, observed, diagnosed
+    )
+
+
+def _find_lasting(
+    scrapes: Sequence[float], controller: ControllerSeries, observed: Observations, diagnosed: Diagnosed
+) -> Overload | None:
+    """Return the overload if both halves of the last minute had timeouts as well as Pods that got through.
+
+    A webhook that drops a few calls at random can show that pattern too. So the workers must have been full, or at
+    least a tenth of the Pods must have timed out.
+    """
+    times = select_scrapes(scrapes, Window(scrapes[-1] - _LASTING_SECONDS, scrapes[-1]))
+    if len(times) < 3 or times[-1] - times[0] < MIN_RATE_SECONDS:  # two halves have three ends
+        return None
+    halves = _list_spans((times[0], times[len(times) // 2], times[-1]), controller, observed)
+    if not all(half.is_overloaded for half in halves) or _count_timeouts(halves) < _MIN_TIMEOUTS:
+        return None
+    minute = Window(times[0], times[-1])
+    writes = _measure_timeouts(minute, observed, diagnosed)
+    if writes is None:
+        return None
+    were_workers_full = SAME_FACTOR * writes.parallel >= (controller.concurrency(minute) or math.inf)
+    if were_workers_full or writes.failed_share >= _MIN_LASTING_SHARE:
+        return Overload(writes)
+    return None
+
+
+def _find_at_peaks(
+    scrapes: Sequence[float], controller: ControllerSeries, observed: Observations, diagnosed: Diagnosed
+) -> Overload | None:
+    """Return the overload if the timeouts fall on the peaks of the load more often than chance explains.
+
+    A webhook that drops some calls at random makes Pods time out at any load. One that hangs for a moment makes many
+    time out together, which may fall on a peak by chance. So at least two peaks must have had timeouts.
+    """
+    spans = _list_spans(_select_span_ends(scrapes), controller, observed)
+    peaks = _select_peaks(spans)
+    overloaded = [span for span in peaks if span.is_overloaded]
+    if len(overloaded) < _MIN_PEAKS or _count_timeouts(overloaded) < _MIN_TIMEOUTS:
+        return None
+    peak_share = _count_creations(peaks) / _count_creations(spans)
+    if _compute_chance(round(_count_timeouts(overloaded)), round(_count_timeouts(spans)), peak_share) > _MAX_CHANCE:
+        return None
+
+    worst = max(overloaded, key=lambda span: span.timeout_count)
+    first = spans[max(0, spans.index(worst) - 1)]
+    writes = _measure_timeouts(Window(first.window.start, worst.window.end), observed, diagnosed)
+    if writes is None:
+        return None
+    harmless = [span for span, following in pairwise(spans) if not span.timeout_count and not following.timeout_count]
+    return Overload(writes, harmless_workers=max((span.busy_workers for span in harmless), default=0.0))
+
+
+def _measure_timeouts(window: Window, observed: Observations, diagnosed: Diagnosed) -> Writes | None:
+    """Return the creations of Pods in a window; None if they were too few, or too quick to have timed out."""
+    writes = measure_pods(observed, diagnosed.diagnose(window))
+    if writes is None or writes.has_outage or writes.seconds < MIN_WEBHOOK_TIMEOUT_SECONDS:
+        return None
+    return writes
+
+
+def _select_span_ends(scrapes: Sequence[float]) -> list[float]:
+    """Return scrapes that are at least `_SPAN_SECONDS` apart, in rising order. The newest scrape is one of them."""
+    ends = [scrapes[-1]]
+    for time in reversed(scrapes):
+        if ends[-1] - time >= _SPAN_SECONDS:
+            ends.append(time)
+    return ends[::-1]
+
+
+def _list_spans(times: Sequence[float], controller: ControllerSeries, observed: Observations) -> list[_Span]:
+    """Return the spans between consecutive times."""
+    client = observed.select_series().client
+    columns = (
+        pairwise(times),
+        client.list_creations(times, lambda code: code.startswith("2")),
+        client.list_creations(times, lambda code: code in _TIMEOUT_CODES),
+        controller.busy_seconds_each(times),
+    )
+    return [
+        _Span(Window(*ends), created_count, timeout_count, busy_seconds or 0.0)
+        for ends, created_count, timeout_count, busy_seconds in zip(*columns, strict=True)
+    ]
+
+
+def _select_peaks(spans: Sequence[_Span]) -> list[_Span]:
+    """Return the spans with the highest rates of creations, until they have `_PEAK_SHARE` of all creations."""
+    wanted_count = _PEAK_SHARE * _count_creations(spans)
+    peaks: list[_Span] = []
+    for span in sorted(spans, key=lambda span: span.created_per_second, reverse=True):
+        if _count_creations(peaks) >= wanted_count:
+            break
+        peaks.append(span)
+    return peaks
+
+
+def _compute_chance(peak_count: int, total_count: int, peak_share: float) -> float:
+    """Return the probability that at least some of all timeouts fall on the peaks, if they fall on any creation alike.
+
+    This is the tail of the binomial distribution. It is summed in logarithms, since there may be thousands of timeouts.
+    """
+    if peak_share >= 1.0:
+        return 1.0
+    chance = 0.0
+    for count in range(peak_count, total_count + 1):
+        log_ways = math.log(math.comb(total_count, count))
+        chance += math.exp(log_ways + count * math.log(peak_share) + (total_count - count) * math.log1p(-peak_share))
+    return chance
+
+
+def _count_timeouts(spans: Sequence[_Span]) -> float:
+    return sum(span.timeout_count for span in spans)
+
+
+def _count_creations(spans: Sequence[_Span]) -> float:
+    return sum(span.created_count for span in spans)
