@@ -12,9 +12,9 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from advisor.sidecar.server_scraper import BUSY_PAUSE_SECONDS
-from tests.analysis.test_api_server_evidence import read_server_scrapes
+from tests.analysis.server_scrapes import read_server_scrapes
 from tests.lab.sidecar_run import read_footprint
-from tests.sidecar.test_sidecar_service import operator, sidecar
+from tests.sidecar.processes import operator, sidecar
 from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
 
 _SIZE_BYTES: Final = 5_000_000

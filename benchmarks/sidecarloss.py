@@ -16,7 +16,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final, NamedTuple
 from urllib.request import urlopen
 
-from tests.sidecar.test_sidecar_service import line, operator, sidecar, value
+from tests.sidecar.processes import line, operator, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 from tests.support import HANG_SECONDS, until
 

@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final
 from urllib.request import urlopen
 
-from tests.sidecar.test_sidecar_service import line, operator, samples, sidecar
+from tests.sidecar.processes import line, operator, samples, sidecar
 from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 
 _PODS_PER_CLUSTER: Final = 10

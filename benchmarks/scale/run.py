@@ -22,7 +22,7 @@ from tests.lab.processes import Process, run_command, wait_until
 from tests.lab.runner import PROGRAM
 from tests.lab.sidecar_run import read_footprint
 from tests.ports import free_ports
-from tests.sidecar.test_sidecar_service import samples, value
+from tests.sidecar.processes import samples, value
 from tests.sources.kubernetes.fake_api_server import served, write_kubeconfig
 from tests.sources.kubernetes.operator_cluster import POD
 from tests.sources.servers import Handler, answer, serving

@@ -3,16 +3,15 @@
 import msgspec
 import pytest
 
-from advisor.advice import decision
 from advisor.advice.loads.findings import Findings
-from advisor.advice.loads.load import Load, make_load
+from advisor.advice.loads.load import Load
 from advisor.diagnosis.candidates import Candidate
-from advisor.diagnosis.engine import Diagnosis, diagnose
+from advisor.diagnosis.engine import Diagnosis
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Request, RequestKind
-from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
-from tests.diagnosis.advising import advise, get_changes, make_inputs, make_previous
+from tests.advice.diagnosed_loads import burst, choose_for, load_of
+from tests.diagnosis.advising import advise, get_changes, make_previous
 from tests.diagnosis.builders import (
     WINDOW,
     a_finding,
@@ -27,25 +26,7 @@ from tests.diagnosis.builders import (
     signals,
 )
 
-POLICY = Policy()
 MEBIBYTE = 1024.0**2
-
-
-def load_of(*parts, requests=(), **options):
-    return make_load(diagnose(case(*parts, **options)), POLICY, requests=requests)
-
-
-def burst(objects=1000.0, workers=1.0, **options):
-    return load_of(
-        saturated(workers=workers),
-        loaded_client(),
-        demand(objects={"raycluster": signal("objects", objects)}),
-        **options,
-    )
-
-
-def choose_for(loads, now=None, previous=None, **options):
-    return decision.advise(make_inputs(loads, now, is_late=True, **options), previous)
 
 
 def test_load_gives_the_same_choice_after_it_was_stored():

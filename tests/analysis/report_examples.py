@@ -5,12 +5,14 @@ from functools import cache
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from advisor.analysis import Options, analyse
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import DelayOrigin, LoadDelay, RequestKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, SettingSource
+from advisor.model.reason import State
 from advisor.model.report import EpisodeReport, Figure, Report
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
@@ -162,3 +164,9 @@ def shift_report(report: Report, begin: float) -> Report:
 
 def _shifted(window: Window, seconds: float) -> Window:
     return Window(window.start + seconds, window.end + seconds)
+
+
+def make_ongoing(report):
+    state = State(is_ongoing=True, since=report.state.since, until=None)
+    incidents = tuple(replace(incident, until=None) for incident in report.incidents)
+    return replace(report, state=state, findings=(replace(report.findings[0], until=None),), incidents=incidents)

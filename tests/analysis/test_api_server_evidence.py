@@ -1,7 +1,6 @@
 """Latency and congestion of a real API server, under an operator without request times (tests/data/api-server)."""
 
 import gzip
-import re
 import shutil
 
 import pytest
@@ -17,13 +16,12 @@ from advisor.sources.metrics.scraping import ScrapePlan, ScrapeSource, distingui
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recording import RecordingSource
+from tests.analysis.server_scrapes import RUNS, WEBHOOK, read_server_scrapes
 from tests.cli.live_cluster import get_notes, serve_cluster
 from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
 from tests.sources.servers import FastClock, answer, serving
-from tests.support import ROOT, UNSIMULATED
+from tests.support import UNSIMULATED
 
-RUNS = ROOT / "tests" / "data" / "api-server"
-WEBHOOK = "pods.policy.example.com"
 DIRECTIONS = [("slow-webhook", Direction.RAISE), ("fairness-queue", Direction.KEEP)]
 
 
@@ -40,10 +38,6 @@ def analyse_recording(run, folder, *, without_series=b"none", has_objects=True):
 def analyse_files(*paths):
     with open_files([FileSpec(path) for path in paths]) as contents:
         return make_report(load_files(contents, Setup(), lambda _: None), UNSIMULATED)
-
-
-def read_server_scrapes(run: str) -> list[bytes]:
-    return re.split(rb"Date: .*\n", gzip.decompress((RUNS / run / "apiserver.txt.gz").read_bytes()))[1:]
 
 
 def test_slow_webhook_is_named_and_gets_more_workers(tmp_path):

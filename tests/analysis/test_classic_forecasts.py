@@ -7,21 +7,15 @@ from statistics import median
 
 import pytest
 
-from advisor.analysis import Options, analyse, load_source
-from advisor.analysis.inputs.operating_points import backtest, get_operating_point
+from advisor.analysis import Options, analyse
+from advisor.analysis.inputs.operating_points import backtest
 from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
 from advisor.simulator.fitting.calibration import calibrate
-from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.forecast import ForecastTask, forecast
-from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
-from advisor.simulator.workload import Arrival, Workload
+from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import ROOT
-
-REAL = ROOT / "tests" / "data" / "forecasts"
-LOAD = Workload(arrivals=tuple(Arrival(index / 100, f"a/rc-{index}", 3) for index in range(100)), tail_seconds=2.0)
-WORLD = WorldParameters(request_seconds={"POST": 0.01, "PUT": 0.01}, pod_start_seconds=3.0)
+from tests.analysis.forecast_runs import LOAD, REAL, WORLD, read
 
 
 def record(folder: Path, workers: int, qps: float, burst: int) -> Path:
@@ -31,10 +25,6 @@ def record(folder: Path, workers: int, qps: float, burst: int) -> Path:
     path = folder / f"c{workers}-q{qps:g}"
     record_simulation(WorkloadFile(workload=LOAD, settings=settings, world=WORLD, seed=1), path, RecordingPlan())
     return path
-
-
-def read(path: Path) -> OperatingPoint:
-    return get_operating_point(path.name, load_source(RecordingSource(path))).point
 
 
 @pytest.mark.parametrize("workers", [1, 2, 4])

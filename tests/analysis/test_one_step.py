@@ -9,7 +9,7 @@ from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy
 from advisor.sources.recordings.recording import RecordingSource
-from tests.analysis.test_classic_forecasts import REAL, read
+from tests.analysis.forecast_runs import REAL, read
 
 
 @cache

@@ -16,11 +16,10 @@ from advisor.model.phase import IncidentPhase
 from advisor.model.reason import ReasonKind
 from advisor.model.report import SourceInfo
 from advisor.report.summary import make_summary
-from tests.diagnosis.test_incidents import stated
-from tests.diagnosis.test_phases import BUSY
+from tests.diagnosis.built_phases import BUSY
+from tests.diagnosis.incident_cases import stated
 from tests.signals.builders import observations, series
-from tests.signals.test_estimated_outages import drop, failed_scrapes, writes
-from tests.signals.test_operator_delay import TIMES, during, queue
+from tests.signals.scraped_queues import TIMES, drop, during, failed_scrapes, queue, writes
 from tests.support import UNSIMULATED
 
 LAST = len(TIMES) - 1

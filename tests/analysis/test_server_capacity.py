@@ -14,7 +14,7 @@ from advisor.simulator.forecast import Forecast, ForecastTask, forecast
 from advisor.simulator.parameters import OperatorSettings
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
-from tests.analysis.test_classic_forecasts import LOAD, REAL, WORLD, read
+from tests.analysis.forecast_runs import LOAD, REAL, WORLD, read
 
 
 def forecast_workers(name: str, workers: int) -> Forecast:

@@ -15,7 +15,7 @@ from advisor.sources.recordings.sidecar import parse_sidecar_url, read_checks
 from tests.ports import free_port
 from tests.reasons.chains.objects import cluster, serve_namespace
 from tests.service.web.running_service import World, make_app, target
-from tests.sidecar.test_sidecar_service import sidecar
+from tests.sidecar.processes import sidecar
 from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
 from tests.sources.kubernetes.operator_cluster import make_container, put_deployment
 from tests.support import ROOT, UNSIMULATED, until

@@ -6,70 +6,29 @@ import sys
 import threading
 import tomllib
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
-import click
 import pytest
 
-from advisor.cli.commands import cli
-from advisor.cli.serving.sidecar import _settings
 from advisor.model.incident import Objective
 from advisor.service.configuration.operators import OperatorSpec
-from advisor.service.configuration.settings import Config, load_config
 from advisor.service.scheduling.sidecar_checks import SidecarChecks
 from advisor.service.state.service_state import Service
-from advisor.sidecar.settings import Settings
 from advisor.sources.specs import SidecarSpec
-from tests.chart.helm import SETS, Helm, Manifest, named
+from tests.chart.containers import (
+    POD_IPS,
+    configuration,
+    deployments,
+    expand_environment,
+    get_main_container,
+    sidecar_settings,
+)
+from tests.chart.helm import SETS, Helm, named
 from tests.ports import free_port
 from tests.service.web.running_service import World, make_app, target
-from tests.sidecar.test_sidecar_service import operator, sidecar
-from tests.sidecar.test_sidecar_service import value as get_sample
+from tests.sidecar.processes import operator, sidecar
+from tests.sidecar.processes import value as get_sample
 from tests.support import run, until
-
-_POD_IPS: Final = "10.1.2.3,fd00::7"
-
-
-def deployments(manifests: tuple[Manifest, ...], component: str) -> list[Manifest]:
-    return [
-        manifest
-        for manifest in manifests
-        if manifest["kind"] == "Deployment"
-        and manifest["metadata"]["labels"]["app.kubernetes.io/component"] == component
-    ]
-
-
-def get_main_container(deployment: Manifest) -> Manifest:
-    container: Manifest = deployment["spec"]["template"]["spec"]["containers"][0]
-    return container
-
-
-def expand_environment(container: Manifest) -> dict[str, str]:
-    """Return a container's environment, expanding ``$(NAME)`` as the kubelet does."""
-    found: dict[str, str] = {}
-    for variable in container.get("env", []):
-        value = (
-            _POD_IPS if variable.get("valueFrom") == {"fieldRef": {"fieldPath": "status.podIPs"}} else variable["value"]
-        )
-        found[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda match: found[match[1]], value)
-    return found
-
-
-def configuration(manifests: tuple[Manifest, ...], folder: Path) -> tuple[list[str], Config]:
-    """Write the ConfigMap to ``folder``; return the service's arguments and configuration."""
-    (deployment,) = deployments(manifests, "service")
-    container = get_main_container(deployment)
-    spec = deployment["spec"]["template"]["spec"]
-    mounted = {mount["mountPath"]: mount["name"] for mount in container["volumeMounts"]}
-    (volume,) = [volume for volume in spec["volumes"] if volume["name"] == mounted["/etc/kuberay-advisor"]]
-    texts = named(manifests, "ConfigMap", volume["configMap"]["name"])["data"]
-    for name, text in texts.items():
-        (folder / name).write_text(text, encoding="utf-8")
-    arguments = [argument.replace("/etc/kuberay-advisor", str(folder)) for argument in container["args"]]
-    environ = {
-        name: value for name, value in expand_environment(container).items() if name.startswith("KUBERAY_ADVISOR_")
-    }
-    return arguments, load_config(folder / "config.toml", environ, {})
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if name != "watcher"])
@@ -103,17 +62,6 @@ def test_files_that_the_configuration_names_are_mounted(helm: Helm, name: str, t
             re.findall(r'"(/var/run/secrets/[^"]+)"', (tmp_path / "config.toml").read_text(encoding="utf-8"))
         )
         assert secret_paths == there
-
-
-def sidecar_settings(container: Manifest) -> Settings:
-    """Parse a container's arguments as the sidecar command does."""
-    # Click caches a command's help option on first use; without the group's settings it would lack -h in later tests.
-    root = click.Context(cli, **cli.context_settings)
-    command = cli.get_command(root, "sidecar")
-    assert command is not None
-    assert container["args"][0] == "sidecar"
-    context = command.make_context("sidecar", list(container["args"][1:]), parent=root)
-    return _settings(dict(context.params))
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if name not in ("prometheus", "sidecar", "other")])
@@ -216,7 +164,7 @@ def test_allowed_hosts_include_service_ingress_route_and_pod_addresses(helm: Hel
     _, config = configuration(manifests, tmp_path)
     (deployment,) = deployments(manifests, "service")
     metadata = deployment["metadata"]
-    wanted = {metadata["name"], f"{metadata['name']}.{metadata['namespace']}.svc", *_POD_IPS.split(",")}
+    wanted = {metadata["name"], f"{metadata['name']}.{metadata['namespace']}.svc", *POD_IPS.split(",")}
     for manifest in manifests:
         if manifest["kind"] == "Ingress":
             wanted |= {rule["host"] for rule in manifest["spec"]["rules"]}

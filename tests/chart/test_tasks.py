@@ -16,8 +16,8 @@ import pytest
 import yaml
 
 from advisor.model.incident import Objective
+from tests.chart.containers import configuration, deployments, get_main_container, sidecar_settings
 from tests.chart.helm import Helm, Manifest, named
-from tests.chart.test_product import configuration, deployments, get_main_container, sidecar_settings
 from tests.docs.pages import read_task_files
 from tests.ports import free_port
 from tests.served import get

@@ -2,8 +2,6 @@
 
 import gzip
 import json
-import resource
-import subprocess
 from collections.abc import Callable
 from contextlib import redirect_stderr, redirect_stdout
 from io import StringIO
@@ -11,12 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.program import COMMAND
-from tests.support import ROOT, UNSIMULATED_FLAG, run, skip_unless_linux
+from tests.cli.limited_memory import report_in_limited_memory
+from tests.support import ROOT, run
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
-MEMORY_BYTES = 512 << 20
-"""Less than half the unpacked size of the largest input."""
 
 
 def report(path: Path) -> dict[str, object]:
@@ -25,20 +21,6 @@ def report(path: Path) -> dict[str, object]:
         code = run("analyze", "--recording", str(path), "--output", "json")
     assert (code, errors.getvalue()) == (0, "")
     return json.loads(printed.getvalue())
-
-
-def report_in_limited_memory(path: Path) -> dict[str, object]:
-    """Return the JSON report on a large file, from a process with a memory limit."""
-    skip_unless_linux()
-    done = subprocess.run(
-        [*COMMAND, "analyze", "--recording", path, "--output", "json", UNSIMULATED_FLAG],
-        capture_output=True,
-        text=True,
-        check=False,
-        preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES, MEMORY_BYTES)),
-    )
-    assert (done.returncode, done.stderr) == (0, "")
-    return json.loads(done.stdout)
 
 
 def get_notes(document: dict[str, object]) -> list[str]:

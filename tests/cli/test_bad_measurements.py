@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from tests.cli.test_bad_input import report_in_limited_memory
+from tests.cli.limited_memory import report_in_limited_memory
 
 
 @pytest.mark.parametrize("case", ["3 GB", "3 GB of setup", "millions of values", "down since 1970"])

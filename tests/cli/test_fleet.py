@@ -20,7 +20,7 @@ from advisor.cli.options import option_types
 from advisor.cli.options.fleet_options import FleetOptions, fleet_options
 from advisor.sources.fleet_file import FleetEntry
 from tests.analysis.fleet_examples import CALM, SATURATED, InlineEngine, facts, make_fleet
-from tests.cli.test_output_options import on_a_terminal, read_terminal
+from tests.cli.terminal import on_a_terminal, read_terminal
 from tests.messages import Mentions
 from tests.support import ROOT, run, until
 

@@ -1,14 +1,10 @@
 """Output files, progress and exit codes of ``analyze``."""
 
-import contextlib
 import json
 import os
-import pty
 import signal
 import stat
 import subprocess
-import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -21,6 +17,7 @@ from advisor.errors import OutputError
 from advisor.report.atomic_write import write_whole
 from advisor.report.renderers import FORMS
 from advisor.sources.recordings.recording import RecordingSource
+from tests.cli.terminal import on_a_terminal, read_terminal
 from tests.report.forms import plain_report
 from tests.support import HANG_SECONDS, ROOT
 
@@ -123,29 +120,6 @@ with output.delayed_progress("reading metrics") as tell:
     tell("reading the log")
     time.sleep({seconds})
 """
-
-
-@contextlib.contextmanager
-def on_a_terminal(script: str) -> Iterator[tuple[subprocess.Popen[bytes], int]]:
-    """Run a script with stderr on a terminal; yield process and descriptor."""
-    parent, child = pty.openpty()
-    environment = {**os.environ, "TERM": "xterm"}
-    with subprocess.Popen([sys.executable, "-c", script], stderr=child, env=environment) as process:
-        os.close(child)
-        try:
-            yield process, parent
-        finally:
-            process.kill()
-    os.close(parent)
-
-
-def read_terminal(terminal: int) -> str:
-    """Read from the terminal until its last writer closes it."""
-    printed = b""
-    with contextlib.suppress(OSError):
-        while chunk := os.read(terminal, 65536):
-            printed += chunk
-    return printed.decode()
 
 
 def test_quick_run_shows_no_progress() -> None:

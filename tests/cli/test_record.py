@@ -14,7 +14,7 @@ import pytest
 
 from advisor.cli import entry
 from advisor.sources.recordings.recording import RecordingSource
-from tests.cli.test_output_options import read_terminal
+from tests.cli.terminal import read_terminal
 from tests.messages import Mentions
 from tests.sources.servers import TLS, answer, hang, sequence, serving, snapshots
 from tests.support import HANG_SECONDS, PATIENT_MAIN, run, until

@@ -2,30 +2,18 @@
 
 import json
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from advisor.model.incident import Objective
 from advisor.sidecar.settings import LogPod, Settings
+from tests.cli.sidecar_command import started_settings
 from tests.messages import Mentions
+from tests.sources.fake_sidecar import files, serve_files
 from tests.sources.servers import serving
-from tests.sources.test_sidecar import files, serve_files
 from tests.support import run
 
-
-@pytest.fixture
-def started_settings(monkeypatch: pytest.MonkeyPatch) -> list[Settings]:
-    """Record each sidecar's settings instead of running it."""
-    found: list[Settings] = []
-
-    def remember(settings: Settings, *_: Any) -> int:
-        found.append(settings)
-        return 0
-
-    monkeypatch.setattr("advisor.sidecar.process.run", remember)
-    monkeypatch.setattr("advisor.cli.serving.sidecar.log_to_stderr", lambda: None)
-    return found
+__all__ = ["started_settings"]
 
 
 class TestOptions:

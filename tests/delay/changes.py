@@ -78,3 +78,6 @@ def follow(*changes, until=None, log=(), series=(), setup=None, has_pods=True):
         requests.add(change)
     finished, unfinished = requests.finish(until or changes[-1].t)
     return finished + unfinished
+
+
+POLICY = "pods \"a-head\" is forbidden: ValidatingAdmissionPolicy 'owner' with binding 'all' denied request"

@@ -8,9 +8,21 @@ from advisor.model.incident import Blame, Category, Objective, Request, RequestK
 from advisor.model.inputs.source_data import JobPlan, Setup, Subject
 from advisor.model.reason import Statement, StatementSource
 from advisor.report.summary.incident_wording import describe_delay
-from tests.delay.changes import QUOTA, RUNNING, WEBHOOK, cluster, follow, job, metrics, pod, ray, reconcile, terminating
+from tests.delay.changes import (
+    POLICY,
+    QUOTA,
+    RUNNING,
+    WEBHOOK,
+    cluster,
+    follow,
+    job,
+    metrics,
+    pod,
+    ray,
+    reconcile,
+    terminating,
+)
 
-POLICY = "pods \"a-head\" is forbidden: ValidatingAdmissionPolicy 'owner' with binding 'all' denied request"
 RBAC = 'pods is forbidden: User "system:serviceaccount:ray:kuberay-operator" cannot create resource "pods"'
 
 

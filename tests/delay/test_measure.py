@@ -9,20 +9,11 @@ from msgspec.structs import replace
 
 from advisor.delay.measure import CALM_SECONDS, LateWait, Measure, measure_requests
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
-from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Objective, Request, RequestKind
+from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Objective, RequestKind
 from advisor.model.signal import Window
+from tests.delay.built_requests import job, ordinary
 
 HOUR = 3600.0
-
-
-def job(time, seconds=0.5, kind=RequestKind.RAYJOB):
-    """A request that waits for some seconds, or for ever."""
-    turn = {"waiting_since": time} if seconds is None else {"turns": ((time, time + seconds),)}
-    return Request(kind=kind, subject=f"RayJob team/job-{time:g}", **turn)
-
-
-def ordinary(start=0, end=3600, pause=15):
-    return [job(time) for time in range(start, end, pause)]
 
 
 def find(*found, now=HOUR, objective=None):

@@ -7,7 +7,7 @@ from advisor.delay.measure import measure_requests
 from advisor.model.incident import Objective
 from advisor.service.record.follower import Follower
 from tests.delay.changes import WEBHOOK, cluster, failure, follow, job, pod, reconcile
-from tests.sidecar.test_request_meter import make_meter
+from tests.sidecar.metered_starts import make_meter
 
 
 def test_job_that_is_deleted_in_an_outage_is_not_in_time_and_ends_no_incident():

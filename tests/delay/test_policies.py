@@ -8,8 +8,7 @@ from msgspec.structs import replace
 from advisor.model.incident import Blame
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup, Scaling
 from advisor.sources.kubernetes.objects.template_digests import digest_templates
-from tests.delay.changes import QUOTA, cluster, follow, metrics, pod, reconcile
-from tests.delay.test_blame import POLICY
+from tests.delay.changes import POLICY, QUOTA, cluster, follow, metrics, pod, reconcile
 
 DENIED = 'admission webhook "validate.example.com" denied the request: '
 KYVERNO = (

@@ -8,32 +8,8 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.engine import diagnose
 from advisor.model.incident import RequestCount, RequestKind
 from advisor.model.inputs.policy import Policy
-from advisor.signals.operator_signals import LackingWorkers
 from tests.diagnosis import builders
-from tests.diagnosis.test_incidents import DURING, ONGOING, OVER, judge
-from tests.diagnosis.test_waits import with_signals, writing
-
-POD_SECONDS = 0.3
-
-
-def holding(workers=2, *, name="raycluster", client=None, pods=150, missing=(310, 312), has_log=True, **given):
-    """Each worker has been in one reconcile for 100 s, behind a webhook, while 20 objects wait."""
-    figures = {
-        "reconciles_per_second": 0.0,
-        "work_seconds_mean": None,
-        "longest_running_seconds": 100.0,
-        "oldest_wait_seconds_peak": 95.0,
-    }
-    controller = builders.saturated(name, workers=float(workers), window=DURING, **(figures | given))
-    client = client or replace(
-        writing(workers / POD_SECONDS, POD_SECONDS),
-        request_seconds_mean=builders.signal("request_seconds_mean", POD_SECONDS),
-        api_seconds=builders.signal("api_seconds", 98.0 * workers),
-    )
-    keys = [builders.key(f"c{n}", 1.0 / workers, 1, busy_seconds=100.0, pods_created=pods) for n in range(workers)]
-    keys = [replace(key, hot_share=None, controller=name) for key in keys if has_log]
-    lacking = {("team", f"c{n}"): LackingWorkers(count, 500) for n, count in enumerate(missing)}
-    return with_signals(builders.case(controller, client, *keys, window=DURING), lacking_workers=lacking)
+from tests.diagnosis.incident_cases import ONGOING, OVER, POD_SECONDS, holding, judge, writing
 
 
 def explain(case, incident=ONGOING):

@@ -3,50 +3,14 @@
 import pytest
 from msgspec.structs import replace
 
-from advisor.delay.measure import LateWait, Measure
-from advisor.diagnosis.present import diagnose_observation
+from advisor.delay.measure import LateWait
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
-from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestKind
-from advisor.model.reason import Reason, ReasonKind
+from advisor.model.incident import Request, RequestKind
+from advisor.model.reason import ReasonKind
 from advisor.model.signal import Window
 from tests.diagnosis import builders
-
-BEFORE, DURING, AFTER = Window(0.0, 100.0), Window(100.0, 200.0), Window(200.0, 300.0)
-ONGOING = Incident(since=110.0, until=None, last_late=200.0, delay_seconds=40.0, longest_seconds=60.0, waiting_count=3)
-OVER = replace(ONGOING, until=200.0, waiting_count=0)
-
-
-def calm(window, *parts):
-    return builders.case(builders.controller(workers=1.0, window=window), *parts, window=window)
-
-
-def busy(*parts, window=DURING, client=None, name="raycluster"):
-    controller = builders.saturated(name, window=window)
-    return builders.case(controller, client or builders.loaded_client(), *parts, window=window)
-
-
-def stated(kind, since=105.0, **changed):
-    reason = Reason(
-        kind=kind,
-        message="",
-        objects=("RayCluster team/a",),
-        object_count=1,
-        count=1,
-        first_seen=format_instant(since),
-        last_seen=format_instant(300.0),
-        next_step="",
-        fix="",
-        summary="RayCluster team/a is held up: it fails",
-        is_ongoing=True,
-    )
-    return replace(reason, **changed)
-
-
-def judge(cases, *incidents, reasons=(), has_enough_data=True, late=(), **times):
-    delay = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5 if late else 1.0)
-    measure = Measure(delay, cases[-1].episode.window.end, late, lambda *_: 0.0, has_enough_data, **times)
-    return diagnose_observation(cases, None, reasons, measure=measure, incidents=incidents)[2]
+from tests.diagnosis.incident_cases import AFTER, BEFORE, DURING, ONGOING, OVER, busy, calm, judge, stated
 
 
 def rate(present):

@@ -7,21 +7,12 @@ from msgspec.structs import replace
 
 from advisor.diagnosis.phases import JudgedPart, add_up, join_parts, limit_phases
 from advisor.model.finding import FindingCode
-from advisor.model.phase import IncidentPhase, PhaseKind
+from advisor.model.phase import PhaseKind
 from advisor.model.reason import ReasonKind
-from tests.diagnosis.test_incidents import ONGOING, OVER
+from tests.diagnosis.built_phases import BUSY, CPU, FAILS, MEMORY, RETRIES, SERVER, SLOW, WEBHOOK, phase
+from tests.diagnosis.incident_cases import ONGOING, OVER
 
-BUSY, SLOW, CPU = FindingCode.WORKERS_SATURATED, FindingCode.API_SERVER_SLOW, FindingCode.CPU_LIMITED
-RETRIES, FAILS, MEMORY = FindingCode.ERROR_RETRIES, FindingCode.OPERATOR_FAILS, FindingCode.MEMORY_LIMITED
-WEBHOOK = {"reason": "the webhook fails", "reason_kind": ReasonKind.WEBHOOK_UNREACHABLE}
-SERVER = {"reason": "the server fails", "reason_kind": ReasonKind.API_UNREACHABLE}
 KILLED = {"reason": "it is killed", "reason_kind": ReasonKind.OPERATOR_OOM_KILLED}
-_KINDS = {RETRIES: PhaseKind.FAILING_WRITES, FAILS: PhaseKind.DOWN, MEMORY: PhaseKind.DOWN}
-
-
-def phase(since, until, cause, **values):
-    values = {"kind": _KINDS.get(cause, PhaseKind.QUEUE), **values}
-    return IncidentPhase(since=since, until=until, cause=cause, **values)
 
 
 def part(since, until, cause, shown=(), **values):

@@ -11,8 +11,8 @@ from advisor.model.incident import Delay, DelayOrigin, Objective
 from advisor.model.reason import Owner, ReasonKind
 from advisor.model.signal import Window
 from tests.diagnosis.builders import a_finding
-from tests.diagnosis.test_incidents import ONGOING, OVER, stated
-from tests.model.test_structs import EPISODE, REPORT
+from tests.diagnosis.incident_cases import ONGOING, OVER, stated
+from tests.model.struct_examples import EPISODE, REPORT
 
 MEASURED = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=1.0, request_count=9)
 ESTIMATED = Delay(objective=Objective(), origin=DelayOrigin.METRICS, met_ratio=1.0)

@@ -13,9 +13,7 @@ from advisor.model.inputs.work import Purpose
 from advisor.model.signal import Window
 from advisor.signals.operator_signals import ControllerWork
 from tests.diagnosis import builders
-from tests.diagnosis.test_holders import holding
-from tests.diagnosis.test_incidents import BEFORE, DURING, ONGOING
-from tests.diagnosis.test_waits import polling, with_signals, writing
+from tests.diagnosis.incident_cases import BEFORE, DURING, ONGOING, holding, polling, with_signals, writing
 
 WORKERS, SERVER, LIMITER = "workers-saturated", "api-server-slow", "client-throttled"
 CALLS, HOT_KEY, RETRIES = "external-call-slow", "hot-key", "error-retries"

@@ -1,6 +1,5 @@
 """The cause of an incident fits the worker time of the controller for which its requests waited."""
 
-import dataclasses
 from random import Random
 
 import pytest
@@ -9,28 +8,14 @@ from msgspec.structs import replace
 from advisor.diagnosis.time_wording import describe_room, describe_time
 from advisor.model.incident import RequestCount, RequestKind
 from advisor.model.inputs.work import Purpose
-from advisor.model.signals import ApiServerSignals, VerbSignals
+from advisor.model.signals import ApiServerSignals
 from advisor.model.worker_time import TimeShare, WorkerTime
 from advisor.report.summary.incident_wording import describe_incident
 from advisor.signals.metrics.time_budget import bound_places
 from advisor.signals.operator_signals import ControllerWork
 from advisor.signals.work.account import list_poll_loads
 from tests.diagnosis import builders
-from tests.diagnosis.test_incidents import BEFORE, DURING, ONGOING, busy, calm, judge
-
-
-def with_signals(case, **changed):
-    signals = replace(case.signals, **changed)
-    return dataclasses.replace(case, signals=signals, whole=signals)
-
-
-def polling(*parts, count=600, poll_seconds=0.02, workers=1.0, **given):
-    """RayJobs whose polls take 80 of 100 busy seconds."""
-    polls = 80.0 / poll_seconds
-    jobs = builders.saturated("rayjob", window=DURING, workers=workers, reconciles_per_second=polls / 100.0, **given)
-    seconds = {Purpose.POLLS: 80.0, Purpose.CHANGES: 10.0}
-    work = ControllerWork(seconds=seconds, reconciles=polls, poll_count=polls, running_count=count, running_peak=count)
-    return with_signals(builders.case(jobs, *parts, window=DURING), work={"rayjob": work})
+from tests.diagnosis.incident_cases import BEFORE, DURING, ONGOING, busy, calm, judge, polling, with_signals, writing
 
 
 def explain(*cases, kind=RequestKind.RAYJOB, **changed):
@@ -71,23 +56,6 @@ def test_short_queue_does_not_explain_a_long_delay(failing, cause):
     case = polling(queue_wait_seconds_mean=1.3, oldest_wait_seconds_peak=2.0)
     incident = explain(with_signals(case, failing_writes=failing), delay_seconds=100.0)
     assert (incident.cause, incident.worker_time, "5xx" in incident.account) == (cause, None, cause is not None)
-
-
-def writing(posts_per_second, post_seconds):
-    """A client that creates Pods, and renews its lease quickly."""
-    verbs = tuple(
-        VerbSignals(
-            verb=verb,
-            requests_per_second=builders.signal("requests_per_second", rate),
-            api_seconds_mean=builders.signal("api_seconds_mean", seconds),
-            request_seconds_mean=builders.signal("request_seconds_mean", seconds),
-            limiter_wait_seconds_mean=builders.signal("limiter_wait_seconds_mean", 0.0),
-        )
-        for verb, rate, seconds in (("POST", posts_per_second, post_seconds), ("PUT", 0.5, 0.01))
-    )
-    rate = posts_per_second + 0.5
-    mean = (posts_per_second * post_seconds + 0.005) / rate
-    return builders.loaded_client(verbs=verbs, write_requests_per_second=rate, write_api_seconds_mean=mean)
 
 
 @pytest.mark.parametrize(("before", "cause"), [((0.02, 0.5), "workers-saturated"), ((1.5, 0.03), "api-server-slow")])

@@ -26,7 +26,7 @@ from tests.lab.scenario import Faults, OperatorSettings, Rule
 from tests.lab.sidecar_run import sidecar
 from tests.ports import free_port
 from tests.rules.alerting import alerting_prometheus, list_namespace_routes
-from tests.service.web.test_webhook import Hook, serve_webhook, statuses
+from tests.service.web.webhook_server import Hook, serve_webhook, statuses
 
 _FEW: Final = 1
 _ENOUGH: Final = 12

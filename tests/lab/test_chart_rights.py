@@ -22,6 +22,7 @@ from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.manifests import Manifests, Objects, rendered
 from tests.lab.processes import wait_until
+from tests.lab.rights import OUR_NAMESPACE, Right, allowed
 from tests.sources.kubernetes.fake_api_server import write_kubeconfig
 from tests.support import HANG_SECONDS
 
@@ -31,8 +32,6 @@ pytestmark = [
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
 ]
 
-_OURS: Final = "advisor"
-"""The chart's namespace, which is not the operator's."""
 _VERBS: Final = ("get", "list", "watch", "create", "update", "patch", "delete", "deletecollection")
 _REFUSED: Final = 403
 _WATCHED: Final = {
@@ -44,8 +43,6 @@ _WATCHED: Final = {
     ("", "events"),
     ("batch", "jobs"),
 }
-Right = tuple[str, str, str, str]
-"""Namespace, API group, resource, verb."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,8 +62,8 @@ def installed(plane: ApiOnly, request: pytest.FixtureRequest) -> Iterator[Instal
     arguments = ["--set", f"operator.namespace={OPERATOR_NAMESPACE},serve.enabled=false"]
     if watched:
         arguments += ["--set", f"operator.watchNamespaces={{{','.join(watched)}}}"]
-    manifests = rendered(toolbox(), *arguments, namespace=_OURS)
-    objects = Objects(plane.cluster, _OURS)
+    manifests = rendered(toolbox(), *arguments, namespace=OUR_NAMESPACE)
+    objects = Objects(plane.cluster, OUR_NAMESPACE)
     objects.ensure_namespaces(manifests)
     objects.apply(manifests)
     one = Installed(plane, _account(manifests), watched)
@@ -88,27 +85,14 @@ def _account(manifests: Manifests) -> str:
 
 def may(installed: Installed, namespace: str, group: str, resource: str, verb: str) -> bool:
     """Whether the watcher's service account has this permission."""
-    user = f"system:serviceaccount:{_OURS}:{installed.account}"
+    user = f"system:serviceaccount:{OUR_NAMESPACE}:{installed.account}"
     return allowed(installed.plane, user, (namespace, group, resource, verb))
-
-
-def allowed(plane: ApiOnly, user: str, right: Right) -> bool:
-    """Whether a user has this permission, according to a SubjectAccessReview."""
-    namespace, group, resource, verb = right
-    name, _, part = resource.partition("/")
-    attributes = {"namespace": namespace, "group": group, "resource": name, "subresource": part, "verb": verb}
-    groups = ["system:serviceaccounts", f"system:serviceaccounts:{_OURS}", "system:authenticated"]
-    spec = {"user": user, "groups": groups, "resourceAttributes": attributes}
-    body = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview", "spec": spec}
-    answer = plane.cluster.create("/apis/authorization.k8s.io/v1/subjectaccessreviews", body)
-    is_allowed: bool = answer["status"]["allowed"]
-    return is_allowed
 
 
 def everything(plane: ApiOnly) -> list[Right]:
     """Each verb on each resource and subresource, in three namespaces and cluster-wide."""
     found = []
-    for version, resource, is_namespaced in Objects(plane.cluster, _OURS).resources():
+    for version, resource, is_namespaced in Objects(plane.cluster, OUR_NAMESPACE).resources():
         group = version.rpartition("/")[0]
         places = (OPERATOR_NAMESPACE, "team-a", "team-c", "") if is_namespaced else ("",)
         found += [(place, group, resource, verb) for place in places for verb in _VERBS]
@@ -124,8 +108,8 @@ def test_account_has_exactly_the_needed_permissions(installed: Installed) -> Non
             answers = pool.map(lambda right: allowed(installed.plane, user, right), candidates)
             return [right for right, is_allowed in zip(candidates, answers, strict=True) if is_allowed]
 
-    mine = filter_allowed(f"system:serviceaccount:{_OURS}:{installed.account}", rights)
-    anybody = filter_allowed(f"system:serviceaccount:{_OURS}:nobody", mine)
+    mine = filter_allowed(f"system:serviceaccount:{OUR_NAMESPACE}:{installed.account}", rights)
+    anybody = filter_allowed(f"system:serviceaccount:{OUR_NAMESPACE}:nobody", mine)
     places = installed.watched or (OPERATOR_NAMESPACE, "team-a", "team-c", "")
     wanted = {
         (place, group, resource, verb)
@@ -141,7 +125,7 @@ def test_account_has_exactly_the_needed_permissions(installed: Installed) -> Non
 
 @pytest.fixture
 def token(installed: Installed) -> str:
-    return installed.plane.cluster.token(_OURS, installed.account)
+    return installed.plane.cluster.token(OUR_NAMESPACE, installed.account)
 
 
 @pytest.fixture
@@ -170,7 +154,7 @@ def test_other_namespaces_are_refused(installed: Installed, client: KubeClient) 
     assert refused.value.status == _REFUSED
     if not installed.watched:
         return
-    for namespace in ("team-c", "", _OURS):
+    for namespace in ("team-c", "", OUR_NAMESPACE):
         for kind in KINDS.values():
             with pytest.raises(KubeError) as refused:
                 client.list_page(Selection(kind, namespace))
@@ -189,7 +173,7 @@ def test_writes_and_secrets_are_refused(installed: Installed, token: str) -> Non
     calls += [("POST", f"{pod}/{part}") for part in ("exec", "attach", "portforward", "eviction", "binding")]
     calls += [("GET", f"{pod}/{part}") for part in ("exec", "attach", "portforward", "proxy")]
     calls += [("GET", "/api/v1/nodes"), ("GET", "/api/v1/nodes/node-0/proxy/logs"), ("GET", "/metrics")]
-    calls += [("POST", f"/api/v1/namespaces/{_OURS}/serviceaccounts/{installed.account}/token")]
+    calls += [("POST", f"/api/v1/namespaces/{OUR_NAMESPACE}/serviceaccounts/{installed.account}/token")]
     calls += [("POST", "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"), ("GET", "/api/v1/secrets")]
     got: list[Any] = []
     with httpx.Client(

@@ -15,10 +15,9 @@ from advisor.sources.kubernetes.api.reader import KubeError
 from tests.lab.api_only import API_ONLY, ApiOnly
 from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.test_chart_rights import allowed
+from tests.lab.rights import allowed
+from tests.sources.kubernetes.kubeconfigs import encode, make_plugin, write_context
 from tests.sources.kubernetes.proxies import proxying
-from tests.sources.kubernetes.test_kubeconfig import write_context
-from tests.sources.kubernetes.test_transport import encode, make_plugin
 from tests.sources.prometheus.certificates import Authority
 from tests.support import until
 

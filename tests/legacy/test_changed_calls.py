@@ -6,7 +6,6 @@ import json
 import pickle
 import time
 from dataclasses import replace
-from importlib import import_module
 from random import Random
 
 import msgspec
@@ -29,17 +28,11 @@ from advisor.simulator.parameters import WorldParameters
 from advisor.simulator.queueing.outcome import Failure
 from advisor.simulator.simulation import Simulation
 from tests.analysis.engines.material import SETTINGS, burst
+from tests.legacy.old_names import EXAMPLE, old
 from tests.report import fleet_examples, whatif_examples
 from tests.service.store.store_examples import NOW, verdict
-from tests.support import ROOT
 
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
-EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
-
-
-def old(path):
-    module, _, name = path.rpartition(".")
-    return getattr(import_module(f"advisor.{module}"), name)
 
 
 @pytest.fixture(scope="module")

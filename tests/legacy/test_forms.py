@@ -9,7 +9,7 @@ import advisor
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.whatif.sizing import Range, SizedSettings, Sizing
 from advisor.model.results.gate import CheckedFigure
-from tests.legacy.test_changed_calls import EXAMPLE, old
+from tests.legacy.old_names import EXAMPLE, old
 from tests.report import fleet_examples, whatif_examples
 
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")

@@ -14,31 +14,23 @@ from hypothesis import strategies as st
 import advisor.model
 from advisor.model.action import Action, ActionKind, Situation
 from advisor.model.advice import (
-    Advice,
     Capacity,
-    Contribution,
     CurvePoint,
     Day,
     DelayCurve,
     DelayForecast,
-    Direction,
     HardLoad,
     Knob,
-    KnobAdvice,
     LoadKind,
     MeasuredDelay,
     Occurrence,
-    Patch,
-    Prediction,
     Recommendation,
-    Risk,
     RolloutTrial,
     Status,
-    Upgrade,
     Writes,
 )
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
-from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
+from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import (
     Category,
     CategoryShare,
@@ -51,7 +43,7 @@ from advisor.model.incident import (
     RequestCount,
     RequestKind,
 )
-from advisor.model.inputs.change import CausingChange, ChangedSetting, Rollout
+from advisor.model.inputs.change import ChangedSetting, Rollout
 from advisor.model.inputs.facts import (
     ClientFacts,
     ConcurrencyChange,
@@ -65,13 +57,11 @@ from advisor.model.inputs.facts import (
 )
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.ray_state import NodeGroup, Scaling
-from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.inputs.source_data import (
     JobPlan,
     LogRecord,
     ObjectChange,
     RayDetails,
-    ReadNote,
     Series,
     Setup,
     Subject,
@@ -81,12 +71,6 @@ from advisor.model.measurements import Measurements
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
 from advisor.model.reason import KnownBug, Loop, Owner, Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
-    EpisodeReport,
-    Figure,
-    MissingFigure,
-    ProfileUsed,
-    Report,
-    SourceInfo,
     Timeline,
     TimelineSeries,
 )
@@ -112,85 +96,16 @@ from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigur
 from advisor.model.results.load_history import Buckets
 from advisor.model.results.whatif import Advised
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
-from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad, Webhook
+from advisor.model.signals import ApiServerSignals, EpisodeKind, Figures, Webhook
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.model.worker_time import PollLoad, TimeShare, WorkerTime
 from advisor.signals.operator_signals import OperatorSignals
 from tests.model import history_examples
+from tests.model.struct_examples import ADVICE, FINDING, NOTE, PREDICTION, REPORT, SETTINGS, SOURCE, WINDOW
 from tests.report import fleet_examples, whatif_examples
 from tests.signals.builders import controller, every, histogram, observations, record, requests
 
 NUMBERS: Final = st.floats(allow_nan=False, allow_infinity=False)
-WINDOW: Final = Window(0.0, 20.0)
-KNOB: Final = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="busy")
-SETTING: Final = Setting(4.0, SettingSource.METRIC, "a series")
-SETTINGS: Final = Settings(
-    version="1.7.0",
-    concurrency=SETTING,
-    qps=Setting(-1.0, SettingSource.ARGUMENT, "--qps"),
-    burst=Setting(None, SettingSource.UNKNOWN),
-    cpu_limit_cores=SETTING,
-    memory_limit_bytes=SETTING,
-)
-EPISODE: Final = Episode(EpisodeKind.LOAD, WINDOW, "keys waited")
-FINDING: Final = Finding(
-    code=FindingCode.HOT_KEY,
-    severity=Severity.WARNING,
-    confidence=Confidence.LOW,
-    title="t",
-    summary="s",
-    evidence=(Evidence(text="e", value=1.0, unit="ratio", origin="o", quality=Quality.ESTIMATED), Evidence(text="e")),
-    checks=(Check(question="q", answer="a", refuted=None), Check(question="q", answer="a", refuted=False)),
-    next_steps=("look",),
-    subject="team/a",
-    lost_seconds=2.0,
-    lost_ratio=0.5,
-)
-ADVICE: Final = Advice(
-    concurrency=KNOB,
-    qps=msgspec.structs.replace(KNOB, direction=Direction.KEEP, value=1.0),
-    burst=msgspec.structs.replace(KNOB, direction=Direction.NO_NUMBER, current=None, value=None),
-    cpu_cores=msgspec.structs.replace(KNOB, direction=Direction.LOWER),
-    memory_bytes=KNOB,
-    actions=("wait",),
-    patches=(Patch(kind="helm-values", title="values", text="a: 1\n"),),
-    contributions=(Contribution(setting="qps", with_seconds=1.0, without_seconds=3.0),),
-    risk=Risk(summary="may get worse", watch="the wait", rollback={"qps": 1.0}),
-    upgrade=Upgrade(release="1.5", reason="its QPS is fixed", qps=100.0),
-)
-PREDICTION: Final = Prediction(quantity="wait", unit="seconds", now=4.0, then=1.0, low=0.5, high=2.0, method="m")
-KEY: Final = KeyLoad(
-    controller="raycluster",
-    namespace="team",
-    name="a",
-    reconciles=3,
-    busy_seconds=1.5,
-    busy_share=0.5,
-    errors=1,
-    conflicts=0,
-    pods_created=7,
-)
-NAMESPACE: Final = NamespaceLoad(namespace="team", reconciles=3, busy_share=0.5, errors=1, pods_created=7)
-NOTE: Final = ReadNote(where="metrics.om", message="cut off")
-SOURCE: Final = SourceInfo(kind="recording", samples=1, log_lines=2, object_changes=3, window=WINDOW, notes=(NOTE,))
-REPORT: Final = Report(
-    operator="kuberay",
-    verdict="v",
-    source=SOURCE,
-    findings=(FINDING,),
-    advice=ADVICE,
-    predictions=(PREDICTION,),
-    figures={"a.b": Figure(value=1.0, unit="seconds", quality="exact", origin="o", low=0.5, high=None)},
-    missing=(MissingFigure(name="c.d", reason="r"),),
-    episodes=(EpisodeReport(episode=EPISODE, findings=(FINDING,), lost_seconds=4.0, is_verdict=True),),
-    settings=SETTINGS,
-    keys=(KEY,),
-    namespaces=(NAMESPACE,),
-    profile=ProfileUsed(name="kuberay", title="KubeRay", why="w"),
-    candidates=(PossibleCause(code=FindingCode.HOT_KEY, reason="r"),),
-    ask=(Question(figure="client.qps", tells_apart=(FindingCode.HOT_KEY,), how="h"),),
-    change=CausingChange(time=1.0, settings=(ChangedSetting("qps", 9.0, 5.0),), severity_before=Severity.INFO),
-)
 SIGNALS: Final = observations(
     [
         *controller(workers=(1, 1, 1), active=(1, 1, 1), depth=(0, 2, 1), work=(0, 4, 10), adds=(0, 3, 6)),

@@ -1,45 +1,19 @@
 """Which repetitions are loops, what drives them, and that ordinary life has none."""
 
-import json
 from random import Random
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from tests.reasons.cluster import NOW, Cluster, ago, condition, container, ended, make, pod
 from tests.reasons.examples import QUOTA
+from tests.reasons.looping_clusters import REJECTED, lose, make_line, replace_pods, sized, with_log
 from tests.sources.pastes.pasting import read
 
-REJECTED = {"phase": "Failed", "reason": "SysctlForbidden", "message": 'forbidden sysctl: "net.core.somaxconn"'}
 SHUT_DOWN = {"phase": "Failed", "reason": "Terminated", "message": "terminated in response to imminent node shutdown"}
 CRASHED = {"phase": "Failed", "containerStatuses": [container(ended(1))]}
-
-
-def sized(replicas=4, writer="kubectl", generation=1, age=900, to_delete=(), **spec):
-    group = {"groupName": "g", "replicas": replicas, "scaleStrategy": {"workersToDelete": to_delete}}
-    spec |= {"headGroupSpec": {}, "workerGroupSpecs": [group]}
-    # The operator answers within the same second.
-    written = [{"manager": writer, "time": ago(age)}, {"manager": "op", "time": ago(age), "subresource": "status"}]
-    return make("RayCluster", "demo", age=900, spec=spec, generation=generation, managedFields=written)
-
-
-def lose(live, born, died, status=None, *, role="g-worker", was_ready=False, cluster="demo"):
-    """Add the life of one Pod, between two ages."""
-    own = {"name": f"{cluster}-{role}-{len(live.changes):05}", "age": born, "cluster": cluster}
-    live.put(pod(**own), born).put(pod(**own, ready=was_ready), born)
-    if status:
-        live.put(pod(**own, status=status), died)
-    live.put(pod(**own, deletionTimestamp=ago(died), status={"phase": "Failed"}), died).delete("Pod", own["name"], died)
-
-
-def replace_pods(status, *, every=2, first=100, last=0, **more):
-    live = Cluster(sized(), age=900)
-    for age in range(first, last, -every):
-        lose(live, age, age - every, status, **more)
-    return live
 
 
 def list_drivers(live):
@@ -130,18 +104,6 @@ class TestWriters:
             new = make("RayCluster", f"shop-{age}", age=age, owner="RayService/shop")
             live.put(new, age).put(new | {"status": {"state": state}}, age - 20)
         assert list_drivers(live) == drivers
-
-
-def make_line(age, message, kind="RayCluster", level="info", **fields):
-    front = {"level": level, "ts": ago(age), "logger": f"controllers.{kind}", "msg": message}
-    key = {kind: {"name": "demo", "namespace": "team-a"}, "reconcileID": str(age)}
-    return json.dumps(front | key | fields, separators=(",", ":"))
-
-
-def with_log(lines, *objects):
-    live = Cluster(*objects)
-    live.records += LogParser().records(line.encode() for line in lines)
-    return live
 
 
 class TestLog:

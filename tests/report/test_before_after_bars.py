@@ -1,5 +1,5 @@
 from advisor.report.charts import Interval, draw_before_after
-from tests.report.test_html import Document
+from tests.report.markup import Document
 
 
 def bars(before: float | None, after: float | None, predicted: Interval | None = None) -> list[dict[str, str]]:

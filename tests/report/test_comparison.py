@@ -20,7 +20,7 @@ from tests.analysis.report_examples import CONTROLLER, DEMAND, EXAMPLE, after_te
 from tests.messages import Mentions
 from tests.report.forms import comparison_markdown, plain_comparison, render_comparison_html
 from tests.report.hostile import TEXT, hostile_value
-from tests.report.test_html import ALLOWED, Document
+from tests.report.markup import ALLOWED, Document
 from tests.support import ROOT, Golden
 
 WIDTH = 120

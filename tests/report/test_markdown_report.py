@@ -6,8 +6,6 @@ import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from markdown_it import MarkdownIt
-from markdown_it.token import Token
 
 from advisor.analysis import Options, analyse
 from advisor.model.advice import Patch
@@ -19,21 +17,14 @@ from advisor.report.rendering.markup import printable
 from advisor.sources.recordings.recording import RecordingSource
 from tests.report.forms import render_markdown_report
 from tests.report.hostile import TEXT, hostile
+from tests.report.markup import OWN_HTML, PARSER, tokens
 from tests.support import ROOT, Golden
-
-PARSER = MarkdownIt("commonmark", {"html": True}).enable(["table", "strikethrough"])
-OWN_HTML = re.compile(r"<!-- -->|<br>|</details>\n?|<details><summary>[^<>]*(<!-- -->[^<>]*)*</summary>\n?")
 
 
 @pytest.fixture(scope="module")
 def example() -> Report:
     """The report on the example that the package ships."""
     return analyse(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"), Options())
-
-
-def tokens(text: str) -> list[Token]:
-    """Return all tokens, including inline ones."""
-    return [inner for token in PARSER.parse(text) for inner in (token, *(token.children or ()))]
 
 
 def test_example_matches_golden(example: Report, golden: Golden) -> None:

@@ -12,8 +12,7 @@ from advisor.report.document_model import Bullets, Chart, Code, Paragraph, Secti
 from advisor.report.renderers import render_document
 from advisor.report.rendering.text_renderer import print_document
 from tests.report.hostile import TEXT
-from tests.report.test_html import ALLOWED, Document
-from tests.report.test_markdown_report import OWN_HTML, tokens
+from tests.report.markup import ALLOWED, OWN_HTML, Document, tokens
 
 FORMS = ("text", "markdown", "html")
 COMMAND = "kubectl describe pod " + "long-name-" * 10 + " --namespace team-a"

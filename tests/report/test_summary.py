@@ -7,18 +7,11 @@ from msgspec.structs import replace
 
 from advisor import Options, RecordingSource, analyse
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.reason import State
 from advisor.report.summary import make_summary
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.incident_notices import describe_turn
-from tests.analysis.report_examples import example
+from tests.analysis.report_examples import example, make_ongoing
 from tests.messages import Mentions
-
-
-def make_ongoing(report):
-    state = State(is_ongoing=True, since=report.state.since, until=None)
-    incidents = tuple(replace(incident, until=None) for incident in report.incidents)
-    return replace(report, state=state, findings=(replace(report.findings[0], until=None),), incidents=incidents)
 
 
 def test_past_burst_is_in_the_past_tense_with_its_clock_time():

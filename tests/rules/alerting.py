@@ -10,7 +10,7 @@ import yaml
 from scripts.rules import ALERT_GROUPS, RECORDING_GROUPS
 from scripts.rules.rendering import Settings, example, plain
 from tests.prometheusserver.server import alertmanager, scraping_prometheus
-from tests.service.web.test_webhook import Hook
+from tests.service.web.webhook_server import Hook
 
 
 @contextmanager

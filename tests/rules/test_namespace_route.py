@@ -10,10 +10,10 @@ from advisor.model.signal import Window
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from tests.rules.alerting import alerting_prometheus, list_namespace_routes
+from tests.service.web.case_reports import analyse
+from tests.service.web.listening_service import send_request
 from tests.service.web.running_service import NOW, StoppedCalendar
-from tests.service.web.test_owners import analyse
-from tests.service.web.test_service import send_request
-from tests.service.web.test_webhook import serve_webhook, statuses
+from tests.service.web.webhook_server import serve_webhook, statuses
 from tests.support import until
 
 

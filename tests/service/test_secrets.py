@@ -39,7 +39,7 @@ from advisor.sources.specs import SourceSpec
 from tests.reasons.chains.objects import cluster, head, job, serve_namespace, service, warning, workload
 from tests.reasons.cluster import NOW, ago, condition, container, ended, pod, running, waiting
 from tests.service.web.running_service import World, failure
-from tests.sidecar.test_sidecar_service import operator, sidecar
+from tests.sidecar.processes import operator, sidecar
 from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.sources.masking.planting import FORMS, MARK, plant
 from tests.sources.prometheus.stores import UP, reply, serving

@@ -22,8 +22,8 @@ from advisor.sources.kubernetes.watch_lag import WatchLag
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import parse_sidecar_url, read_checks, read_requests
-from tests.sidecar.test_request_meter import start_cluster
-from tests.sidecar.test_sidecar_service import operator, sidecar, value
+from tests.sidecar.metered_starts import start_cluster
+from tests.sidecar.processes import operator, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served, write_kubeconfig
 from tests.sources.servers import FastClock
 from tests.support import until

@@ -6,7 +6,7 @@ from advisor.delay import recent_namespaces
 from advisor.delay.reconcile_log import ReconcileLog
 from advisor.sidecar.shadow.event_correlator import EventCorrelator
 from advisor.simulator.queueing.informer import Change, ChangeType
-from tests.sidecar.test_observer import NOW, cluster, created, record
+from tests.sidecar.observer_inputs import NOW, cluster, created, record
 
 
 @pytest.mark.parametrize(("minutes", "depth"), [(30, 51), (75, 1)])

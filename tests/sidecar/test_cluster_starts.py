@@ -5,7 +5,7 @@ from advisor.model.inputs.source_data import Subject
 from advisor.model.start import PodStart, StartPhase
 from advisor.sidecar.keys.key_state import KeyState
 from advisor.sources.kubernetes.kinds import ObservedObject
-from tests.sidecar.test_key_state import World, pod
+from tests.sidecar.key_world import World, pod
 
 CLUSTER: Final = ObservedObject(kind="RayCluster", namespace="team-a", name="one", uid="a", created=100.0, generation=1)
 READY: Final = replace(CLUSTER, state="ready", observed_generation=1)

@@ -11,11 +11,11 @@ import pytest
 from benchmarks.regret.earlier_advisor import extract_earlier
 from benchmarks.scale.scripted_operator import NAMESPACE, PROMPT_COUNT, Load, ScriptedOperator
 from benchmarks.scale.stand_in import StandIn
-from tests.analysis.test_api_server_evidence import read_server_scrapes
+from tests.analysis.server_scrapes import read_server_scrapes
 from tests.lab.processes import wait_until
 from tests.lab.runner import PROGRAM
 from tests.ports import free_ports
-from tests.sidecar.test_sidecar_service import value
+from tests.sidecar.processes import value
 from tests.sources.kubernetes.fake_api_server import served, write_kubeconfig
 from tests.sources.kubernetes.operator_cluster import POD
 from tests.sources.servers import answer, serving

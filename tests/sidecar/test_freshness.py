@@ -11,7 +11,7 @@ from advisor.sidecar.embedded.freshness import WatchChecker
 from advisor.sidecar.export.blind_times import BlindTimes
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url, read_requests
-from tests.sidecar.test_sidecar_service import METRICS, sidecar, value
+from tests.sidecar.processes import METRICS, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served, write_kubeconfig
 from tests.sources.servers import answer, serving
 from tests.support import HANG_SECONDS, until

@@ -11,7 +11,7 @@ from advisor.reasons.judge import Judge
 from advisor.sidecar.export.metrics_collector import make_families
 from advisor.sidecar.history_rings import RecordRing
 from advisor.sidecar.keys.shared_history import SharedHistory
-from tests.reasons.test_loops import make_line, with_log
+from tests.reasons.looping_clusters import make_line, with_log
 from tests.sidecar.looping import LoopingSidecar
 
 

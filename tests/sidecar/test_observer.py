@@ -19,28 +19,12 @@ from advisor.simulator.queueing.object_store import OwnerReference
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.recordings.recording import RecordingSource
+from tests.sidecar.observer_inputs import NOW, cluster, created, record
 from tests.sidecar.replay import changes
 from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
-NOW = 1_000_000.0
 ALL_KINDS = {kind for rules in RULES.values() for kind, _ in rules.watches}
-
-
-def record(
-    time: float, subject: Subject = Subject.LINE, name: str = "one", identity: str = "a", **more: object
-) -> LogRecord:
-    """Build a record of a RayCluster's reconcile, ``time`` seconds after NOW."""
-    fields = {"controller": "raycluster", "namespace": "ns", "name": name, "reconcile_id": identity} | more
-    return LogRecord(time=NOW + time, subject=subject, **fields)
-
-
-def cluster(name: str = "one", version: int = 1, generation: int = 1) -> ObservedObject:
-    return ObservedObject(kind="RayCluster", namespace="ns", name=name, resource_version=version, generation=generation)
-
-
-def created(name: str = "one") -> Change[ObservedObject]:
-    return Change(ChangeType.CREATE, None, cluster(name))
 
 
 def scrape(active: float = 0.0, depth: float = 0.0, seconds: float = 0.0, priority: str = "0") -> Exposition:

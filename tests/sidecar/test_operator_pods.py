@@ -25,9 +25,9 @@ from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, find_leader, parse_sidecar_url
 from tests.ports import free_port
 from tests.served import get
-from tests.sidecar import test_server
-from tests.sidecar.test_scraper import Listener
-from tests.sidecar.test_sidecar_service import METRICS, line, samples, sidecar, value
+from tests.sidecar import server_requests
+from tests.sidecar.processes import METRICS, line, samples, sidecar, value
+from tests.sidecar.scrape_listener import Listener
 from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
 from tests.sources.servers import FastClock, Handler, answer, serving
 from tests.support import until
@@ -247,7 +247,7 @@ def test_of_injected_sidecars_that_of_the_last_leader_is_read(led_at: dict[int, 
             data = ServedData(
                 registry=CollectorRegistry(), held=HeldData(), is_alive=bool, is_ready=bool, led_at=lambda at=time: at
             )
-            stack.enter_context(test_server.running(Server(f"127.0.0.{number}", port, data).run))
+            stack.enter_context(server_requests.running(Server(f"127.0.0.{number}", port, data).run))
         service = parse_sidecar_url(f"http://sidecar.ray.svc:{port}")
         found = find_leader(service, ScrapeAccess(), lambda _: ADDRESSES[::-1])
     assert found.url == f"http://{chosen}:{port}"

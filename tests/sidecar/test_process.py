@@ -21,6 +21,7 @@ from advisor.sources.metrics.scraping import Clock
 from tests.messages import Mentions
 from tests.ports import free_port
 from tests.served import get
+from tests.sidecar.processes import PROGRAM
 from tests.sources.servers import FastClock, answer, hang, serving
 from tests.support import HANG_SECONDS, until
 
@@ -35,9 +36,6 @@ def make_program(end_seconds: float = HANG_SECONDS) -> tuple[str, ...]:
         f"sys.modules['advisor.cli.serving.sidecar']._STOP_TIMEOUT_SECONDS = {HANG_SECONDS}; main()"
     )
     return (sys.executable, "-c", code, "sidecar")
-
-
-PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "sidecar")
 
 
 class ManualClock(Clock):

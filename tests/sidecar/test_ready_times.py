@@ -8,8 +8,8 @@ import pytest
 from advisor.simulator.queueing.object_store import OwnerReference
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.recordings.recording import RecordingSource
+from tests.sidecar.key_world import World, cluster, pod
 from tests.sidecar.replay import changes
-from tests.sidecar.test_key_state import World, cluster, pod
 
 
 @pytest.fixture

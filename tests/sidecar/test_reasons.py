@@ -25,7 +25,7 @@ from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
 from tests.ports import free_port
-from tests.sidecar.test_sidecar_service import operator, samples, sidecar, value
+from tests.sidecar.processes import operator, samples, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 from tests.support import UNSIMULATED, until
 

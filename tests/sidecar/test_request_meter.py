@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.model.incident import Category, Objective, RequestKind
-from advisor.model.inputs.source_data import ObjectChange, RayDetails
+from advisor.model.inputs.source_data import RayDetails
 from advisor.sidecar.export.collected_data import CollectedData
 from advisor.sidecar.keys.request_meter import DelayView, RequestMeter
 from advisor.sidecar.shadow.observer import ObserverSettings
@@ -21,32 +21,11 @@ from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import RecentRequests, parse_sidecar_url, read_requests
 from tests.ports import free_port
 from tests.served import get
-from tests.sidecar.test_sidecar_service import operator, samples, sidecar, value
+from tests.sidecar.metered_starts import cluster, head, make_meter, start_cluster
+from tests.sidecar.processes import operator, samples, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
 from tests.sources.servers import answer, serving
 from tests.support import until
-
-
-def make_meter() -> RequestMeter:
-    meter = RequestMeter(Objective(), lambda: KINDS)
-    meter.view(0.0)
-    return meter
-
-
-def cluster(time: float, event: str = "ADDED", name: str = "one", workers: int = 0, state: str = "") -> ObjectChange:
-    details = RayDetails(workers=workers)
-    return ObjectChange(t=time, event=event, kind="RayCluster", namespace="a", name=name, state=state, details=details)
-
-
-def head(time: float, name: str = "one") -> ObjectChange:
-    return ObjectChange(t=time, event="ADDED", kind="Pod", namespace="a", name=f"{name}-head", cluster=name)
-
-
-def start_cluster(meter: RequestMeter, name: str, created: float, delay_seconds: float) -> None:
-    """Add the whole start of a RayCluster whose head Pod takes 30 s."""
-    meter.add_change(cluster(created, name=name))
-    meter.add_change(head(created + delay_seconds, name))
-    meter.add_change(cluster(created + delay_seconds + 30.0, "MODIFIED", name, state="ready"))
 
 
 def view(meter: RequestMeter, now: float) -> DelayView:

@@ -1,5 +1,4 @@
 import errno
-import gzip
 import json
 import logging
 import socket
@@ -8,7 +7,6 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from http.client import HTTPConnection
 
 import msgspec
 import pytest
@@ -22,35 +20,11 @@ from advisor.sidecar.export.server import HeldData, ServedData, Server
 from advisor.sources.net.http_server import BoundedServer, Request
 from tests.messages import Mentions
 from tests.served import get
+from tests.sidecar.server_requests import CHANGE, running, send_request
 from tests.support import HANG_SECONDS, until
 
 BOUNDED = "advisor.sources.net.http_server"
 RECORD = LogRecord(time=1.5, subject=Subject.START, controller="raycluster", namespace="a", name="b", exact=True)
-CHANGE = ObjectChange(t=1.5, event="ADDED", kind="Pod", namespace="a", name="b", phase="Pending", ready=False)
-
-
-@dataclass
-class Response:
-    status: int
-    headers: dict[str, str]
-    body: bytes
-
-    @property
-    def text(self) -> str:
-        """The body, decompressed and decoded."""
-        packed = self.headers.get("Content-Encoding") == "gzip"
-        return (gzip.decompress(self.body) if packed else self.body).decode()
-
-
-def send_request(port: int, path: str, method: str = "GET", **headers: str) -> Response:
-    """Send one request; keywords are headers, with _ for -."""
-    connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
-    try:
-        connection.request(method, path, headers={name.replace("_", "-"): value for name, value in headers.items()})
-        response = connection.getresponse()
-        return Response(response.status, dict(response.headers), response.read())
-    finally:
-        connection.close()
 
 
 def send_raw(port: int, data: bytes, seconds: float = HANG_SECONDS) -> bytes:
@@ -72,20 +46,6 @@ class State:
     problem: str = ""
     registry: Collector = field(default_factory=CollectorRegistry)
     held: HeldData = field(default_factory=HeldData)
-
-
-@contextmanager
-def running(run: Callable[[threading.Event], None]) -> Iterator[None]:
-    """Run a server loop in a thread."""
-    stop = threading.Event()
-    thread = threading.Thread(target=run, args=(stop,))
-    thread.start()
-    try:
-        yield
-    finally:
-        stop.set()
-        thread.join(HANG_SECONDS)
-        assert not thread.is_alive()
 
 
 @contextmanager

@@ -17,8 +17,8 @@ from advisor.sources.metrics.api_server_metrics import keep_server_series
 from advisor.sources.metrics.exposition_parser import ExpositionParser
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url, read_checks
-from tests.analysis.test_api_server_evidence import WEBHOOK, read_server_scrapes
-from tests.sidecar.test_sidecar_service import operator, sidecar, value
+from tests.analysis.server_scrapes import WEBHOOK, read_server_scrapes
+from tests.sidecar.processes import operator, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.support import until
 

@@ -9,22 +9,19 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from advisor.diagnosis.engine import diagnose
-from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Subject
+from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import Statement, StatementSource
 from advisor.model.signal import Window
-from advisor.model.start import PodStart, StartPhase
+from advisor.model.start import StartPhase
 from advisor.sidecar.embedded.replay_operator import ReplayOperator
 from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.views import Reconcile
-from advisor.signals.demand import DemandSeries
-from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.operator_signals import LackingWorkers
-from advisor.signals.samples.instances import Instances
 from advisor.sources.kubernetes.objects.recorded_objects import RecordedObjects
 from tests.diagnosis.builders import case, codes, controller
-from tests.signals.builders import cluster, store, timeline
+from tests.signals.builders import cluster, timeline
+from tests.signals.cluster_changes import WINDOW, diagnose_changes, make_demand, pod
 
-WINDOW = Window(1000.0, 1200.0)
 LONG = Window(1000.0, 1700.0)
 SCHEDULED = {"scheduled": 1002.0}
 SANDBOX = {**SCHEDULED, "sandbox": 1003.0}
@@ -36,39 +33,8 @@ NO_NODE = Statement(source=StatementSource.CONDITION, about="PodScheduled", reas
 TERMINATING = Statement(source=StatementSource.FINALIZER, reason="Terminating")
 
 
-def pod(t, event="MODIFIED", name="head", *, of="a", says=(), phase=None, created=1001.0, **times):
-    start = PodStart(created=created, is_head=name == "head", **times)
-    return ObjectChange(
-        t=t,
-        event=event,
-        kind="Pod",
-        namespace="team",
-        name=f"{of}-{name}",
-        cluster=of,
-        node_type="head" if start.is_head else "worker",
-        phase=phase or ("Running" if start.started else "Pending"),
-        ready=start.ready is not None,
-        pod_start=start,
-        statements=says,
-    )
-
-
 def waiting(reason, **fields):
     return (Statement(source=StatementSource.CONTAINER, about="ray", reason=reason, **fields),)
-
-
-def make_demand(changes, reconciles=(), window=WINDOW):
-    log = LogDigest()
-    for time in reconciles:
-        key = {"controller": "raycluster", "namespace": "team", "name": "a", "reconcile_id": str(time)}
-        log.add(LogRecord(time=time, subject=Subject.LINE, **key))
-    samples = store()
-    return DemandSeries(samples, timeline(*changes), Instances(samples), log).signals(window)
-
-
-def diagnose_changes(changes, window=WINDOW, **figures):
-    operator = controller(busy_workers_mean=0.01, **figures)
-    return diagnose(case(operator, make_demand(changes, window=window), window=window))
 
 
 def run_sidecar(changes, reconciles=()):

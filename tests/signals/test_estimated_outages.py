@@ -1,7 +1,5 @@
 """Outages and gaps in the metrics, and what watched requests may overrule."""
 
-from itertools import accumulate
-
 import pytest
 
 from advisor.model.incident import Objective
@@ -9,27 +7,14 @@ from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.signals.observed_delay import list_load_delays, measure_delay
 from advisor.signals.requests.combining import cut_unwatched
-from tests.delay.test_measure import job, ordinary
-from tests.signals.builders import observations, requests, series
-from tests.signals.test_operator_delay import TIMES, during, queue
+from tests.delay.built_requests import job, ordinary
+from tests.signals.builders import observations, series
+from tests.signals.scraped_queues import TIMES, drop, during, failed_scrapes, queue, writes
 
 END = TIMES[-1]
 IDLE = queue("raycluster")
 BACKLOG = queue("raycluster", depth=during(5, 35, 60))
 SERVED = ordinary(end=int(END))
-
-
-def writes(method, code, counts):
-    return requests(code, method, dict(zip(TIMES, accumulate(counts), strict=True)))
-
-
-def drop(found, first, last):
-    kept = [(place, time) for place, time in enumerate(TIMES) if not first <= place <= last]
-    return [series(one.name, one.labels, {time: one.values[place] for place, time in kept}) for one in found]
-
-
-def failed_scrapes(first, last):
-    return series("up", {}, dict.fromkeys(TIMES[first : last + 1], 0))
 
 
 def measure(*found, seen=(), unwatched=()):

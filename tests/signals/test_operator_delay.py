@@ -9,32 +9,7 @@ from advisor.model.signal import Window
 from advisor.signals.observed_delay import measure_delay
 from advisor.signals.requests.estimate import list_observed
 from tests.signals.builders import controller, observations, requests, series
-
-TIMES = [30.0 * number for number in range(40)]
-
-
-def during(first, last, value, usual=0):
-    """A value for each scrape: one for those from the first to the last, and another for the rest."""
-    return [value if first <= number <= last else usual for number in range(len(TIMES))]
-
-
-def queue(name, *, depth=None, initial=None, adds=None, longest=None, waits=None):
-    """A controller with one worker, and by default an empty queue and one quick reconcile a second."""
-    totals = list(accumulate(adds or [30] * len(TIMES)))
-    idle = [0] * len(TIMES)
-    return controller(
-        name,
-        TIMES,
-        workers=[1] * len(TIMES),
-        active=[int(any(row)) for row in zip(depth or idle, initial or idle, longest or idle, strict=True)],
-        depth=depth or idle,
-        initial=initial or idle,
-        longest=longest or idle,
-        adds=totals,
-        gets=totals,
-        wait=list(accumulate(waits)) if waits else [0.001 * total for total in totals],
-        work=[0.01 * total for total in totals],
-    )
+from tests.signals.scraped_queues import TIMES, during, queue
 
 
 def posts(code, counts):

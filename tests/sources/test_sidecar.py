@@ -1,7 +1,6 @@
 import gzip
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Final
 
 import msgspec
@@ -14,41 +13,13 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.metrics.openmetrics_writer import series_lines
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.recording import RecordingSource
-from advisor.sources.recordings.sidecar import JSON_LINES, JSON_OBJECT, SidecarSource, parse_sidecar_url
+from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
 from tests.messages import Mentions
-from tests.sources.servers import EXAMPLE, Behaviour, Handler, Server, send, serving
+from tests.sources.fake_sidecar import files, root, serve_files
+from tests.sources.servers import EXAMPLE, send, serving
 
-OM: Final = "application/openmetrics-text; version=1.0.0"
-KINDS: Final = {"metrics.om": OM, "log.jsonl": JSON_LINES, "objects.jsonl": JSON_LINES, "setup.json": JSON_OBJECT}
 TINY: Final = b"# TYPE workqueue_depth gauge\nworkqueue_depth 1 10.000\n# EOF\n"
 DEPTH: Final = Selection(frozenset({"workqueue_depth"}), {})
-
-
-def files(folder: Path = EXAMPLE) -> dict[str, bytes]:
-    """Convert a recording to the files that a sidecar would serve."""
-    recording = RecordingSource(folder)
-    series = recording.series(SELECTION)
-    lines = "".join(f"{line}\n" for line in series_lines(series))
-    return {
-        "metrics.om": lines.encode(),
-        "log.jsonl": b"".join(msgspec.json.encode(record) + b"\n" for record in recording.log()),
-        "objects.jsonl": b"".join(msgspec.json.encode(change) + b"\n" for change in recording.changes()),
-        "setup.json": msgspec.json.encode(recording.setup()),
-    }
-
-
-def serve_files(held: dict[str, bytes], prefix: str = "") -> Behaviour:
-    """Serve these files like a sidecar; other paths give 404."""
-
-    def behave(handler: Handler) -> None:
-        name = handler.path.removeprefix(f"{prefix}/v1/recording/")
-        if name not in held:
-            send(handler, b"Not Found\n", status=404)
-            return
-        packed = gzip.compress(held[name]) if "gzip" in handler.headers.get("Accept-Encoding", "") else held[name]
-        send(handler, packed, kind=KINDS[name], Content_Encoding="gzip")
-
-    return behave
 
 
 @contextmanager
@@ -56,10 +27,6 @@ def open_source(held: dict[str, bytes]) -> Iterator[SidecarSource]:
     """Yield a source backed by a fake sidecar with these files."""
     with serving(serve_files(held)) as server, SidecarSource(parse_sidecar_url(root(server)), ScrapeAccess()) as source:
         yield source
-
-
-def root(server: Server) -> str:
-    return server.url.removesuffix("/metrics")
 
 
 class TestAddress:

@@ -1,8 +1,7 @@
 """The Ray engine: without Ray, and with a fake; real_ray.py has the real one."""
 
 import sys
-from collections.abc import Callable, Generator, Sequence
-from typing import NamedTuple
+from collections.abc import Generator
 
 import pytest
 
@@ -10,70 +9,8 @@ from advisor._legacy.functions import run_forecast
 from advisor.analysis.engines.base import ENGINES, EngineUnavailableError, TaskTimeoutError, get_engine
 from advisor.analysis.engines.local import LocalEngine
 from advisor.errors import UnknownNameError
+from tests.analysis.engines.fake_ray import FakeRay
 from tests.analysis.engines.material import HANGS, RAISES, SUM, tasks
-
-
-class Ref(NamedTuple):
-    """A requested task with its index."""
-
-    place: int
-    value: object
-
-
-class FakeRay:
-    """Runs tasks immediately, and reports the last one as finished first."""
-
-    def __init__(self, *, is_up: bool) -> None:
-        self.is_up = is_up
-        self.cancelled: list[Ref] = []
-        self.started: dict[str, object] | None = None
-        self.stopped = False
-        self.lost: set[int] = set()
-        self.most_waiting = 0
-
-    def is_initialized(self) -> bool:
-        return self.is_up
-
-    def init(self, **options: object) -> None:
-        self.started = options
-
-    def shutdown(self) -> None:
-        self.stopped = True
-
-    def put(self, value: object) -> object:
-        return value
-
-    def remote(self, **_: object) -> Callable[[Callable[..., object]], "Remote"]:
-        return Remote
-
-    def wait(self, waiting: Sequence[Ref], *, num_returns: int) -> tuple[list[Ref], list[Ref]]:
-        self.most_waiting = max(self.most_waiting, len(waiting))
-        return list(waiting[-num_returns:]), []
-
-    def get(self, ref: Ref) -> object:
-        if ref.place in self.lost:
-            raise RuntimeError("the node is gone")
-        assert isinstance(ref.value, Held)
-        return ref.value.value
-
-    def cancel(self, ref: Ref, *, force: bool) -> None:
-        assert force
-        self.cancelled.append(ref)
-
-
-class Remote:
-    def __init__(self, function: Callable[..., object]) -> None:
-        self.function = function
-
-    def remote(self, shared: object, place: int, seconds: float | None) -> Ref:
-        return Ref(place, Held(self.function(shared, place, seconds)))
-
-
-class Held:
-    """Wraps any value to make it hashable."""
-
-    def __init__(self, value: object) -> None:
-        self.value = value
 
 
 def test_missing_ray_is_usage_error_with_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:

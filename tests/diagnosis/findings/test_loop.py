@@ -9,7 +9,7 @@ from advisor.analysis import make_report
 from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.owners import list_problems
 from advisor.sources.recordings.recording import RecordingSource
-from tests.reasons.test_loops import REJECTED, replace_pods
+from tests.reasons.looping_clusters import REJECTED, replace_pods
 from tests.support import SHARED, UNSIMULATED
 
 

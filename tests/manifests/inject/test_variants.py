@@ -8,7 +8,7 @@ from advisor.errors import AdvisorError, InputFormatError, NothingToAnalyseError
 from advisor.manifests.inject.injection import InjectionResult, inject, remove
 from advisor.manifests.inject.options import Options, parse_mebibytes
 from advisor.sidecar.settings import Settings
-from tests.cli.test_sidecar import started_settings
+from tests.cli.sidecar_command import started_settings
 from tests.manifests.inject.manifests import deployment
 from tests.support import run
 

@@ -2,7 +2,6 @@
 
 import json
 import re
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -11,20 +10,15 @@ import yaml
 from advisor.errors import AdvisorError
 from advisor.manifests.settings.checkout import Checkout
 from advisor.model.inputs.placement import Placement
-from tests.chart.helm import find_helm
 from tests.manifests.inject.manifests import deployment
+from tests.manifests.settings.kustomize import build, write_operator
 from tests.manifests.settings.patching import ALL, FLAGS, advise, diff, split_settings
-from tests.support import find_tool
 
 TOP, BASE, OPERATOR = "top/kustomization.yaml", "base/kustomization.yaml", "base/operator.yaml"
 OVERLAY = "# production\nresources:\n- ../base # upstream\n"
 PLAIN = "resources: [operator.yaml]\n"
 CHART = "helmCharts:\n  - name: kuberay-operator\n    releaseName: ray\n"
 PROXY = {"name": "proxy", "image": "proxy"}
-
-
-def write_operator(args: list[str] | None, **more: object) -> str:
-    return yaml.dump(deployment(container={"args": args} if args else {}, **more))
 
 
 def write_operation(verb: str, path: str, value: object, key: str = "patches", **target: str) -> str:
@@ -109,16 +103,6 @@ def patch(files: dict[str, str], args: tuple[str, ...] = (), **values: float) ->
     checkout = Checkout("top", files.get)
     checkout.apply(advise(**values), "1.7.0", args)
     return checkout.changed_texts
-
-
-def build(folder: Path, files: dict[str, str]) -> str:
-    for name, text in files.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
-    command = [find_tool("kustomize"), "build", "--enable-helm", "--helm-command", find_helm(), folder / "top"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
 
 
 def build_all(folder: Path, cases: dict[str, dict[str, str]]) -> dict[str, str]:

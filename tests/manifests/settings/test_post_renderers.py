@@ -5,8 +5,8 @@ import yaml
 
 from advisor.errors import SettingsError
 from advisor.manifests.settings.checkout import Checkout
+from tests.manifests.settings.kustomize import build, write_operator
 from tests.manifests.settings.patching import advise, diff, patch_files, refuse_files, split_settings
-from tests.manifests.settings.test_kustomization import build, write_operator
 
 RELEASE = "kind: HelmRelease\nmetadata: {name: ray}\nspec:\n"
 FLUX = RELEASE + "  chart: {spec: {chart: kuberay-operator, version: 1.4.2}}\n"

@@ -19,12 +19,12 @@ from advisor.sources.kubernetes.chain_reader import ChainQuery
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recording import RecordingSource
 from tests.lab.node.cases import RECORDINGS
+from tests.reasons.chains.link_cases import CASES, summarise
 from tests.reasons.chains.objects import QUEUE, QUOTA, cluster, job, provisioned, service, started_pod, warning
-from tests.reasons.chains.test_links import CASES, summarise
 from tests.reasons.cluster import Cluster, condition, make, pod
 from tests.reasons.examples import WEBHOOK
+from tests.service.web.pages import page
 from tests.service.web.running_service import NOW, World
-from tests.service.web.test_pages import page
 from tests.support import run
 
 BROKEN = CASES["admitted, image wrong"][1:]

@@ -4,7 +4,7 @@ import pytest
 
 from tests.reasons.chains.evidence_cases import once
 from tests.reasons.chains.objects import cluster, head, job, ready_cluster, submitter, warning, worker
-from tests.reasons.chains.test_ray import BACKOFF, HEAD, write_log
+from tests.reasons.chains.pod_logs import BACKOFF, HEAD, write_log
 from tests.reasons.cluster import ago, condition, container, ended, pod, running, unscheduled_pod, waiting
 
 WORKER = "demo-worker-1"

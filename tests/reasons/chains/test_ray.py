@@ -6,19 +6,12 @@ import re
 import pytest
 
 from tests.reasons.chains.objects import cluster, head, job, service, submitter, worker
+from tests.reasons.chains.pod_logs import BACKOFF, HEAD, write_log
 from tests.reasons.cluster import NOW, ago, container, ended, event, pod, running, unscheduled_pod, waiting
 from tests.sources.logs.ray.logs import GPU_TASK, UNFULFILLED, failed_round, instance, status
 from tests.support import run
 
-HEAD = "demo-head-x7k2p"
-BACKOFF = waiting("CrashLoopBackOff", "back-off 40s")
 GANG = "{'GPU': 1.0} * 6 (PACK): 1+ pending placement groups"
-
-
-def write_log(namespace, name, *entries, is_previous=False):
-    """Set a Pod's log to texts, each with its age in seconds."""
-    lines = [(ago(age), line) for age, text in entries for line in text.splitlines()]
-    (namespace.api.previous_logs if is_previous else namespace.api.logs)[f"team-a/{name}"] = lines
 
 
 def set_status(namespace, text):

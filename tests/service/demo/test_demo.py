@@ -12,10 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from advisor.model.finding import FindingCode, Severity
-from advisor.model.report import Report
 from advisor.service.state.service_state import decode_report
 from tests.served import get, read_port
+from tests.service.demo.story_checks import check_stuck_clusters_lead
 from tests.support import HANG_SECONDS, run, until
 
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "demo")
@@ -40,16 +39,6 @@ def run_demo(folder: Path, *args: str) -> Iterator[tuple["subprocess.Popen[str]"
 def list_files(folder: Path) -> list[str]:
     """List a folder's files, except coverage data."""
     return [path.name for path in folder.iterdir() if not path.name.startswith(".coverage")]
-
-
-def check_stuck_clusters_lead(report: Report) -> None:
-    """The closing chapter leads with its reason, while earlier faults are over."""
-    assert (report.reasons[0].kind, report.state.is_ongoing) == ("quota-exceeded", True)
-    # Only a problem gets an end. Information, such as harmless conflicts during an earlier load, has none.
-    problems = [finding for finding in report.findings if finding.severity is not Severity.INFO]
-    assert [finding.code for finding in problems if finding.until is None] == [FindingCode.ERROR_RETRIES]
-    assert FindingCode.API_SERVER_SLOW in {episode.findings[0].code for episode in report.episodes}
-    assert report.source.window.seconds > 300.0
 
 
 @pytest.mark.process_coverage

@@ -19,8 +19,8 @@ from tests.lab.shift.orders import read_pages
 from tests.messages import Mentions
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import format_notice
-from tests.service.web.test_pages import ParsedPage
-from tests.service.web.test_webhook import Hook, statuses
+from tests.service.web.pages import ParsedPage
+from tests.service.web.webhook_server import Hook, statuses
 from tests.sources.servers import serve_in_thread
 from tests.support import HANG_SECONDS, until
 

@@ -32,7 +32,7 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import operator_families
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
 from advisor.sources.metrics.openmetrics_writer import exposition_text
-from tests.service.demo.test_demo import check_stuck_clusters_lead
+from tests.service.demo.story_checks import check_stuck_clusters_lead
 
 demo = importlib.import_module("advisor.cli.serving.demo")
 BEGIN = 1_790_000_000.0

@@ -28,7 +28,7 @@ from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import example
 from tests.service.mcp.clients import SATURATED, connect, make_operators
 from tests.signals.builders import cluster
-from tests.signals.test_cluster_waits import diagnose_changes, pod
+from tests.signals.cluster_changes import diagnose_changes, pod
 from tests.support import UNSIMULATED
 
 

@@ -4,15 +4,10 @@ from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.finding import Severity
 from advisor.service.web import mcp_endpoint
 from tests.messages import Mentions
+from tests.service.mcp.tool_calls import call
 from tests.service.web.running_service import NOW, World, failure
 from tests.service.web.setting_changes import BEGIN, Watched, advised, before
 from tests.service.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
-
-
-def call(world, tool, **arguments):
-    body = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": tool, "arguments": arguments}}
-    response = world.client().post("/mcp", json=body, headers={"Accept": "application/json"})
-    return response.json["result"]["content"][0]["text"]
 
 
 def test_the_worst_of_many_operators_comes_first():

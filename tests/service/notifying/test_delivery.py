@@ -12,7 +12,7 @@ from advisor.service.state.notices import NoticeKind
 from advisor.service.web.security import AccessPolicy
 from tests.service.record.recording import Process, open_receiver
 from tests.service.web.running_service import NOW, make_app
-from tests.service.web.test_webhook import SECRET, notice, serve_webhook, statuses
+from tests.service.web.webhook_server import SECRET, notice, serve_webhook, statuses
 
 BEGIN = replace(notice(), id="begin", incident_id=1)
 END = replace(notice(kind=NoticeKind.RESOLVED), id="end", incident_id=1)

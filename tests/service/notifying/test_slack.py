@@ -10,8 +10,8 @@ from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.notice_wording import join_lines
 from advisor.service.state.notices import NoticeKind
 from tests.messages import Mentions
-from tests.service.record.test_explaining import incident
-from tests.service.web.test_webhook import notice
+from tests.service.record.explained_incidents import incident
+from tests.service.web.webhook_server import notice
 
 BEGIN = replace(notice(), incident=incident(), incident_id=7, link="https://advisor.example/incidents/7")
 

@@ -23,7 +23,7 @@ from advisor.service.state.service_state import Service
 from advisor.service.store.connections import MAX_UNWRITTEN_BYTES
 from advisor.service.store.store import Store
 from tests.service.standing.watching import VirtualClock, run_here
-from tests.service.web.test_webhook import serve_webhook, statuses
+from tests.service.web.webhook_server import serve_webhook, statuses
 from tests.support import HANG_SECONDS
 
 NAME: Final = "prod"

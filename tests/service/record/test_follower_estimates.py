@@ -3,29 +3,17 @@
 import pytest
 from msgspec.structs import replace
 
-from advisor.delay.measure import LateWait, Measure
-from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request, RequestKind
 from advisor.model.signal import Window
 from advisor.service.record.follower import Follower, Progress
-from advisor.sources.recordings.sidecar import RecentRequests
-
-OBJECTIVE = Objective()
-ONGOING = Incident(since=10_000.0, until=None, last_late=10_200.0, delay_seconds=40.0, longest_seconds=60.0)
-
-
-def estimate(now, *waits, start=9000.0, **changed):
-    """What metrics show; each wait is a begin and an end, and stands for three requests."""
-    late = [LateWait(since, until, until - since, 10.0, until == now, 3.0) for since, until in waits]
-    delay = Delay(objective=OBJECTIVE, origin=DelayOrigin.METRICS, met_ratio=0.5)
-    return Measure(delay, now, late, lambda *_: 0.0, True, observed=[Window(start, now)], **changed)
-
-
-def list_times(entry):
-    return [(found.incident.since, found.incident.last_late, found.incident.until) for found in entry.incidents]
-
-
-def sum_estimated(rows):
-    return sum(row.interval.estimated_seconds for row in rows if row.step_seconds == 15)
+from tests.service.record.estimated_delay import (
+    OBJECTIVE,
+    ONGOING,
+    answer,
+    estimate,
+    list_times,
+    make_request,
+    sum_estimated,
+)
 
 
 def test_each_second_of_overlapping_estimates_is_counted_once_when_it_has_settled():
@@ -106,14 +94,6 @@ def test_incident_is_given_up_six_hours_after_the_last_trace_of_its_operator(van
     assert (closed.incident.until, closed.incident.waiting_count, closed.is_end_observed) == (10_200, 0, False)
     assert not follower.has_lost_trace(1e9)
     assert follower.give_up().incidents == []
-
-
-def answer(now, *requests, **changed):
-    return RecentRequests(time=now, observed_since=10_000.0, requests=requests, **changed)
-
-
-def make_request(name="a", **times):
-    return Request(kind=RequestKind.RAYJOB, subject=f"RayJob team/{name}", key="1", **times)
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from advisor.model.signal import Window
 from advisor.service.record.follower import MAX_NAMED_REQUESTS, Follower, Progress
-from tests.service.record.test_follower_estimates import (
+from tests.service.record.estimated_delay import (
     OBJECTIVE,
     ONGOING,
     answer,

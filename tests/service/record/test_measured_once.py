@@ -18,8 +18,7 @@ from advisor.service.state.change_log import list_changes
 from advisor.simulator.parameters import Faults
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings import sidecar
-from tests.service.standing.test_recommendation import list_recommended, roll_out
-from tests.service.standing.watching import NAME, make_sweep, open_platform
+from tests.service.standing.watching import NAME, list_recommended, make_sweep, open_platform, roll_out
 
 UNSIMULATED = Options(policy=Policy(most_simulated_pods=0))
 SEEDS = range(4)

@@ -9,8 +9,8 @@ from advisor.model.signal import Window
 from advisor.service.record.values import Ending
 from advisor.service.state.notices import NoticeKind
 from advisor.signals.samples.series_names import SELECTION
-from tests.service.record import test_follower
-from tests.service.record.test_follower import BEGIN, Followed, make_requests
+from tests.service.record import followed_requests
+from tests.service.record.followed_requests import BEGIN, Followed, make_requests
 from tests.service.standing.watching import NAME, STEP_SECONDS, make_sweep, open_platform
 from tests.support import UNSIMULATED
 
@@ -25,7 +25,7 @@ def test_share_has_only_requests_that_the_present_objective_has_judged(seconds, 
     assert followed.record.read_share("eu", window, Objective(ratio=0.5)).late_count == 12
     assert followed.record.read_share("eu", window, LENIENT) is None
 
-    monkeypatch.setattr(test_follower, "OBJECTIVE", LENIENT)
+    monkeypatch.setattr(followed_requests, "OBJECTIVE", LENIENT)
     followed.read(make_requests(700, 730, count=5), 690, 750)
     history = followed.record.read_delay("eu", window, LENIENT)
     assert (history.delay.request_count, history.delay.met_ratio) == (5, 1.0)
@@ -35,7 +35,7 @@ def test_share_has_only_requests_that_the_present_objective_has_judged(seconds, 
 
 def test_interval_with_two_objectives_counts_for_neither(monkeypatch):
     followed = Followed().read(make_requests(100, 130), 0, 150)
-    monkeypatch.setattr(test_follower, "OBJECTIVE", LENIENT)
+    monkeypatch.setattr(followed_requests, "OBJECTIVE", LENIENT)
     followed.read(make_requests(200, 230, name="later"), 165, 255)
     day = Window(BEGIN - 80_000, BEGIN + 300)
     assert [followed.record.read_share("eu", day, objective) for objective in (Objective(), LENIENT)] == [None, None]

@@ -5,8 +5,8 @@ from msgspec.structs import replace
 
 from advisor.model.phase import BacklogTrend, Outlook, PhaseKind
 from tests.analysis.report_examples import example
-from tests.diagnosis.test_phases import BUSY, FAILS, RETRIES, SERVER, SLOW, WEBHOOK, phase
-from tests.service.record.test_explaining import BEGIN, Watched, incident, make_report
+from tests.diagnosis.built_phases import BUSY, FAILS, RETRIES, SERVER, SLOW, WEBHOOK, phase
+from tests.service.record.explained_incidents import BEGIN, Watched, incident, make_report
 
 
 def unfold(*steps, outlook=None, is_over=False, restarts=False):

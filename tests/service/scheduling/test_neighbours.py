@@ -11,7 +11,7 @@ from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
 from advisor.sources.metrics.scraping import Clock
 from tests.prometheusserver.fixtures import system_prometheus_of
 from tests.prometheusserver.neighbours import copy_as_neighbours
-from tests.service.scheduling.test_targets import MemoryHistory, run_inline
+from tests.service.scheduling.inline_plans import MemoryHistory, run_inline
 from tests.sources.prometheus.histories import numbers, read_recording_window, read_text, write_history
 from tests.support import HANG_SECONDS, UNSIMULATED
 

@@ -18,20 +18,12 @@ from advisor.model.incident import Objective
 from advisor.model.report import Report
 from advisor.report.summary.entries import choose_patches
 from advisor.service.state.change_wording import format_patches
-from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
+from advisor.service.state.notices import Notice, Notifier, NotifyRules
 from advisor.simulator.workload import Restart
-from tests.service.mcp.test_stored_operators import call
-from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
+from tests.service.mcp.tool_calls import call
+from tests.service.standing.watching import NAME, ONE_WORKER, list_recommended, make_sweep, open_platform, roll_out
 from tests.service.web.running_service import World
 from tests.support import ROOT, UNSIMULATED
-
-
-def list_recommended(notices: list[Notice]) -> list[Notice]:
-    return [notice for notice in notices if notice.kind is NoticeKind.RECOMMENDATION]
-
-
-def roll_out(at_seconds: float, **settings: float) -> tuple[Restart, ...]:
-    return (Restart(at_seconds, 5.0, replace(ONE_WORKER, **settings)),)
 
 
 @pytest.fixture

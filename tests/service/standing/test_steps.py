@@ -11,8 +11,7 @@ from advisor.service.state.notices import NoticeKind
 from advisor.simulator.parameters import Faults
 from advisor.simulator.workload import Arrival
 from benchmarks.regret.admission import AdmissionQueue, Webhook
-from tests.service.standing.test_recommendation import list_recommended, roll_out
-from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
+from tests.service.standing.watching import NAME, ONE_WORKER, list_recommended, make_sweep, open_platform, roll_out
 from tests.service.web.running_service import World
 
 QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)

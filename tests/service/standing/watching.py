@@ -21,12 +21,12 @@ from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, RunAnalysis
 from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
-from advisor.service.state.notices import Notice, Notifier
+from advisor.service.state.notices import Notice, NoticeKind, Notifier
 from advisor.service.state.service_state import decode_report
 from advisor.service.store.store import Store
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
-from advisor.simulator.workload import Arrival, Workload
+from advisor.simulator.workload import Arrival, Restart, Workload
 from advisor.simulator.world.api_client import Admit
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.metrics.scraping import Clock
@@ -187,3 +187,11 @@ def open_platform(
             yield Platform(operator, simulated.simulation.plan, Watcher(store, run))
     finally:
         operator.end()
+
+
+def list_recommended(notices: list[Notice]) -> list[Notice]:
+    return [notice for notice in notices if notice.kind is NoticeKind.RECOMMENDATION]
+
+
+def roll_out(at_seconds: float, **settings: float) -> tuple[Restart, ...]:
+    return (Restart(at_seconds, 5.0, replace(ONE_WORKER, **settings)),)

@@ -12,21 +12,10 @@ from advisor.model.report import Report
 from advisor.service.state.freshness import Outdated
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules, SentNotice
 from tests.analysis.report_examples import CONTROLLER, example, make_example
+from tests.service.state.finding_reports import finding, saturated
 
 HOUR = 3600.0
 CODES = (FindingCode.WORKERS_SATURATED, FindingCode.HOT_KEY, FindingCode.CLIENT_THROTTLED)
-
-
-def finding(code: FindingCode, severity: Severity = Severity.CRITICAL, *, refuses: bool = False) -> Report:
-    """A report with one ongoing finding."""
-    report = make_example(code=code, severity=severity, refuses=refuses)
-    state = msgspec.structs.replace(report.state, is_ongoing=True, until=None)
-    ongoing = msgspec.structs.replace(report.findings[0], until=None)
-    return msgspec.structs.replace(report, findings=(ongoing,), state=state)
-
-
-def saturated() -> Report:
-    return finding(FindingCode.WORKERS_SATURATED)
 
 
 def healthy() -> Report:

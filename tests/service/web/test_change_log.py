@@ -15,10 +15,10 @@ from advisor.service.state.change_wording import explain_verdict
 from advisor.service.store.store import Store
 from tests.analysis.report_examples import after_ten, example, shift_report
 from tests.messages import Mentions
+from tests.service.web.api_answers import assert_matches_schema
+from tests.service.web.pages import page
 from tests.service.web.running_service import NOW, World
 from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before, quiet
-from tests.service.web.test_pages import page
-from tests.service.web.test_routes import assert_matches_schema
 
 SEEN = BEGIN + 300.0
 LATER = SEEN + 600.0

@@ -35,15 +35,15 @@ from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
 from advisor.service.state.service_state import decode_report
 from advisor.simulator.parameters import QueueKind
-from tests.advice.test_chooser import burst
+from tests.advice.diagnosed_loads import burst
 from tests.analysis.report_examples import example, make_load, make_loaded_example, shift_report
 from tests.diagnosis import builders
 from tests.diagnosis.advising import make_inputs
 from tests.messages import Mentions
+from tests.service.web.api_answers import assert_matches_schema
+from tests.service.web.pages import page
 from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before
 from tests.service.web.simulated_changes import NAME, Run, period, watch
-from tests.service.web.test_pages import page
-from tests.service.web.test_routes import assert_matches_schema
 
 
 @cache

@@ -8,10 +8,10 @@ import pytest
 from advisor.analysis.fleet import summarise_report
 from tests.analysis.report_examples import after_ten, shift_report
 from tests.messages import Mentions
+from tests.service.web.api_answers import assert_matches_schema
+from tests.service.web.pages import HOSTILE, ParsedPage, page
 from tests.service.web.running_service import NOW, World, report
 from tests.service.web.setting_changes import Watched, before
-from tests.service.web.test_pages import HOSTILE, ParsedPage, page
-from tests.service.web.test_routes import assert_matches_schema
 
 HOUR = 3600.0
 

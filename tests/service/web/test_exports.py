@@ -4,11 +4,10 @@ from html.parser import HTMLParser
 from urllib.parse import quote
 
 import pytest
-from flask.testing import FlaskClient
 
+from tests.service.web.pages import HOSTILE, export_page
 from tests.service.web.running_service import NOW, World, failure, target
 from tests.service.web.setting_changes import Watched, advised
-from tests.service.web.test_pages import HOSTILE
 
 PAGES = [
     *("/", "/operators/one", "/keys/one", "/priorities/one", "/changes/one", "/compare"),
@@ -31,14 +30,6 @@ def make_world(name: str = "one") -> World:
 def world() -> World:
     """A service for the tests that only read."""
     return make_world()
-
-
-def export_page(client: FlaskClient, path: str, form: str) -> str:
-    separator = "&" if "?" in path else "?"
-    answer = client.get(f"{path}{separator}export={form}")
-    assert answer.status_code == 200, answer.text
-    assert answer.headers["Content-Disposition"].startswith('attachment; filename="')
-    return answer.text
 
 
 @pytest.mark.parametrize("path", PAGES)

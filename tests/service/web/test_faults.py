@@ -8,8 +8,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from http.client import HTTPConnection
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -17,13 +16,14 @@ from urllib.parse import urlsplit
 import pytest
 
 from advisor.errors import AdvisorError
-from advisor.service.configuration.settings import Config, load_config
+from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.sources.metrics.scraping import Clock
 from tests.messages import Mentions
 from tests.served import OPERATOR_METRICS
 from tests.served import get as ask
-from tests.service.web.test_webhook import notice, serve_webhook, statuses
+from tests.service.web.listening_service import get, get_newest_report_id, make_config, run_service
+from tests.service.web.webhook_server import notice, serve_webhook, statuses
 from tests.sources.servers import answer, hang, serving
 from tests.support import HANG_SECONDS, until
 
@@ -38,39 +38,6 @@ class SettableClock(Clock):
 
     def wall(self) -> float:
         return time.time() + self.ahead
-
-
-def make_config(folder: Path, *urls: str, interval: str = "1s", **flags: str) -> Config:
-    """Build a configuration that scrapes the URLs as ``op0``, ``op1``, and so on."""
-    operators = [
-        {"name": f"op{number}", "scrape": {"urls": [url], "interval": interval}} for number, url in enumerate(urls)
-    ]
-    given: dict[str, object] = {name.replace("__", "."): value for name, value in flags.items()}
-    usual = {"listen.port": 0, "store.path": folder / "history.db", "schedule.interval": "1s"}
-    return load_config(None, {}, {**usual, **given, "operators": operators})
-
-
-@contextmanager
-def run_service(config: Config, clock: Clock | None = None) -> Iterator[Advisor]:
-    advisor = Advisor(config, clock)
-    advisor.start()
-    try:
-        yield advisor
-    finally:
-        advisor.stop()
-
-
-def get(advisor: Advisor, path: str, token: str = "") -> tuple[int, str]:
-    """Return a page's status and text."""
-    port = urlsplit(advisor.address).port
-    assert port is not None
-    return ask(port, path, {"Authorization": f"Bearer {token}"} if token else None)
-
-
-def get_newest_report_id(advisor: Advisor, name: str = "op0") -> int:
-    """Return the id of an operator's newest report, or 0."""
-    status = advisor.store.status(name)
-    return 0 if status is None or status.report is None else status.report.id
 
 
 def test_hanging_source_does_not_block_other_operators(tmp_path: Path) -> None:

@@ -7,8 +7,8 @@ from advisor.model.signal import Window
 from advisor.report.rendering.markdown_text import escape_markdown
 from advisor.report.summary import make_summary
 from tests.service.web.drawn_history import add_requests
+from tests.service.web.pages import ParsedPage, page
 from tests.service.web.running_service import NOW, World, failure, report
-from tests.service.web.test_pages import ParsedPage, page
 
 
 def list_operators(seen: ParsedPage) -> list[str]:

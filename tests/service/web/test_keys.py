@@ -25,6 +25,8 @@ from advisor.service.state.history import SampleHistory
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.export.server import HeldData, ServedData, Server
 from tests.messages import Mentions
+from tests.service.web.api_answers import assert_matches_schema
+from tests.service.web.pages import HOSTILE, ParsedPage, export_page, page
 from tests.service.web.running_service import World, report, target
 from tests.service.web.sidecar_history import (
     hot,
@@ -35,9 +37,6 @@ from tests.service.web.sidecar_history import (
     replay_samples,
     store_views,
 )
-from tests.service.web.test_exports import export_page
-from tests.service.web.test_pages import HOSTILE, ParsedPage, page
-from tests.service.web.test_routes import assert_matches_schema
 from tests.sidecar.sidecar_views import worst_case
 from tests.sources.servers import answer, serving
 from tests.support import HANG_SECONDS, until

@@ -1,6 +1,5 @@
 """Overview, incidents and advisory of one operator."""
 
-import json
 import re
 from itertools import accumulate
 from unittest import mock
@@ -31,25 +30,9 @@ from tests.service.web.drawn_history import (
     add_samples,
     explain_incidents,
 )
+from tests.service.web.pages import HOSTILE, ParsedPage, export_page, page, read_charts
+from tests.service.web.recorded_outages import ONGOING, PAST, make_world
 from tests.service.web.running_service import NOW, World, make_app, report, target
-from tests.service.web.test_exports import export_page
-from tests.service.web.test_pages import HOSTILE, ParsedPage, page
-
-OBSERVED = Window(NOW - 7200.0, NOW)
-PAST, ONGOING = Window(NOW - 6000.0, NOW - 5400.0), Window(NOW - 300.0, NOW + 900.0)
-
-
-def make_world(*outages: Window, observed: Window = OBSERVED) -> World:
-    """Record a request every 10 s, beside a report that finds nothing."""
-    world = World(kind="sidecar")
-    world.analysed("one", severity=Severity.INFO, finding=FindingCode.HEALTHY)
-    add_requests(world.store, "one", observed, outages)
-    explain_incidents(world.store, "one")
-    return world
-
-
-def read_charts(seen: ParsedPage) -> list[dict]:
-    return [json.loads(found["data-chart"]) for _, found in seen.elements if "data-chart" in found]
 
 
 def add_estimated_incident(world: World, since: float, **fields: object) -> RecordedIncident:

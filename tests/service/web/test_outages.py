@@ -14,9 +14,9 @@ from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from tests.ports import free_port
 from tests.served import OPERATOR_METRICS
-from tests.service.web.test_faults import get, get_newest_report_id, make_config, run_service
-from tests.service.web.test_webhook import serve_webhook, statuses
-from tests.sidecar.test_sidecar_service import line, operator, sidecar, value
+from tests.service.web.listening_service import get, get_newest_report_id, make_config, run_service
+from tests.service.web.webhook_server import serve_webhook, statuses
+from tests.sidecar.processes import line, operator, sidecar, value
 from tests.sources.servers import Behaviour, answer, hang, serving
 from tests.support import until
 

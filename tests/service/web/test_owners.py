@@ -1,8 +1,6 @@
 """The platform's state, blocked objects by namespace, and whose notices are sent."""
 
-import dataclasses
 import json
-from functools import cache
 
 import pytest
 from hypothesis import given
@@ -10,30 +8,21 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 from prometheus_client.parser import text_string_to_metric_families
 
-from advisor.analysis import Options, load_source, make_report
-from advisor.analysis.inputs.loading import LoadedInput
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.model.report import Report
-from advisor.reasons.ranking import rank_reason, rate_blocked
+from advisor.reasons.ranking import rate_blocked
 from advisor.report.summary import make_summary
 from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.history import StoreSink, load_sent_notices
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
-from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import example
 from tests.messages import Mentions
+from tests.service.web.api_answers import assert_matches_schema
+from tests.service.web.case_reports import analyse, load
+from tests.service.web.pages import page
 from tests.service.web.running_service import World
-from tests.service.web.test_pages import page
-from tests.service.web.test_routes import assert_matches_schema
-from tests.support import ROOT
-
-
-@cache
-def load(case: str) -> LoadedInput:
-    """A recording of the real node."""
-    return load_source(RecordingSource(ROOT / "tests" / "data" / "node" / case))
 
 
 def blocked(case: str, count: int = 1, seconds: float = 600.0) -> Reason:
@@ -47,14 +36,6 @@ def blocked(case: str, count: int = 1, seconds: float = 600.0) -> Reason:
 def missing_nodes(count: int) -> Reason:
     """Objects whose nodes the node autoscaler fails to add, which only the platform can fix."""
     return replace(blocked("unschedulable", count), owner=Owner.PLATFORM, is_usual=False)
-
-
-def analyse(case: str, *reasons: Reason) -> Report:
-    """The report on a case, with other reasons if any are given."""
-    loaded = load(case)
-    return make_report(
-        dataclasses.replace(loaded, reasons=tuple(sorted(reasons, key=rank_reason)) or loaded.reasons), Options()
-    )
 
 
 class Service:

@@ -13,9 +13,9 @@ import pytest
 from advisor.service.configuration.settings import load_config
 from advisor.service.web.security import AccessPolicy
 from tests.served import get
+from tests.service.web.listening_service import run_service
+from tests.service.web.pages import ParsedPage
 from tests.service.web.running_service import NOW, World
-from tests.service.web.test_faults import run_service
-from tests.service.web.test_pages import ParsedPage
 from tests.sources.servers import Server, send, serving
 from tests.support import HANG_SECONDS
 

@@ -13,12 +13,10 @@ from advisor.service.state.history import SampleHistory
 from advisor.sidecar.export.metrics_collector import SidecarView
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from tests.messages import Mentions
+from tests.service.web.api_answers import assert_matches_schema
+from tests.service.web.pages import HOSTILE, ParsedPage, export_page, page, read_charts
 from tests.service.web.running_service import NOW, World, report
 from tests.service.web.sidecar_history import queue_view, store_views
-from tests.service.web.test_exports import export_page
-from tests.service.web.test_operator_pages import read_charts
-from tests.service.web.test_pages import HOSTILE, ParsedPage, page
-from tests.service.web.test_routes import assert_matches_schema
 from tests.sidecar.sidecar_views import full, worst_case
 
 SIDECAR = "sidecar"

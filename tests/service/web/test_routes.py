@@ -1,12 +1,9 @@
 import json
 import re
 from http import HTTPStatus
-from typing import Any
 
-import jsonschema
 import msgspec
 import pytest
-from prometheus_client.parser import text_string_to_metric_families
 
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.advice import Direction
@@ -15,20 +12,12 @@ from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFinding, FleetForecast, FleetKnob
 from advisor.service.server import create_app
 from advisor.service.state.service_state import Service
-from advisor.service.web.api import read_openapi
 from tests.messages import Mentions
+from tests.service.web.api_answers import DESCRIPTION, assert_matches_schema, read_metrics
 from tests.service.web.running_service import NOW, World, failure, target
 from tests.service.web.setting_changes import Watched, advised, before
 from tests.service.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
 from tests.support import HANG_SECONDS, until
-
-DESCRIPTION: dict[str, Any] = json.loads(read_openapi())
-
-
-def assert_matches_schema(path: str, body: object) -> None:
-    """Validate a response body against the OpenAPI schema of its path."""
-    content = DESCRIPTION["paths"][path]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
-    jsonschema.validate(body, {**content, "components": DESCRIPTION["components"]})
 
 
 class TestDescription:
@@ -117,16 +106,6 @@ def test_unchanged_answer_is_304(monkeypatch: pytest.MonkeyPatch) -> None:
     client = World().client()
     tag = client.get("/api/v1/operators").headers["ETag"]
     assert client.get("/api/v1/operators", headers={"If-None-Match": tag}).status_code == 304
-
-
-def read_metrics(world: World) -> dict[tuple[str, ...], float]:
-    """Return the ``/metrics`` samples, keyed by name and sorted label values."""
-    text = world.client().get("/metrics").text
-    return {
-        (sample.name, *sorted(sample.labels.values())): sample.value
-        for family in text_string_to_metric_families(text)
-        for sample in family.samples
-    }
 
 
 class TestMetrics:

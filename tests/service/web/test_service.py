@@ -3,9 +3,7 @@
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from http.client import HTTPConnection
 from pathlib import Path
-from urllib.parse import urlencode, urlsplit
 
 import pytest
 
@@ -13,9 +11,10 @@ from advisor.errors import AdvisorError
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
+from tests.service.web.listening_service import send_request
 from tests.service.web.running_service import NOW, StoppedCalendar
 from tests.service.web.whatif_requests import WhatIfWorld, children
-from tests.support import HANG_SECONDS, until
+from tests.support import until
 
 
 @pytest.fixture
@@ -35,21 +34,6 @@ def run_service(path: Path, **flags: object) -> Iterator[Advisor]:
         yield advisor
     finally:
         advisor.stop()
-
-
-def send_request(
-    advisor: Advisor, method: str, address: str, given: dict[str, str] | None = None
-) -> tuple[int, str, str]:
-    """Return a response's status, Location header and text."""
-    found = urlsplit(advisor.address)
-    connection = HTTPConnection(found.hostname or "", found.port, timeout=HANG_SECONDS)
-    try:
-        headers = {"Content-Type": "application/x-www-form-urlencoded"}
-        connection.request(method, address, urlencode(given or {}), headers)
-        response = connection.getresponse()
-        return response.status, response.headers.get("Location", ""), response.read().decode()
-    finally:
-        connection.close()
 
 
 def test_stop_kills_a_running_whatif(path: Path) -> None:

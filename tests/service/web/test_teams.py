@@ -3,8 +3,8 @@
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signal import Window
 from tests.service.web.drawn_history import add_requests
-from tests.service.web.test_operator_pages import OBSERVED, PAST, make_world
-from tests.service.web.test_pages import page
+from tests.service.web.pages import page
+from tests.service.web.recorded_outages import OBSERVED, PAST, make_world
 
 
 def test_teams_name_leads_to_its_own_late_requests_and_incidents() -> None:

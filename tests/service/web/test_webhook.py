@@ -1,18 +1,15 @@
 """Webhook delivery, against real servers on loopback."""
 
 import json
-import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
 import msgspec
 import pytest
 
-from advisor.model.finding import FindingCode, Severity
 from advisor.service.configuration.settings import load_config
 from advisor.service.notifying.delivery import Sender
 from advisor.service.notifying.slack import make_slack_body
@@ -22,64 +19,12 @@ from advisor.service.notifying.webhook import (
     make_json_body,
     make_webhooks,
 )
-from advisor.service.state.notices import Notice, NoticeKind
+from advisor.service.state.notices import NoticeKind
 from advisor.service.store.store import Store
 from tests.messages import Mentions
 from tests.ports import free_port
-from tests.sources.servers import serve_in_thread
+from tests.service.web.webhook_server import SECRET, Behaviour, Receiver, notice, serve_webhook, statuses
 from tests.support import HANG_SECONDS, until
-
-SECRET = "T0-very-secret"
-Behaviour = Callable[["Receiver"], None]
-
-
-class Receiver(BaseHTTPRequestHandler):
-    """Records each request and responds with the server's behaviour."""
-
-    server: "Hook"
-
-    def do_POST(self) -> None:
-        body = self.rfile.read(int(self.headers["Content-Length"]))
-        self.server.received.append((self.path, self.headers["Content-Type"], json.loads(body)))
-        self.server.behave(self)
-
-    def log_message(self, format: str, *args: object) -> None:
-        """Suppress request logging."""
-
-
-class Hook(ThreadingHTTPServer):
-    """A webhook server; ``released`` is set when the test ends."""
-
-    daemon_threads = True
-    block_on_close = False
-
-    def __init__(self, behave: Behaviour) -> None:
-        super().__init__(("127.0.0.1", 0), Receiver)
-        self.behave = behave
-        self.received: list[tuple[str, str, Any]] = []
-        self.released = threading.Event()
-
-    def handle_error(self, request: object, client_address: object) -> None:
-        """Ignore errors from clients that disconnect."""
-
-    @property
-    def url(self) -> str:
-        """The URL, which contains a secret as real webhook URLs do."""
-        return f"http://127.0.0.1:{self.server_address[1]}/hooks/{SECRET}?key={SECRET}"
-
-
-def statuses(*codes: int, **headers: str) -> Behaviour:
-    """Respond with each status in turn, then repeat the last."""
-    left = list(codes)
-
-    def behave(receiver: Receiver) -> None:
-        receiver.send_response(left.pop(0) if len(left) > 1 else left[0])
-        for name, value in headers.items():
-            receiver.send_header(name.replace("_", "-"), value)
-        receiver.send_header("Content-Length", "0")
-        receiver.end_headers()
-
-    return behave
 
 
 def hang(receiver: Receiver) -> None:
@@ -101,13 +46,6 @@ def send_invalid_http(receiver: Receiver) -> None:
 
 
 @contextmanager
-def serve_webhook(behave: Behaviour) -> Iterator[Hook]:
-    server = Hook(behave)
-    with serve_in_thread(server, server.released):
-        yield server
-
-
-@contextmanager
 def run_sender(url_file: Path, **settings: Any) -> Iterator[Sender]:
     """Run a sender with short retry pauses."""
     quick = {"first_pause_seconds": 0.01, "longest_pause_seconds": 0.1, "name": "webhook", "url_file": url_file}
@@ -117,19 +55,6 @@ def run_sender(url_file: Path, **settings: Any) -> Iterator[Sender]:
         yield webhook
     finally:
         assert webhook.stop(HANG_SECONDS)
-
-
-def notice(operator: str = "eu", kind: NoticeKind = NoticeKind.NEW, summary: str = "All are busy.") -> Notice:
-    return Notice(
-        operator=operator,
-        kind=kind,
-        code=FindingCode.WORKERS_SATURATED,
-        severity=Severity.CRITICAL,
-        title="All workers are busy",
-        summary=summary,
-        verdict="All workers are busy.",
-        time=1000.0,
-    )
 
 
 @pytest.fixture(name="url_file")

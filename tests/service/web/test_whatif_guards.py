@@ -10,9 +10,9 @@ from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
 from advisor.service.web.security import AccessPolicy
 from tests.messages import Mentions
+from tests.service.web.pages import HOSTILE, ParsedPage
 from tests.service.web.running_service import NOW
-from tests.service.web.test_pages import HOSTILE, ParsedPage
-from tests.service.web.test_whatif_page import FOUR, PATH, RULES, get_page, post_form, refreshes, submit_form
+from tests.service.web.whatif_form import FOUR, PATH, RULES, get_page, post_form, refreshes, submit_form
 from tests.service.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
 from tests.support import HANG_SECONDS, until
 

@@ -6,8 +6,6 @@ from urllib.parse import parse_qs, urlsplit
 
 import msgspec
 import pytest
-from flask.testing import FlaskClient
-from werkzeug.test import TestResponse
 
 from advisor.analysis.whatif.candidate_settings import make_axes_around, parse_candidate
 from advisor.analysis.whatif.job_queue import JobQueueRules
@@ -18,8 +16,9 @@ from advisor.model.advice import Direction
 from advisor.model.results.fleet import FleetKnob
 from advisor.service.store.store import Store
 from tests.messages import Mentions
+from tests.service.web.pages import ParsedPage
 from tests.service.web.running_service import NOW
-from tests.service.web.test_pages import ParsedPage
+from tests.service.web.whatif_form import FOUR, PATH, RULES, get_page, post_form, refreshes, submit_form
 from tests.service.web.whatif_requests import (
     TINY,
     FakeWorker,
@@ -30,10 +29,6 @@ from tests.service.web.whatif_requests import (
     results,
 )
 from tests.support import HANG_SECONDS, until
-
-PATH = "/what-if/one"
-FOUR = {"concurrency": "4"}
-RULES = JobQueueRules(at_a_time=1, most_waiting=1)
 
 
 @pytest.fixture
@@ -50,33 +45,10 @@ def stage() -> Iterator[tuple[WhatIfWorld, list[FakeWorker]]]:
 Stage = tuple[WhatIfWorld, list[FakeWorker]]
 
 
-def post_form(client: FlaskClient, given: dict[str, str], path: str = PATH, **headers: str) -> TestResponse:
-    """Post the form with a browser's Origin header."""
-    return client.post(path, data=given, headers={"Origin": "http://127.0.0.1:8091", **headers})
-
-
-def submit_form(client: FlaskClient, given: dict[str, str], path: str = PATH) -> str:
-    """Post the form and return the redirect's location."""
-    answer = post_form(client, given, path)
-    assert answer.status_code == 303, answer.text
-    return answer.headers["Location"]
-
-
-def get_page(client: FlaskClient, path: str, status: int = 200) -> ParsedPage:
-    answer = client.get(path)
-    assert answer.status_code == status, answer.text
-    return ParsedPage(answer.text)
-
-
 def get_form_values(page: ParsedPage) -> dict[str, str | None]:
     return {
         str(found["name"]): found["value"] for tag, found in page.elements if tag == "input" and "type" not in found
     }
-
-
-def refreshes(page: ParsedPage) -> bool:
-    """Whether the page reloads itself."""
-    return any(tag == "meta" and found.get("http-equiv") == "refresh" for tag, found in page.elements)
 
 
 class TestForm:

@@ -3,7 +3,6 @@
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from queue import SimpleQueue
 
 import pytest
@@ -11,10 +10,8 @@ import pytest
 from advisor.sidecar.runtime.driver import Driver
 from advisor.simulator.queueing.outcome import ReconcileError, Result, TerminalError
 from advisor.simulator.queueing.types import AddOptions
+from tests.sidecar.runtime.running_driver import LONG, running
 from tests.support import until
-
-LONG = 30.0
-"""Timeout in seconds; only a failing test reaches it."""
 
 
 class Script:
@@ -39,15 +36,6 @@ class Script:
 
     def take(self, count: int = 1) -> list[str]:
         return [self.calls.get(timeout=LONG) for _ in range(count)]
-
-
-@contextmanager
-def running(driver: Driver) -> Iterator[Driver]:
-    driver.start()
-    try:
-        yield driver
-    finally:
-        assert driver.stop(LONG)
 
 
 @pytest.fixture(autouse=True)

@@ -25,7 +25,7 @@ from advisor.simulator.queueing.controller_loop import ControllerLoop, Work
 from advisor.simulator.queueing.outcome import SUCCESS, Failure, ReconcileOutcome
 from advisor.simulator.queueing.priority_queue import PriorityQueue
 from advisor.simulator.queueing.types import AddOptions
-from tests.sidecar.runtime.test_driver import running
+from tests.sidecar.runtime.running_driver import running
 from tests.support import Golden
 
 MILLISECOND = 1_000_000

@@ -2,7 +2,6 @@
 
 import json
 import os
-import stat
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -17,12 +16,9 @@ from advisor.sources.kubernetes.api.kubeconfig import list_files, load_access, m
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import KINDS, Selection
 from tests.sources.kubernetes.fake_api_server import TOKEN, ApiServer, served
+from tests.sources.kubernetes.kubeconfigs import write, write_context, write_plugin
 
 CLUSTERS: Final = Selection(KINDS["RayCluster"])
-PLUGIN: Final = f"""#!/bin/sh
-printf '%s' "$KUBERNETES_EXEC_INFO" >"$0.info"
-printf '{{"kind": "ExecCredential", "apiVersion": "%s", "status": {{"token": "{TOKEN}"}}}}' "$1"
-"""
 
 
 @pytest.fixture
@@ -31,29 +27,12 @@ def address() -> Iterator[str]:
         yield address
 
 
-def write(path: Path, **config: object) -> Path:
-    """Write a kubeconfig; clusters, users and contexts are mappings by name."""
-    lists = {
-        kind: [{"name": name, kind.removesuffix("s"): entry} for name, entry in entries.items()]
-        for kind, entries in config.items()
-        if isinstance(entries, dict)
-    }
-    path.parent.mkdir(exist_ok=True)
-    path.write_text(json.dumps({"current-context": config.get("current"), **lists}), encoding="utf-8")
-    return path
-
-
 def connect_and_list(**settings: Any) -> None:
     client = connect(ClientSettings(qps=-1.0, **settings), threading.Event())
     try:
         client.list_page(CLUSTERS)
     finally:
         client.close()
-
-
-def write_plugin(path: Path, text: str = PLUGIN) -> None:
-    path.write_text(text, encoding="utf-8")
-    path.chmod(path.stat().st_mode | stat.S_IXUSR)
 
 
 class TestSeveralFiles:
@@ -168,16 +147,6 @@ def test_context_without_user_sends_no_credentials(address: str, tmp_path: Path)
     )
     with pytest.raises(KubeError, match="401"):
         connect_and_list(kubeconfig=config)
-
-
-def write_context(path, cluster=None, user=None):
-    return write(
-        path,
-        clusters={"c": {"server": "https://127.0.0.1:9"} | (cluster or {})},
-        users={"u": user or {}},
-        contexts={"x": {"cluster": "c", "user": "u"}},
-        current="x",
-    )
 
 
 class TestServiceAccount:

@@ -1,6 +1,5 @@
 """TLS, proxies and credentials of a kubeconfig, against servers on loopback."""
 
-import base64
 import contextlib
 import json
 import os
@@ -18,14 +17,13 @@ from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.net.http_url import HttpUrl
 from advisor.sources.net.proxies import Proxy, find_proxy
 from advisor.sources.net.transport.deadline import Deadline
+from tests.sources.kubernetes.kubeconfigs import V1, encode, make_plugin, write_context, write_plugin
 from tests.sources.kubernetes.port_forward_server import DATA, accept_port_forward
 from tests.sources.kubernetes.proxies import proxying
-from tests.sources.kubernetes.test_kubeconfig import write_context, write_plugin
 from tests.sources.prometheus.certificates import Authority, server_context
 from tests.sources.servers import FastClock, Server, send, serve_in_thread
 from tests.support import until
 
-V1 = "client.authentication.k8s.io/v1"
 PAST, FUTURE = "2020-01-01T00:00:00Z", "2099-01-01T00:00:00+02:00"
 
 
@@ -76,20 +74,6 @@ def open_client(tmp_path):
 
 def get_echo(client, **options):
     return json.loads(client.get_text("/version", "Version", **options))
-
-
-def encode(path):
-    return base64.b64encode(path.read_bytes()).decode()
-
-
-def make_plugin(folder, *statuses, before="", **keys):
-    """Return a user whose plugin returns one status after another, and counts its runs in `plugin.runs`."""
-    for number, status in enumerate(statuses, 1):
-        (folder / f"plugin.{number}").write_text(
-            json.dumps({"apiVersion": V1, "kind": "ExecCredential", "status": status})
-        )
-    write_plugin(folder / "plugin", f'#!/bin/sh\n{before}\necho >>"$0.runs"\ncat "$0.$(($(wc -l <"$0.runs")))"\n')
-    return {"exec": {"apiVersion": V1, "command": "./plugin", **keys}}
 
 
 class TestTls:
