@@ -27,6 +27,7 @@ from advisor.report.summary.load_wording import describe_status
 from tests.advice.diagnosed_loads import burst, choose_for, load_of
 from tests.diagnosis.advising import make_inputs, make_previous
 from tests.diagnosis.builders import loaded_client, saturated, settings
+from tests.recorded_reports import report_on
 from tests.support import ROOT, SHARED, UNSIMULATED
 
 STEPS = SHARED / "field" / "steps"
@@ -145,7 +146,7 @@ def test_applied_step_is_followed_by_no_other_until_the_load_has_come_again():
 
 
 def test_forecast_beyond_the_measured_range_names_its_condition_and_promises_nothing():
-    report = analyse(RecordingSource(EXAMPLE), Options())
+    report = report_on(EXAMPLE)
     standing = report.recommendation
     assert (standing.needed, standing.meets_objective, standing.headroom) == ({"concurrency": 10}, None, None)
     assert {prediction.condition for prediction in report.predictions} == {standing.condition}
@@ -161,7 +162,7 @@ def test_load_in_time_is_offered_only_a_small_step():
 
 
 def test_real_overload_of_a_webhook_leads_back_without_a_forecast():
-    report = analyse(RecordingSource(STEPS / "late-again-after-the-advice"), Options())
+    report = report_on(STEPS / "late-again-after-the-advice")
     standing = msgspec.json.decode(msgspec.json.encode(report.recommendation), type=type(report.recommendation))
     assert (standing.status, standing.needed, standing.meets_objective) == (Status.CHANGE, {"concurrency": 4}, False)
     assert standing.loads[0].capacity.after.failed_count == 12
@@ -181,7 +182,7 @@ def test_real_timeouts_at_the_peaks_of_a_stream_lead_back_although_nothing_waits
 
 def test_hundreds_of_running_jobs_get_the_workers_for_their_polls():
     """Eight workers mended this load on the real operator, and its delay was then 0.9 s."""
-    report = analyse(RecordingSource(ROOT / "tests" / "data" / "polling-14-minutes"), Options())
+    report = report_on(ROOT / "tests" / "data" / "polling-14-minutes")
     assert report.advice.concurrency.value == 8
     assert "running RayJobs" in report.advice.arithmetic
     assert report.recommendation.loads[0].then_seconds == pytest.approx(0.9, abs=1.0)

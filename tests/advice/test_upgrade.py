@@ -6,10 +6,11 @@ import msgspec
 import pytest
 import yaml
 
-from advisor import Options, RecordingSource, Report, analyse
+from advisor import Report
 from advisor.advice.results import upgrade
 from advisor.analysis.fleet import summarise_report
 from tests.advice.built_loads import USELESS, build_advice, build_load, build_queue, build_target, list_figures
+from tests.recorded_reports import report_on
 from tests.support import run
 
 BUSY = {
@@ -78,7 +79,7 @@ def test_setting_that_exists_needs_no_upgrade(analyze, version, controller, limi
 
 
 def test_gain_of_the_upgrade_is_simulated_with_more_workers(data):
-    report = analyse(RecordingSource(data / "older-releases" / "fixed-qps-1.2.2"), Options())
+    report = report_on(data / "older-releases" / "fixed-qps-1.2.2")
     (ready,) = (prediction for prediction in report.predictions if prediction.quantity == "ready_seconds_mean")
     assert (report.advice.upgrade.release, report.advice.concurrency.moves, ready.simulated) == ("1.5", True, True)
     assert ready.then < ready.now / 2

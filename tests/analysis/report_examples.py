@@ -17,6 +17,7 @@ from advisor.model.report import EpisodeReport, Figure, Report
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.sources.recordings.recording import RecordingSource
+from tests.recorded_reports import report_on
 from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
@@ -60,7 +61,7 @@ def example() -> Report:
 @cache
 def after_ten() -> Report:
     """The report on the same load with ten workers."""
-    return analyse(RecordingSource(AFTER), Options())
+    return report_on(AFTER)
 
 
 def make_load(

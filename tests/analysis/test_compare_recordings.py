@@ -18,6 +18,7 @@ from advisor.signals.observed_delay import list_load_delays
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import after_ten, example
 from tests.messages import Mentions
+from tests.recorded_reports import report_on
 
 RULES = ComparisonRules()
 
@@ -96,7 +97,7 @@ def test_outcome_agrees_with_measured_makespan(shared: Path, before: str, after:
 
 
 def test_simulated_predictions_are_not_checked_for_a_smaller_step(shared: Path) -> None:
-    before = analyse(RecordingSource(shared / "recordings" / "grid-1.7.0-c1-q100"), Options())
+    before = report_on(shared / "recordings" / "grid-1.7.0-c1-q100")
     checks = compare(before, analyse_recording(shared, "grid-1.7.0-c4-q100")).predictions
     assert {check.result for check in checks} == {PredictionResult.NOT_CHECKED}
 

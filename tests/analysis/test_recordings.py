@@ -1,6 +1,5 @@
 """Diagnoses of recordings of a real operator, against their expected verdicts."""
 
-import functools
 import gzip
 import json
 import shutil
@@ -18,6 +17,7 @@ from advisor.report.rendering.json_report import render_json
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.contradictions import find_contradictions
 from tests.lab.scenario import load_scenario
+from tests.recorded_reports import report_on
 from tests.report import readability
 from tests.report.verdict.contradictions import check_moment
 from tests.support import UNSIMULATED, shared_recordings
@@ -33,11 +33,6 @@ def recordings_with_verdict(shared: Path) -> Iterator[tuple[Path, Answer]]:
         key: dict[str, Any] = json.loads((folder / "expected.json").read_text(encoding="utf-8"))
         if "primary" in key:
             yield folder, Answer.of(key)
-
-
-@functools.cache
-def report_on(folder: Path) -> Report:
-    return analyse(RecordingSource(folder), Options())
 
 
 def table(rows: list[tuple[str, Report, list[str]]]) -> str:
@@ -139,7 +134,7 @@ def test_the_answer_key_is_never_read(all_keyed: Path, tmp_path: Path, sample: s
 def test_shipped_recordings_get_their_verdict_and_advice(
     data: Path, name: str, finding: str, directions: tuple[str, str, str]
 ) -> None:
-    report = analyse(RecordingSource(data / "recordings" / name), Options())
+    report = report_on(data / "recordings" / name)
     advice = report.advice
     assert report.findings[0].code.value == finding
     assert (advice.concurrency.direction, advice.qps.direction, advice.burst.direction) == directions

@@ -6,15 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from advisor.analysis import Options, analyse
 from advisor.analysis.inputs.operating_points import backtest
 from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.forecast import Forecast, ForecastTask, forecast
 from advisor.simulator.parameters import OperatorSettings
 from advisor.sources.files.workload_file import WorkloadFile
-from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.forecast_runs import LOAD, REAL, WORLD, read
+from tests.recorded_reports import report_on
 
 
 def forecast_workers(name: str, workers: int) -> Forecast:
@@ -59,7 +58,7 @@ def test_an_assumed_capacity_is_reported(name: str, *, is_assumed: bool) -> None
     """Only if the recording shows no queue at the server, and the settings could saturate it."""
     assert forecast_workers(name, 4).assumes_capacity is is_assumed
     assert not forecast_workers(name, 1).assumes_capacity
-    assert all(made.condition for made in analyse(RecordingSource(REAL / name), Options()).predictions)
+    assert all(made.condition for made in report_on(REAL / name).predictions)
 
 
 def test_slow_pods_do_not_hide_an_assumed_capacity() -> None:

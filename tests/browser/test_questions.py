@@ -11,14 +11,13 @@ from typing import Final
 import pytest
 from playwright.sync_api import Browser, Page
 
-from advisor.analysis import Options, analyse
 from advisor.service.state.history import SampleHistory
 from advisor.service.store.store import Store
-from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import EXAMPLE, after_ten, shift_report
 from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
 from tests.lab.shift.driver import read_shift
 from tests.lab.shift.replay import replay
+from tests.recorded_reports import report_on
 from tests.service.web.running_service import World
 from tests.service.web.setting_changes import Watched
 from tests.service.web.sidecar_history import replay_samples
@@ -55,7 +54,7 @@ def page(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator
         scrapes = list(replay_samples(_HOT_KEY))
         for time, exposition in scrapes:
             SampleHistory(store).keep("hot", shift.end + time - scrapes[-1][0], exposition)
-        before = analyse(RecordingSource(EXAMPLE), Options())
+        before = report_on(EXAMPLE)
         Watched("burst", store).sees(shift.end, shift_report(before, shift.end - 60.0))
         tuned = Watched("tuned", store)
         for age_seconds, report in ((3000.0, before), (1500.0, after_ten()), (0.0, after_ten())):

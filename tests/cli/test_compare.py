@@ -3,11 +3,10 @@ from pathlib import Path
 
 import pytest
 
-from advisor.analysis import Options, analyse
 from advisor.report.rendering.json_report import render_json
-from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import AFTER, EXAMPLE, after_ten, example
 from tests.messages import Mentions
+from tests.recorded_reports import report_on
 from tests.support import Golden, run
 
 FACTS = """
@@ -20,7 +19,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[str, str]:
     """Write the worked example's two JSON reports; return their paths."""
     folder = tmp_path_factory.mktemp("reports")
     before, after = folder / "before.json", folder / "after.json"
-    before.write_text(render_json(analyse(RecordingSource(EXAMPLE), Options())), encoding="utf-8")
+    before.write_text(render_json(report_on(EXAMPLE)), encoding="utf-8")
     after.write_text(render_json(after_ten()), encoding="utf-8")
     return str(before), str(after)
 

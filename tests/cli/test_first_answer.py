@@ -3,10 +3,9 @@
 import pytest
 from msgspec.structs import replace
 
-from advisor.analysis import Options, analyse
 from advisor.cli.analyzing.first_answer import format_first_answer
 from advisor.model.reason import Reason, ReasonKind
-from advisor.sources.recordings.recording import RecordingSource
+from tests.recorded_reports import report_on
 from tests.support import ROOT
 
 REASON = Reason(
@@ -26,7 +25,7 @@ REASON = Reason(
 
 @pytest.fixture(scope="module")
 def report():
-    return analyse(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"), Options())
+    return report_on(ROOT / "advisor" / "examples" / "saturated-one-worker")
 
 
 def test_answer_has_verdict_and_leading_reason(report):

@@ -9,15 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from advisor.analysis import Options, analyse
 from advisor.analysis.inputs.loading import ignore_progress
 from advisor.cli import main
 from advisor.cli.output import delayed_progress
 from advisor.errors import OutputError
 from advisor.report.atomic_write import write_whole
 from advisor.report.renderers import FORMS
-from advisor.sources.recordings.recording import RecordingSource
 from tests.cli.terminal import on_a_terminal, read_terminal
+from tests.recorded_reports import report_on
 from tests.report.forms import plain_report
 from tests.support import HANG_SECONDS, ROOT
 
@@ -108,7 +107,7 @@ def test_fail_on_info_is_refused() -> None:
 
 def test_text_file_has_pipe_width(tmp_path: Path) -> None:
     assert run("--recording", str(EXAMPLE), "--verbose", "--out", str(tmp_path / "a.txt")) == 0
-    report = analyse(RecordingSource(EXAMPLE), Options())
+    report = report_on(EXAMPLE)
     assert (tmp_path / "a.txt").read_text(encoding="utf-8") == plain_report(report, width=120, verbose=True)
 
 

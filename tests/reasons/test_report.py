@@ -7,7 +7,7 @@ import shutil
 import msgspec
 import pytest
 
-from advisor.analysis import Options, analyse
+from advisor.analysis import analyse
 from advisor.model.report import Figure, Report
 from advisor.report.report_wording import budget_shares
 from advisor.report.summary.action_wording import describe_action
@@ -19,6 +19,7 @@ from advisor.sources.recordings.recording import RecordingSource
 from tests.reasons import cluster as objects
 from tests.reasons.cluster import Cluster, container, ended, make, operator_pod, pod, running, waiting
 from tests.reasons.examples import BACKOFF, PULL, job
+from tests.recorded_reports import report_on
 from tests.report.forms import plain_report, render_html, render_markdown_report
 from tests.support import ROOT, UNSIMULATED
 
@@ -177,13 +178,13 @@ def test_reasons_beyond_the_first_few_need_verbose(report_with):
 
 
 def test_operator_killed_below_the_charts_default_is_advised_that_default():
-    report = analyse(RecordingSource(NODE / "oom-killed-operator"), Options())
+    report = report_on(NODE / "oom-killed-operator")
     assert report.advice.memory_bytes.value == 512 * 2**20
     assert not [note for note in report.source.notes if "no samples" in note.message]
 
 
 def test_share_with_bounds_from_zero_to_one_is_not_shown():
-    report = analyse(RecordingSource(NODE / "proxy-unreachable"), Options())
+    report = report_on(NODE / "proxy-unreachable")
     unknown = Figure(value=0.5, unit="ratio", quality="estimated", origin="bounds", low=0.0, high=1.0)
     figures = {"budget.cpu": unknown, "budget.api_server": msgspec.structs.replace(unknown, low=0.5)}
     assert [share.part for share in budget_shares(msgspec.structs.replace(report, figures=figures))] == ["api_server"]

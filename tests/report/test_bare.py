@@ -5,10 +5,9 @@ import json
 import msgspec
 import pytest
 
-from advisor.analysis import Options, analyse
 from advisor.model.report import Report
 from advisor.report.renderers import render
-from advisor.sources.recordings.recording import RecordingSource
+from tests.recorded_reports import report_on
 from tests.report.forms import plain_report
 from tests.support import ROOT
 
@@ -21,7 +20,7 @@ def _rendered(report: Report, form: str) -> str:
 @pytest.fixture(scope="module")
 def bare() -> Report:
     """A report from facts only, with all optional parts removed."""
-    report = analyse(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"), Options())
+    report = report_on(ROOT / "advisor" / "examples" / "saturated-one-worker")
     advice = msgspec.structs.replace(
         report.advice,
         patches=(),

@@ -7,7 +7,6 @@ import msgspec
 import pytest
 from rich.console import Console
 
-from advisor.analysis import Options, analyse
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
 from advisor.model.finding import FindingCode
@@ -15,9 +14,9 @@ from advisor.model.results.comparison import Comparison
 from advisor.report.documents.comparison import make_comparison_document
 from advisor.report.rendering.json_report import format_json
 from advisor.report.rendering.text_renderer import print_document
-from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import CONTROLLER, DEMAND, EXAMPLE, after_ten, example, make_example
 from tests.messages import Mentions
+from tests.recorded_reports import report_on
 from tests.report.forms import comparison_markdown, plain_comparison, render_comparison_html
 from tests.report.hostile import TEXT, hostile_value
 from tests.report.markup import ALLOWED, Document
@@ -30,7 +29,7 @@ SCHEMA = ROOT / "advisor" / "schemas" / "comparison-v1.schema.json"
 @pytest.fixture(scope="module")
 def worked() -> Comparison:
     """Ten workers instead of one: the worked example."""
-    return compare_reports(analyse(RecordingSource(EXAMPLE), Options()), after_ten(), ComparisonRules())
+    return compare_reports(report_on(EXAMPLE), after_ten(), ComparisonRules())
 
 
 @pytest.fixture(scope="module")

@@ -7,9 +7,8 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from advisor.analysis import Options, analyse
 from advisor.model.report import Report
-from advisor.sources.recordings.recording import RecordingSource
+from tests.recorded_reports import report_on
 from tests.report.forms import render_html
 from tests.report.hostile import TEXT, hostile
 from tests.report.markup import ALLOWED, Document
@@ -19,7 +18,7 @@ from tests.support import ROOT, Golden
 @pytest.fixture(scope="module")
 def example() -> Report:
     """The report on the example that the package ships."""
-    return analyse(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"), Options())
+    return report_on(ROOT / "advisor" / "examples" / "saturated-one-worker")
 
 
 @pytest.fixture(scope="module", params=["as it is", "hostile"])
@@ -34,7 +33,7 @@ def test_example_matches_golden(example: Report, golden: Golden) -> None:
 
 @pytest.mark.parametrize("name", ["standby-replica", "hot-key-big-scale-up"])
 def test_other_recordings_match_golden(name: str, data: Path, golden: Golden) -> None:
-    report = analyse(RecordingSource(data / "recordings" / name), Options())
+    report = report_on(data / "recordings" / name)
     golden.check_page(f"report/{name}.html", render_html(report))
 
 

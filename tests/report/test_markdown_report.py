@@ -7,14 +7,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.analysis import Options, analyse
 from advisor.model.advice import Patch
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.report.rendering.markdown_text import escape_markdown
 from advisor.report.rendering.markup import printable
-from advisor.sources.recordings.recording import RecordingSource
+from tests.recorded_reports import report_on
 from tests.report.forms import render_markdown_report
 from tests.report.hostile import TEXT, hostile
 from tests.report.markup import OWN_HTML, PARSER, tokens
@@ -24,7 +23,7 @@ from tests.support import ROOT, Golden
 @pytest.fixture(scope="module")
 def example() -> Report:
     """The report on the example that the package ships."""
-    return analyse(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"), Options())
+    return report_on(ROOT / "advisor" / "examples" / "saturated-one-worker")
 
 
 def test_example_matches_golden(example: Report, golden: Golden) -> None:
@@ -33,7 +32,7 @@ def test_example_matches_golden(example: Report, golden: Golden) -> None:
 
 @pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "hot-key-big-scale-up"])
 def test_other_recordings_match_golden(name: str, data: Path, golden: Golden) -> None:
-    report = analyse(RecordingSource(data / "recordings" / name), Options())
+    report = report_on(data / "recordings" / name)
     golden.check(f"report/{name}.md", render_markdown_report(report))
 
 
@@ -119,7 +118,7 @@ def test_only_twenty_costliest_episodes_are_listed(example: Report) -> None:
 @pytest.mark.parametrize("name", ["slow-dashboard", "verbose-log", "retry-bucket-classic-queue"])
 def test_report_fits_a_github_comment(name: str, shared: Path) -> None:
     """GitHub allows 65,536 characters."""
-    report = analyse(RecordingSource(shared / "recordings" / name), Options())
+    report = report_on(shared / "recordings" / name)
     assert len(render_markdown_report(report)) < 30_000
 
 

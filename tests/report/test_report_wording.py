@@ -1,10 +1,9 @@
 import pytest
 
-from advisor.analysis import Options, analyse
 from advisor.model.signal import Unit, Window
 from advisor.report.report_wording import get_hint
 from advisor.signals.samples.signal_factory import SignalFactory
-from advisor.sources.recordings.recording import RecordingSource
+from tests.recorded_reports import report_on
 from tests.support import ROOT
 
 LOG = "no operator log"
@@ -35,5 +34,5 @@ def test_absence_of_events_has_no_hint(reason: str) -> None:
 
 
 def test_recording_without_log_gives_the_hinted_reason() -> None:
-    report = analyse(RecordingSource(ROOT / "tests" / "data" / "recordings" / "standby-replica"), Options())
+    report = report_on(ROOT / "tests" / "data" / "recordings" / "standby-replica")
     assert f"{LOG} in the input" in {figure.reason for figure in report.missing}

@@ -7,7 +7,6 @@ import msgspec
 import pytest
 from rich.console import Console
 
-from advisor.analysis import Options, analyse
 from advisor.diagnosis.findings import RULES
 from advisor.diagnosis.rule import Rule
 from advisor.model.advice import Direction, KnobAdvice
@@ -17,8 +16,8 @@ from advisor.report.documents.reference_text import render_finding_page
 from advisor.report.documents.report import make_report_document
 from advisor.report.rendering.json_report import render_json
 from advisor.report.rendering.text_renderer import print_document
-from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
+from tests.recorded_reports import report_on
 from tests.report.forms import plain_report
 from tests.support import ROOT, Golden
 
@@ -29,7 +28,7 @@ SHIPPED = ("throttled-one-worker", "standby-replica", "hot-key-big-scale-up")
 @pytest.fixture(scope="module")
 def example() -> Report:
     """The report on the example that the package ships."""
-    return analyse(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"), Options())
+    return report_on(ROOT / "advisor" / "examples" / "saturated-one-worker")
 
 
 def test_text_matches_golden(example: Report, golden: Golden) -> None:
@@ -42,7 +41,7 @@ def test_verbose_text_matches_golden(example: Report, golden: Golden) -> None:
 
 @pytest.mark.parametrize("name", SHIPPED)
 def test_text_of_other_recordings_matches_golden(name: str, data: Path, golden: Golden) -> None:
-    report = analyse(RecordingSource(data / "recordings" / name), Options())
+    report = report_on(data / "recordings" / name)
     golden.check(f"report/{name}.txt", plain_report(report, width=WIDTH))
 
 
@@ -70,7 +69,7 @@ def test_notes_on_the_input_are_shown(example: Report) -> None:
 
 @pytest.mark.parametrize("name", SHIPPED)
 def test_json_fits_its_schema(name: str, data: Path) -> None:
-    report = analyse(RecordingSource(data / "recordings" / name), Options())
+    report = report_on(data / "recordings" / name)
     schema = json.loads((ROOT / "advisor" / "schemas" / "report-v1.schema.json").read_text(encoding="utf-8"))
     jsonschema.validate(json.loads(render_json(report)), schema)
 

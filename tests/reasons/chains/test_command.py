@@ -8,7 +8,6 @@ import jsonschema
 import msgspec
 import pytest
 
-from advisor.analysis import Options, analyse
 from advisor.analysis.fleet import summarise_report
 from advisor.reasons.chains.marking import ChainCollector
 from advisor.report.rendering.json_report import render_json, why_schema
@@ -17,12 +16,12 @@ from advisor.service.mcp.chain_answers import describe_reported_chains
 from advisor.service.mcp.operators import LatestReport
 from advisor.sources.kubernetes.chain_reader import ChainQuery
 from advisor.sources.recordings.pseudonyms import Pseudonyms
-from advisor.sources.recordings.recording import RecordingSource
 from tests.lab.node.cases import RECORDINGS
 from tests.reasons.chains.link_cases import CASES, summarise
 from tests.reasons.chains.objects import QUEUE, QUOTA, cluster, job, provisioned, service, started_pod, warning
 from tests.reasons.cluster import Cluster, condition, make, pod
 from tests.reasons.examples import WEBHOOK
+from tests.recorded_reports import report_on
 from tests.service.web.pages import page
 from tests.service.web.running_service import NOW, World
 from tests.support import run
@@ -161,7 +160,7 @@ def test_tool_reads_the_configured_cluster_and_quotes_its_text(namespace, why):
 
 @pytest.fixture(scope="module")
 def report():
-    return analyse(RecordingSource(RECORDINGS / "missing-secret"), Options())
+    return report_on(RECORDINGS / "missing-secret")
 
 
 def test_tool_names_objects_without_cause_or_command(namespace, why):
@@ -212,5 +211,5 @@ def test_details_of_recording_get_pseudonyms():
 
 
 def test_recorded_objects_give_the_chain_without_details():
-    chain = analyse(RecordingSource(RECORDINGS / "oom-killed-operator"), Options()).chains[0]
+    chain = report_on(RECORDINGS / "oom-killed-operator").chains[0]
     assert summarise(chain) == "blocked operator operator-oom-killed"

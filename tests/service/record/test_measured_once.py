@@ -1,6 +1,7 @@
 """A real watcher and the service beside a simulated platform: what is measured once is the same everywhere."""
 
 import json
+import shutil
 from functools import cache
 from random import Random
 from typing import NamedTuple
@@ -92,14 +93,21 @@ def save_recording(platform, folder):
         (folder / name).write_bytes(answer.raise_for_status().content)
 
 
-@pytest.fixture
-def outage(tmp_path):
+@pytest.fixture(scope="module")
+def saved_outage(tmp_path_factory):
     """The saved recording of a watcher, with writes that failed for some minutes."""
+    folder = tmp_path_factory.mktemp("outage")
     faults = Faults(pod_refused_ratio=1.0, pod_refused_status=500, from_seconds=100.0)
     with open_platform(has_sidecar=True, rates=None, faults=faults) as platform:
         platform.run(6, arrivals=make_sweep(120, 10, "RayCluster"))
-        save_recording(platform, tmp_path)
-    return tmp_path
+        save_recording(platform, folder)
+    return folder
+
+
+@pytest.fixture
+def outage(saved_outage, tmp_path):
+    """A copy of that recording, whose files a test may change."""
+    return shutil.copytree(saved_outage, tmp_path, dirs_exist_ok=True)
 
 
 def test_replay_of_the_raw_lines_finds_what_the_watcher_has_measured(outage):
