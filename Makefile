@@ -14,8 +14,12 @@ TEST_PYTHON ?= $$(command -v .venv-python/bin/python || echo $(PYTHON))
 DEMO_ARGS ?=
 # Passed to pytest, for example: make unit PYTEST_ARGS="--randomly-seed=1 --durations=20"
 PYTEST_ARGS ?=
-# The tests of `make unit`; `make test-all` runs all, with more examples for property tests.
-SELECTION ?= -m "not release"
+# The tests of `make unit`. `make test-all` selects all tests, with more examples for property tests.
+SELECTION ?= -m "not long and not release"
+# `make unit` keeps its coverage data under this name, so that `make coverage` can join that of `test` and `test-long`.
+COVERAGE_NAME := test
+# Passed to `coverage report`.
+REPORT_ARGS ?=
 # `make lock UPGRADE=--upgrade` moves every pin to the newest release; otherwise valid pins stay.
 UPGRADE ?=
 DASHBOARDS_ARGS ?=
@@ -54,6 +58,8 @@ MUTATOR := .venv-mutants/bin
 COMPILE := .venv-compile/bin
 BROWSER := tests/browser
 SUMMARY := .venv-test/summary.txt
+COVERAGE := build/coverage
+COVERAGE_DATA = --data-file=$(COVERAGE)/$(COVERAGE_NAME)
 VERSION := $(shell sed -n 's/^__version__ = "\(.*\)"/\1/p' advisor/__init__.py)
 
 # A line like the next one names the group in which `help` lists the targets below it.
@@ -86,14 +92,26 @@ quick: ## check style, types and layers, and test the core
 
 # With only two jobs, the longest chain of set-up steps starts last, and a core is idle at its end.
 .PHONY: test
-test: ## run all checks and tests that a change must pass
+test: ## run all checks, and all tests but the long ones (about ten minutes on two cores)
 	$(MAKE) --jobs=4 system-deps unit types lint layers smoke
 	@echo "test: passed"
 	@cat $(SUMMARY)
 
+.PHONY: test-long
+test-long: ## run the long replays and exhaustive variants that `test` leaves out
+	$(MAKE) --jobs=4 SELECTION='-m "long and not release"' COVERAGE_NAME=test-long REPORT_ARGS=--format=total system-deps unit
+	@echo "test-long: passed"
+	@cat $(SUMMARY)
+
+.PHONY: coverage
+coverage: .venv-test/.stamp ## after `test` and `test-long`, fail if both together cover too little of the code
+	$(TEST)/coverage combine --quiet --keep $(COVERAGE)/test $(COVERAGE)/test-long
+	$(TEST)/coverage report
+
 .PHONY: test-all
-test-all: system-deps lab-build .venv-sbom/.stamp ## as `test`, plus what a release needs: image, compiled wheel, lab, Ray and exhaustive tests
-	PATH="$$PATH:$(CURDIR)/.venv-tools/bin" $(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
+test-all: system-deps lab-build .venv-sbom/.stamp ## as `test` and `test-long`, plus what a release needs: image, compiled wheel, lab, Ray and exhaustive tests
+	PATH="$$PATH:$(CURDIR)/.venv-tools/bin" $(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' COVERAGE_NAME=test-all unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
+	$(TEST)/coverage report --data-file=$(COVERAGE)/test-all --format=total
 	$(MAKE) ray-test lab-smoke
 	@echo "test-all: passed"
 	@cat $(SUMMARY)
@@ -121,22 +139,24 @@ layers: .venv-test/.stamp ## check that imports follow the layers and the core s
 	$(TEST)/lint-imports --no-logo
 
 .PHONY: core-tests
-core-tests: .venv-test/.stamp ## test the core in the source tree, without slow tests
-	PYTHONPATH="$(CURDIR)" $(TEST)/python -m pytest --quiet -m "not slow and not release" $(CORE_TESTS) $(PYTEST_ARGS)
+core-tests: .venv-test/.stamp ## test the core in the source tree, without long tests
+	PYTHONPATH="$(CURDIR)" $(TEST)/python -m pytest --quiet -m "not long and not release" $(CORE_TESTS) $(PYTEST_ARGS)
 
 # PYTHONSAFEPATH keeps the source tree off sys.path, so the tests use the installed wheel.
 # Debian's packages are installed beside the environments, and only the tests wait for them.
+# A selection of the tests need not reach the bar for coverage, so the report here does not check it.
 .PHONY: unit
 unit: $(filter system-deps,$(MAKECMDGOALS))
 unit: wheel .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
 unit: ## test the installed wheel, with branch coverage
-	$(TEST)/coverage erase
+	mkdir -p $(COVERAGE)
+	$(TEST)/coverage erase $(COVERAGE_DATA)
 	: >$(SUMMARY)
 	$(TEST)/python -m tests.shards | PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_TEST_SUMMARY=$(SUMMARY) xargs -P 16 -I {} \
-	  env ADVISOR_TEST_SHARD={} $(TEST)/coverage run -m pytest --randomly-seed=$$RANDOM -o verbosity_test_cases=-1 \
-	  -o console_output_style=classic $(SELECTION) $(PYTEST_ARGS) || { cat $(SUMMARY); exit 1; }
-	$(TEST)/coverage combine --quiet
-	$(TEST)/coverage report
+	  env ADVISOR_TEST_SHARD={} $(TEST)/coverage run $(COVERAGE_DATA) -m pytest --randomly-seed=$$RANDOM \
+	  -o verbosity_test_cases=-1 -o console_output_style=classic $(SELECTION) $(PYTEST_ARGS) || { cat $(SUMMARY); exit 1; }
+	$(TEST)/coverage combine --quiet $(COVERAGE_DATA)
+	$(TEST)/coverage report $(COVERAGE_DATA) --fail-under=0 $(REPORT_ARGS)
 
 .PHONY: test-shared
 test-shared: wheel ## repeat the scoring tests with further data (ADVISOR_SHARED=FOLDER)

@@ -97,7 +97,7 @@ def _list_test_files(path: str) -> list[str]:
 
 def _do_tests_fail(python: str, copy: Path, files: Sequence[str]) -> bool:
     """Run quick tests against the copy of the package; a hang is a failure too."""
-    options = ("-x", "-q", "-m", "not slow and not release", "-p", "no:randomly", "-p", "no:cacheprovider")
+    options = ("-x", "-q", "-m", "not untraced and not release", "-p", "no:randomly", "-p", "no:cacheprovider")
     # With -P, Python does not put the working folder, which has the original, in front of the copy.
     environment = os.environ | {"PYTHONPATH": os.pathsep.join((str(copy), str(ROOT)))}
     command = (python, "-P", "-m", "pytest", *options, *files)

@@ -15,7 +15,8 @@ import hypothesis
 import pytest
 
 from advisor.simulator.simulation import Simulation
-from tests.shards import SHARD, get_shard
+from tests.long_cases import mark_long_cases
+from tests.shards import SHARD, has_tests_of_shard
 from tests.simulation_cache import CALLERS, simulate_once
 from tests.sources.servers import FastClock
 from tests.support import (
@@ -73,9 +74,18 @@ hypothesis.settings.load_profile("short")
 
 def pytest_ignore_collect(collection_path: Path) -> bool | None:
     """Leave out the tests of other shards."""
-    if SHARD and collection_path.parent == ROOT / "tests" and get_shard(collection_path) != SHARD:
+    if SHARD and not has_tests_of_shard(collection_path, SHARD):
         return True
     return None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem() -> Generator[None, object, object]:
+    """Apply the marker `long_except`. This hook sees all cases of a test, even if the caller has selected only one."""
+    collected = yield
+    if isinstance(collected, list):
+        mark_long_cases(collected)
+    return collected
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
@@ -99,7 +109,7 @@ def pytest_collection() -> Generator[None, object, object]:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
     """Save CPU time in a test and in the processes that it or its fixtures start."""
-    tracing = without_tracing() if item.get_closest_marker("slow") else contextlib.nullcontext()
+    tracing = without_tracing() if item.get_closest_marker("untraced") else contextlib.nullcontext()
     with tracing, pytest.MonkeyPatch.context() as patch:
         if not item.get_closest_marker("process_coverage"):
             patch.delenv(PROCESS_COVERAGE, raising=False)

@@ -19,8 +19,37 @@ from tests.support import ROOT, SHARED, UNSIMULATED, import_file
 FIELD = SHARED / "field"
 RIGHT_CASES = "field-cases.txt"
 LISTED = (ROOT / "tests" / "golden" / RIGHT_CASES).read_text().split()
+LONG = {
+    "advice/trickle",
+    "agreement/late-sweeps-59-minutes",
+    "agreement/late-sweeps-61-minutes",
+    "backlogs/doubled-and-still-growing",
+    "backlogs/doubled-from-metrics",
+    "backlogs/second-turns-are-short",
+    "causes/dead-webhook-beside-many-jobs",
+    "lasting/two-writers-fight",
+    "lasting/workers-replaced-without-end",
+    "one-step/defaults-burst",
+    "owed/deletions-fail",
+    "quotes/cut-paste-refused",
+    "recordings/more-workers-did-not-help",
+    "recordings/old-burst-hides-outage",
+    "shift/after-a-restart",
+    "shift/back-off-after-an-outage",
+    "shift/hot-key-began-later",
+    "shift/no-pod-can-be-created",
+    "standing/critical-and-no-change",
+    "standing/sweep-from-prometheus",
+    "steps/late-again-after-the-advice",
+    "steps/one-worker-behind-a-webhook",
+    "steps/the-same-from-metrics",
+    "unfolding/backlog-after-repairs",
+    "unfolding/two-scale-ups-hold-the-workers",
+    "unfolding/webhook-dies-in-a-backlog",
+}
+"""The cases that take seconds each, and so are left to `make test-long`. Most others take a tenth of a second."""
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.untraced
 
 
 def call_in_process(_binary, case, folder, words):
@@ -42,7 +71,9 @@ def judge():
     return lambda name: tool.judge(None, FIELD / name / "case.yaml")
 
 
-@pytest.mark.parametrize("name", LISTED)
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.long) if name in LONG else name for name in LISTED]
+)
 def test_listed_case_is_right(judge, name):
     assert judge(name) == ("right", "")
 
@@ -58,6 +89,7 @@ def test_every_right_case_is_listed(judge, golden):
 @pytest.mark.parametrize(
     ("case", "step"), [("lost-workers-wait", "--reconcile-concurrency"), ("deletions-fail", "API server")]
 )
+@pytest.mark.long_except("deletions-fail-API server")
 def test_next_step_fits_the_cause_and_the_advice(case, step, capsys):
     with pytest.raises(SystemExit):
         main(["analyze", "--recording", str(FIELD / "owed" / case)])

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.untraced
 CHECK = """
 import functools, sys
 sys.path.insert(0, sys.argv.pop(1))
@@ -16,6 +16,7 @@ sys.exit(check.main())
 """Runs check.py, but each command only once: most are those of several releases."""
 
 
+@pytest.mark.long
 def test_interfaces_of_earlier_releases_still_work(shared: Path, all_shared: Path, tmp_path: Path) -> None:
     # While check.py has a history open, SQLite keeps files beside it, which other tests must not find in the tree.
     copy = shutil.copytree(all_shared / "released", tmp_path / "released")

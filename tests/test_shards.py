@@ -21,7 +21,16 @@ def list_tests():
 
 def test_shards_name_existing_entries_once():
     named = sorted(chain(*shards.ENTRIES))
-    assert named == sorted(entry.name for entry in (ROOT / "tests").iterdir() if entry.name in named)
+    assert named == sorted({name for name in named if (ROOT / "tests" / name).exists()})
+
+
+def test_exactly_one_shard_reaches_each_test_file():
+    """The collection only enters a folder if the shard has tests in it."""
+    for file in shards.TESTS.rglob("test_*.py"):
+        way = [path for path in (file, *file.parents) if path.is_relative_to(shards.TESTS)]
+        numbers = range(1, shards.LAST_SHARD + 1)
+        reaching = [shard for shard in numbers if all(shards.has_tests_of_shard(path, shard) for path in way)]
+        assert reaching == [shards.get_shard(file)], file
 
 
 @pytest.mark.release

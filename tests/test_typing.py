@@ -6,6 +6,8 @@ import sys
 from importlib import resources
 from pathlib import Path
 
+import pytest
+
 import advisor
 
 CONSUMER = """\
@@ -22,6 +24,7 @@ reveal_type(report.findings[0])
 """
 
 
+@pytest.mark.long
 def test_mypy_finds_type_error_in_consumer_code(tmp_path: Path) -> None:
     assert resources.files(advisor).joinpath("py.typed").is_file()
     (tmp_path / "consumer.py").write_text(CONSUMER, encoding="utf-8")

@@ -12,7 +12,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     strategy:
       matrix:
         python: [.venv-python/bin/python, python3.11] # the pinned one, and the oldest supported
@@ -26,3 +26,5 @@ jobs:
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: {init-shell: none}
       - run: make test
+      - run: make test-long
+      - run: make coverage

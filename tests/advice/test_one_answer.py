@@ -58,6 +58,7 @@ def draw(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.long_except("0")
 def test_commands_and_lengths_give_the_same_values(seed, tmp_path):
     settings, *shape = draw(seed)
     short = record(tmp_path / "short", settings, 360.0, arrivals=sweep(125, *shape))

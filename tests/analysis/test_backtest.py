@@ -98,7 +98,7 @@ class TestSummary:
         assert "| noise |" in text
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 class TestAgainstTheRealOperator:
     """Predictions for settings outside the calibration, compared with real runs."""
 
@@ -144,6 +144,7 @@ class TestAgainstTheRealOperator:
         ],
         ids=["classic", "saturated", "another-pace", "throttled", "throttled-one", "throttled-classic", "hot-key"],
     )
+    @pytest.mark.long_except("hot-key", "throttled")
     def test_other_loads_and_queues_are_predicted(
         self, shared: Path, calibrated_on: list[str], targets: list[str]
     ) -> None:

@@ -185,8 +185,9 @@ def test_waits_are_judged_against_the_baselines_but_generous(wait_seconds, verdi
     assert "10 workers: 0.03 h" in format_tables([trial])
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 @pytest.mark.parametrize("has_watcher", [True, False])
+@pytest.mark.long_except("True")
 def test_service_notices_a_burst_and_gets_more_workers(tmp_path, has_watcher):
     trial = run_trial(make_burst(count=100, has_watcher=has_watcher), tmp_path, [ADVICE])
     trace = trial.outcomes[ADVICE].trace

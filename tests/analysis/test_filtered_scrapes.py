@@ -71,6 +71,7 @@ def is_called_healthy(report: Report) -> bool:
 
 
 @pytest.mark.parametrize("recording", BACKLOGS)
+@pytest.mark.long_except("recordings/saturated-one-worker", "recordings-1.8.0/cpu-limited-1.8.0")
 def test_any_metrics_with_a_backlog_are_not_called_healthy(recording, tmp_path):
     scrapes, random = read_scrapes(recording), Random(recording)
     deep = [index for index, (_, lines) in enumerate(scrapes) if add_up(lines, DEPTH) >= BACKLOG_KEYS]

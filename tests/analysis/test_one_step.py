@@ -65,6 +65,7 @@ def test_cautious_step_changes_one_bottleneck():
 
 
 @pytest.mark.parametrize("path", sorted(REAL.glob("defaults-*-c[26]*-cpu[15]*00m")), ids=lambda path: path.name)
+@pytest.mark.long_except("defaults-20x5-qps10-c6-q100-cpu500m", "defaults-admission-c20-q300-cpu1000m")
 def test_sufficient_settings_are_ok_and_not_lowered(path):
     report = report_on(path.name.removeprefix("defaults-"))
     assert all(knob.direction is not Direction.LOWER for _, knob in report.advice.knobs())

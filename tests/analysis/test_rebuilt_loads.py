@@ -106,7 +106,7 @@ def test_long_load_is_simulated_by_its_worst_part(tmp_path):
     assert len(sizes) < 200
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 @pytest.mark.parametrize("arrivals", [clusters(300, 4), clusters(6, 250)], ids=["many", "large"])
 def test_reduced_run_stands_for_the_whole_load(tmp_path, arrivals):
     point = get_point(observe(tmp_path, Workload(arrivals=arrivals), EVERYTHING))

@@ -47,6 +47,7 @@ def table(rows: list[tuple[str, Report, list[str]]]) -> str:
     return "\n".join(lines)
 
 
+@pytest.mark.long
 def test_recordings_get_their_expected_verdicts(all_keyed: Path, capsys: pytest.CaptureFixture[str]) -> None:
     rows = [
         (folder.name, report, answer.faults(report))
@@ -59,16 +60,30 @@ def test_recordings_get_their_expected_verdicts(all_keyed: Path, capsys: pytest.
     assert {name: faults for name, _, faults in rows if faults} == {}
 
 
+def test_every_fourth_recording_gets_its_expected_verdict(shared: Path) -> None:
+    some = list(recordings_with_verdict(shared))[::4]
+    faults = {folder.name: answer.faults(report_on(folder)) for folder, answer in some}
+    assert faults
+    assert {name: found for name, found in faults.items() if found} == {}
+
+
 def test_keys_decide_the_setting_that_their_recording_is_about(shared: Path) -> None:
     assert [folder.name for folder, answer in recordings_with_verdict(shared) if answer.leaves_subject_open] == []
 
 
-@pytest.fixture(params=["with a verdict", pytest.param("others", marks=pytest.mark.release)])
+@pytest.fixture(
+    params=[
+        "every fourth",
+        pytest.param("with a verdict", marks=pytest.mark.long),
+        pytest.param("others", marks=pytest.mark.release),
+    ]
+)
 def reports(request: pytest.FixtureRequest, all_keyed: Path) -> dict[str, Report]:
     """Reports by the name of their recording. The others are mostly one load under many settings."""
     judged = [folder for folder, _ in recordings_with_verdict(all_keyed)]
     others = [folder for folder in shared_recordings(all_keyed).values() if folder not in judged]
-    return {folder.name: report_on(folder) for folder in (others if request.param == "others" else judged)}
+    folders = {"every fourth": judged[::4], "with a verdict": judged, "others": others}
+    return {folder.name: report_on(folder) for folder in folders[request.param]}
 
 
 def test_default_reports_are_short_and_in_the_readers_words(reports: dict[str, Report]) -> None:
@@ -97,7 +112,8 @@ def test_healthy_operator_is_not_restarted_for_a_forecast_gain_below_a_second(sh
 
 
 @pytest.mark.parametrize("left_out", ["operator.log.gz", "objects.jsonl.gz"])
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left_out: str) -> None:
     """Formulas do not know what the recorded machine can bear, so the answers are the scenarios', for any machine."""
     rows = []
@@ -111,7 +127,8 @@ def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left
     assert {name: faults for name, _, faults in rows if faults} == {}, table(rows)
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_the_answer_key_is_never_read(all_keyed: Path, tmp_path: Path, sample: slice) -> None:
     for number, (folder, _) in enumerate(list(recordings_with_verdict(all_keyed))[sample]):
         stripped = tmp_path / f"r{number}"

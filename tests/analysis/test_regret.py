@@ -113,8 +113,9 @@ def test_advice_is_followed_until_it_keeps_the_settings_or_three_times(tmp_path,
     assert score(world, *(answer for _, answer in followed)).rollouts == rollouts
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 @pytest.mark.parametrize("level", LEVELS)
+@pytest.mark.long_except("every 30 s")
 def test_follower_remembers_loads_and_the_verdict_on_a_change(tmp_path, level):
     world, answers = make_world(150, 3), map(with_workers, (10, 16, 16))
     with (
@@ -128,7 +129,8 @@ def test_follower_remembers_loads_and_the_verdict_on_a_change(tmp_path, level):
     assert [change.comparison.outcome for change in past.changes.measured] == [Verdict.BETTER]
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_no_rollout_is_advised_whose_forecast_is_no_better(tmp_path):
     """The load is throttled by its QPS, which 429s forbid to raise."""
     with closing(Follower()) as follower:
@@ -167,8 +169,9 @@ def test_only_the_patch_is_applied(tmp_path):
     assert apply_patch(START, replace_fields(advice, patches=(), min_cpu_cores=4.0)) == START
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 @pytest.mark.parametrize("seed", [pytest.param(51, id="everything"), pytest.param(41, id="sparse scrapes")])
+@pytest.mark.long_except("everything")
 def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_path, seed):
     story, steps = draw_story(seed), []
     with closing(Follower()) as follower:
@@ -189,34 +192,39 @@ def list_rounds(seed, cache):
         return follow_story(draw_story(seed), cache, follower.ask)
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_cpu_limit_that_a_short_burst_reaches_is_no_capacity_of_the_server(tmp_path):
     _, partly, *_ = list_rounds(759024, tmp_path)
     assert partly.answer.settings.cpu_limit_cores > partly.settings.cpu_limit_cores
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_slow_writes_call_for_no_step_back_while_the_cpu_limit_may_explain_them(tmp_path):
     lowered = next(item for item in list_rounds(211148, tmp_path) if item.is_after_change)
     assert lowered.answer.settings.concurrency == lowered.settings.concurrency
     assert not lowered.answer.says_nothing_helps
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_no_report_that_needs_other_settings_says_that_none_helps(tmp_path):
     stepping = [item.answer for item in list_rounds(211179, tmp_path) if item.answer.settings != item.settings]
     assert stepping
     assert not any(answer.says_nothing_helps for answer in stepping)
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_unseen_cpu_limit_is_never_advised_below_an_earlier_advice(tmp_path):
     rounds = list_rounds(211205, tmp_path)
     steps = [item.answer.settings for item in rounds if item.answer.settings != item.settings]
     assert [settings.cpu_limit_cores for settings in steps] == [2.0, 2.0]
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_sweep_is_sized_for_although_a_milder_incident_has_followed_it(tmp_path):
     """68 RayJobs arrive together. Their polls then make a few ordinary requests late, twice."""
     load = draw_platform(8465)
@@ -247,7 +255,8 @@ def test_calling_late_settings_sufficient_misses_the_bars():
     assert (tables.count("**missed**"), tables.count("not measured")) == (4, 2)
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_advice_for_small_loads_has_only_the_known_misses(tmp_path):
     loads = (draw_trial(seed, SMALL) for seed in range(len(PLATFORM_SHAPES)))
     advised = [outcome for load in loads for outcome in run_trial(load, tmp_path) if outcome.column == ADVICE]
@@ -255,7 +264,7 @@ def test_advice_for_small_loads_has_only_the_known_misses(tmp_path):
     assert any(outcome.can_be_mended and outcome.last_applied.is_good for outcome in advised)
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 @pytest.mark.parametrize(
     "seed",
     [
@@ -264,6 +273,7 @@ def test_advice_for_small_loads_has_only_the_known_misses(tmp_path):
         pytest.param(333365, id="the scrapes miss the running reconciles"),
     ],
 )
+@pytest.mark.long
 def test_sparse_metrics_do_not_vouch_for_a_late_burst(seed, tmp_path):
     (outcome,) = (outcome for outcome in run_trial(draw_trial(seed), tmp_path) if outcome.column == ADVICE)
     assert outcome.was_late

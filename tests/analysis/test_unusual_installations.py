@@ -60,6 +60,7 @@ def test_why_names_the_operators_namespaces_only_if_it_may_read_them(tmp_path):
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_overview_says_that_the_watcher_finds_no_operator_until_it_has_one(tmp_path):
     api, world = ApiServer(), World()
     with served(api) as server:

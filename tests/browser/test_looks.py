@@ -187,6 +187,7 @@ def check_keyboard(page: Page) -> None:
 
 
 @pytest.mark.parametrize("name", PAGES)
+@pytest.mark.long_except("some-fleet", "some-operator", "some-incident", "some-advisory", "some-report")
 def test_page_fits_and_is_accessible_in_every_theme_and_width(tabs: Tabs, name: str, sample: slice) -> None:
     page, watch = tabs.at(PAGES[name], scripts=True)
     # Each page has another view first, so the samples of the pages together cover all views.

@@ -60,6 +60,7 @@ def test_broken_installation_is_named_with_a_fix(install, check, case):
 
 
 @pytest.mark.parametrize("name", [name for name, case in BROKEN.items() if case.mended_by])
+@pytest.mark.long_except("wrong name of the stack", "chart in another namespace")
 def test_suggested_command_mends_what_the_objects_alone_show(install, check, name):
     case = BROKEN[name]
     cluster = install(case.values, namespace=case.namespace)
@@ -127,6 +128,7 @@ def use_team_label(cluster):
     ],
     ids=["stack", "scraped already", "old Prometheus", "other labels", "OpenShift", "Google"],
 )
+@pytest.mark.long_except("stack", "OpenShift", "Google")
 def test_install_line_gives_an_installation_without_failures(install, check, change, value):
     empty = CheckedCluster([], time.time())
     change(empty)

@@ -23,7 +23,7 @@ from tests.ports import free_port
 from tests.served import get
 from tests.support import HANG_SECONDS, ROOT, find_tool, until
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.untraced
 
 
 def render(helm: Helm, task: str, *options: str, release: str = "kuberay-advisor") -> tuple[Manifest, ...]:

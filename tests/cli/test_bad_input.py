@@ -135,7 +135,7 @@ def test_negative_durations_in_the_log_are_skipped(tmp_path: Path) -> None:
     assert get_finding_codes(report(folder))[0] == "workers-saturated"
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 @pytest.mark.release
 def test_million_label_values_are_cut_off_with_a_note(lines: list[bytes], tmp_path: Path) -> None:
     path = tmp_path / "metrics.om.gz"

@@ -65,6 +65,7 @@ def start_blocked(folder: Path, server: socket.socket, *args: str) -> Iterator[s
     ],
     ids=["prometheus", "sidecar", "all", "record"],
 )
+@pytest.mark.long_except("record-2-130", "prometheus-15-143", "sidecar-15-143", "all-2-130")
 def test_signal_exits_with_its_code_and_leaves_no_files(
     args: tuple[str, ...], number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:

@@ -55,7 +55,7 @@ def grade_report(report: Report, kind: Kind) -> str:
 
 
 @pytest.mark.parametrize("name", KINDS)
-@pytest.mark.slow
+@pytest.mark.untraced
 def test_one_missing_figure_never_gives_a_wrong_verdict(name: str) -> None:
     kind, tally = KINDS[name], Counter[str]()
     for seed in range(8):
@@ -67,7 +67,8 @@ def test_one_missing_figure_never_gives_a_wrong_verdict(name: str) -> None:
     assert tally["open"] <= 0.05 * tally.total()
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
+@pytest.mark.long
 def test_several_missing_figures_rarely_give_a_wrong_verdict() -> None:
     tally = Counter[str]()
     for kind in KINDS.values():
@@ -82,7 +83,7 @@ def test_several_missing_figures_rarely_give_a_wrong_verdict() -> None:
 @pytest.mark.parametrize(
     ("tool", "folders"), [("partial.py", ["cases"]), ("thinned.py", ["recordings", "recordings-1.8.0"])]
 )
-@pytest.mark.slow
+@pytest.mark.untraced
 @pytest.mark.release
 def test_reduced_cases_and_recordings_pass_the_shared_checks(all_shared: Path, tool: str, folders: list[str]) -> None:
     command = Path(sys.executable).with_name("kuberay-advisor")

@@ -18,7 +18,7 @@ from tests.lab.scenario import Expected, Scenario, load_scenario, names
 from tests.lab.suite import ADVISED, SUITE, Loop, Run, closed_loop, judge, read_runs
 from tests.support import ROOT
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.untraced
 
 EXAMPLE: Final = ROOT / "advisor" / "examples" / "saturated-one-worker"
 RECORDINGS: Final = ROOT / "tests" / "data" / "recordings"

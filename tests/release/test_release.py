@@ -94,7 +94,15 @@ def test_each_step_is_a_make_target(shell: Shell) -> None:
     assert {target for target in targets if "release-" in target} < steps < targets
 
 
-@pytest.mark.parametrize(("path", "command"), [(WORKFLOW, "make test-all"), (PULL_REQUESTS, "make test")])
+@pytest.mark.parametrize(
+    ("path", "command"),
+    [
+        (WORKFLOW, "make test-all"),
+        (PULL_REQUESTS, "make test"),
+        (PULL_REQUESTS, "make test-long"),
+        (PULL_REQUESTS, "make coverage"),
+    ],
+)
 def test_workflow_runs_the_tests_without_write_access(path: Path, command: str) -> None:
     workflow = yaml.safe_load(path.read_text())
     (job,) = (job for job in workflow["jobs"].values() if {"run": command} in job["steps"])

@@ -52,7 +52,7 @@ def tool() -> Tool:
 
 
 @pytest.mark.parametrize("name", recordings())
-@pytest.mark.slow
+@pytest.mark.untraced
 def test_recording_fires_the_alert_of_its_expected_finding(name: str, tool: Tool, shared: Path) -> None:
     folder = shared_recordings(shared)[name]
     found = firings(tool, folder, RECORDED_SCALE, sidecar=has_sidecar(folder))
@@ -70,7 +70,7 @@ def test_recording_fires_the_alert_of_its_expected_finding(name: str, tool: Tool
 
 @pytest.mark.parametrize("name", sorted(HOURS))
 @pytest.mark.release
-@pytest.mark.slow
+@pytest.mark.untraced
 def test_simulated_hour_fires_the_expected_alerts(name: str, tool: Tool) -> None:
     with simulated(WORKLOADS / f"{name}.yaml") as folder:
         found = {firing.alert for firing in firings(tool, folder, 1.0, sidecar=name in WITH_SIDECAR)}

@@ -116,6 +116,7 @@ def test_failed_scrapes_are_zeros_of_up_in_order_after_the_clock_was_set_back():
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_sidecar_shows_no_requests_beside_a_standby_or_with_a_stale_watch(api, tmp_path):
     text = ["leader_election_master_status 0\nprocess_start_time_seconds 1700000000\n"]
     (log := tmp_path / "operator.log").touch()

@@ -138,6 +138,7 @@ def test_recorded_hot_key_has_high_share_and_no_writer(shared: Path, name: str) 
     assert max(hot_key.busy_share for hot_key in hot) > 0.9
 
 
+@pytest.mark.long
 def test_analysis_of_the_files_finds_the_same_hot_keys(shared: Path, sample: slice) -> None:
     everything = list(recordings(shared))
     for folder, _ in (*everything[sample], *(found for found in everything if is_hot(found[1]))):

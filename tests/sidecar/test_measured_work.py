@@ -123,6 +123,7 @@ def test_looser_threshold_finds_a_key_in_the_log_and_is_noted_for_a_watcher(
 
 
 @pytest.mark.parametrize(("seed", "job_count"), list(enumerate((30, 30, 0, 100, 300, 300))))
+@pytest.mark.long_except("0-30", "1-30", "2-0", "3-100")
 def test_small_ring_whole_log_and_watcher_agree(seed: int, job_count: int) -> None:
     has_hot_key = seed % 2 == 0
     lines = draw_log(Random(seed), job_count, has_hot_key=has_hot_key)

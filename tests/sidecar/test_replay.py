@@ -129,7 +129,7 @@ QUEUELESS: Final = frozenset(
 """Recordings without ten ready keys of one priority at any scrape after the objects were listed."""
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 class TestRecordings:
     """All recordings with a log."""
 
@@ -155,6 +155,7 @@ class TestRecordings:
         check_waits(result, WAIT_TOLERANCE)
 
     @pytest.mark.parametrize("name", OTHERS)
+    @pytest.mark.long_except("cpu-limited-1.8.0", "errors-quota-refused", "healthy-steady")
     def test_mean_wait_of_other_recordings_is_within_15_percent(self, shared: Path, name: str) -> None:
         check_waits(replayed(shared_recordings(shared)[name]), OTHERS_WAIT_TOLERANCE)
 

@@ -134,6 +134,7 @@ class TestPseudonyms:
         [(False, UNSIMULATED), (True, UNSIMULATED), pytest.param(False, Options(), marks=pytest.mark.release)],
         ids=["used series", "all series", "simulated advice"],
     )
+    @pytest.mark.long_except("used series")
     def test_anonymising_removes_all_names_and_keeps_findings(
         self, tmp_path: Path, options: Options, *, all_series: bool
     ) -> None:
@@ -163,6 +164,7 @@ class TestPseudonyms:
         "name",
         ["errors-quota-refused", "hot-key-big-scale-up", "expectation-blocked", "verbose-log"],
     )
+    @pytest.mark.long_except("errors-quota-refused")
     def test_anonymising_error_heavy_logs_keeps_findings(self, shared: Path, tmp_path: Path, name: str) -> None:
         folder = shared / "recordings" / name
         log = next(path for path in (folder / "operator.stdout.log.gz", folder / "operator.log.gz") if path.exists())

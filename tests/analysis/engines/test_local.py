@@ -106,6 +106,7 @@ except KeyboardInterrupt:
 
 
 @pytest.mark.parametrize("sent", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.long_except("2")
 def test_workers_end_when_the_parent_is_signalled(sent: signal.Signals) -> None:
     skip_unless_linux()
     with subprocess.Popen([sys.executable, "-c", _PROGRAM], stdout=subprocess.PIPE, text=True) as process:

@@ -46,8 +46,9 @@ def _watch(platform: Platform, client: httpx.Client, world: World, minutes: int)
     return said
 
 
-@pytest.mark.slow
+@pytest.mark.untraced
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.long_except("3")
 def test_advice_that_is_followed_during_an_incident_is_not_repeated(seed: int) -> None:
     """A stream overwhelms one worker. Soon after the advised rollout, a drawn fault keeps the incident going."""
     dice = random.Random(seed)

@@ -16,7 +16,7 @@ from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import list_moments
 from tests.support import ROOT, find_tool
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.long, pytest.mark.untraced]
 _FOLDER: Final = ROOT / "tests" / "data" / "shift"
 
 

@@ -2,6 +2,8 @@
 
 from typing import Final
 
+import pytest
+
 from tests.lab.shift.inputs import read_watches
 from tests.lab.turns.changes import ChangeFinder
 from tests.lab.turns.run import read_run
@@ -14,6 +16,7 @@ _KNOWN_MISSES: Final = {("interactive-job-gets-its-id", check) for check in (SEE
 """Only the Service of a running job is owed, a limit in docs/validation/turns.md. The misses must be exactly these."""
 
 
+@pytest.mark.long
 def test_what_was_owed_is_seen_and_nothing_stays_charged() -> None:
     run, inputs = read_run(_FOLDER), _FOLDER / "inputs"
     verdicts = list(judge_run(run, ChangeFinder().find(read_watches(inputs)), replay_watchers(run, inputs)))

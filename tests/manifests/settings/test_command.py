@@ -78,6 +78,7 @@ def test_invalid_options_leave_the_file_unchanged(
 
 
 @pytest.mark.parametrize("name", ["github-actions.yaml", "gitlab-ci.yaml"])
+@pytest.mark.long_except("github-actions.yaml")
 def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: Path) -> None:
     """The Git host is a bare repository that records its push options, and a fake ``gh``."""
     job = yaml.safe_load((JOBS / name).read_text())

@@ -56,6 +56,7 @@ def test_wait_is_usual_only_if_nothing_shows_or_hides_a_fault(objects, forbidden
 
 
 @pytest.mark.parametrize("name", ALL)
+@pytest.mark.long
 def test_less_evidence_gives_the_same_cause_or_a_less_certain_answer(name, explain, namespace):
     whole = explain(name)
     namespace.put(*ALL[name])

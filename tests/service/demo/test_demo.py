@@ -42,6 +42,7 @@ def list_files(folder: Path) -> list[str]:
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: read_port(log))
@@ -98,6 +99,19 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         until(lambda: json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"][0]["id"] > last)
         assert "Slowest starts" in get(port, "/keys/kuberay")[1]
         process.send_signal(signal.SIGINT)
+        assert process.wait(HANG_SECONDS) == 0
+    assert list_files(tmp_path / "home") == []
+
+
+@pytest.mark.process_coverage
+def test_demo_serves_its_first_report_and_can_be_stopped_during_the_replay(tmp_path: Path) -> None:
+    with run_demo(tmp_path, "--listen-port", "0") as (process, log):
+        until(lambda: read_port(log))
+        port = read_port(log)
+        assert json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"]
+        for path in ("/", "/operators/kuberay"):
+            assert get(port, path)[0] == 200
+        process.send_signal(signal.SIGTERM)
         assert process.wait(HANG_SECONDS) == 0
     assert list_files(tmp_path / "home") == []
 

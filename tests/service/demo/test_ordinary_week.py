@@ -1,5 +1,7 @@
 """A healthy platform with rollouts and users' mistakes is OK, and nothing notifies it."""
 
+import pytest
+
 from advisor.model.reason import ReasonKind
 from advisor.service.demo.ordinary_life import Rates
 from tests.service.demo.ordinary_week import MIN_OK_SHARE, Plan, watch_platform
@@ -8,6 +10,7 @@ CROWDED = Plan(hours=2.0, seed=2, rates=Rates(sweeps=1.5, full_pools=0.7, wrong_
 """What `make week` has in seven days, within two hours."""
 
 
+@pytest.mark.long
 def test_platform_is_ok_and_gets_no_notice() -> None:
     outcomes = watch_platform(CROWDED)
     assert outcomes["sidecar"].reasons >= {ReasonKind.IMAGE_PULL_FAILED, ReasonKind.UNSCHEDULABLE}

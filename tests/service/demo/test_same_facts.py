@@ -24,7 +24,7 @@ from tests.service.web.webhook_server import Hook, statuses
 from tests.sources.servers import serve_in_thread
 from tests.support import HANG_SECONDS, until
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.long, pytest.mark.untraced]
 _TITLES: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst"}
 _FLAGS: Final = {"concurrency": "--reconcile-concurrency", "qps": "--qps", "burst": "--burst"}
 _EFFECTS: Final = {"better": "helped", "worse": "did harm", None: "awaits"}

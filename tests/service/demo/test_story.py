@@ -87,7 +87,7 @@ class PhaseObserver:
 
 @pytest.fixture(scope="module")
 def replayed_story() -> tuple[PhaseObserver, Store]:
-    """Replay the whole story once. In `make test`, the replay of the running demo stands for it (test_demo.py)."""
+    """Replay the whole story once. In `make test-long`, the replay of the running demo stands for it (test_demo.py)."""
     store = Store.open(None, now=BEGIN)
     watching = PhaseObserver(store)
     actor = watching.actor = make_main_operator(STORY, BEGIN, store, INTERVALS)

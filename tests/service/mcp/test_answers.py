@@ -37,6 +37,7 @@ def saturated():
     return partial(call_tool, make_operators(recording=SATURATED))
 
 
+@pytest.mark.long
 def test_one_call_gives_finding_and_setting_for_each_verdict(shared):
     folders = sorted(
         shared.glob("recordings/*/"), key=lambda recording: -sum(file.stat().st_size for file in recording.iterdir())

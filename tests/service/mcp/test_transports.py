@@ -152,6 +152,7 @@ def test_a_broken_store_is_an_error_and_the_server_continues(token_file):
 
 
 @pytest.mark.parametrize(("number", "code"), [(None, 0), (signal.SIGTERM, 143), (signal.SIGINT, 130)])
+@pytest.mark.long_except("None-0")
 def test_the_server_ends_during_an_observation(number, code):
     messages = (
         '{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18","capabilities":{},'

@@ -6,6 +6,7 @@ from tests.service.record.disturbances import describe, draw_plan, list_checks, 
 
 
 @pytest.mark.parametrize("is_watcher", [True, False])
+@pytest.mark.long_except("False")
 def test_undisturbed_run_finds_the_faults_of_the_shift(is_watcher):
     outcome = run_undisturbed(is_watcher=is_watcher)
     assert [incident.cause for incident in outcome.incidents] == ["client-throttled", "error-retries"]
@@ -14,6 +15,7 @@ def test_undisturbed_run_finds_the_faults_of_the_shift(is_watcher):
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3, 4, 6, 7, 1001, 1004, 1130, 1147])
+@pytest.mark.long_except("1", "3")
 def test_disturbed_run_says_the_same(seed):
     outcome = run(plan := draw_plan(seed))
     assert [name for name, holds in list_checks(plan, outcome) if not holds] == [], describe(plan, outcome)

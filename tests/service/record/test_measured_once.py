@@ -70,6 +70,7 @@ def drop_evidence(incidents: list[Incident]) -> list[Incident]:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.long_except("2")
 def test_rings_that_are_a_hundred_times_smaller_change_no_result(seed):
     small, large = run_burst(seed, SMALL), run_burst(seed, 1.0)
     assert drop_evidence(small.recorded) == drop_evidence(large.recorded) != []
@@ -79,6 +80,7 @@ def test_rings_that_are_a_hundred_times_smaller_change_no_result(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.long_except("2")
 def test_report_record_and_watcher_agree(seed):
     report, recorded, share, requests, _ = run_burst(seed, SMALL)
     late_count = sum(Objective().is_late(request, report.data_until) for request in requests)
@@ -163,6 +165,7 @@ def test_change_that_is_undone_between_two_analyses_is_recorded_once(has_sidecar
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
+@pytest.mark.long_except("False")
 def test_incident_that_a_rollout_ends_keeps_its_advice_and_has_a_whole_chart(has_sidecar):
     with open_platform(has_sidecar=has_sidecar, rates=None) as platform:
         platform.watcher.options = UNSIMULATED

@@ -48,6 +48,7 @@ def test_incident_goes_on_through_a_clock_that_is_set_back_and_restarts_of_the_s
     assert followed.read(found_again, 1410, 1700, started=600).incidents == [(1000, 1500, Ending.OVER)]
 
 
+@pytest.mark.long
 def test_real_watcher_and_service_keep_one_incident_and_its_phases_when_their_clock_is_set_back():
     with open_platform(has_sidecar=True, rates=None, request_seconds={"POST": 8.0, "PUT": 0.1}) as platform:
         watcher, operator = platform.watcher, platform.operator

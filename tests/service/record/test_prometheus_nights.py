@@ -113,6 +113,7 @@ def test_operator_without_a_pod_is_an_incident_each_time(night):
 
 
 @pytest.mark.parametrize("first_minute", [20, 140])
+@pytest.mark.long_except("20")
 def test_outage_of_three_hours_has_its_whole_length(night, first_minute):
     states = night.watch("down", range(first_minute, 221, 20))
     night.assert_incidents(30, 210)

@@ -48,6 +48,7 @@ def list_outcomes(platform):
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
+@pytest.mark.long_except("False")
 def test_step_that_is_too_small_is_followed_by_the_next_and_names_those_who_starve(has_sidecar):
     webhook = AdmissionQueue(Webhook(seats=64, seconds=2.0, timeout_seconds=10.0))
     with open_behind(webhook, has_sidecar=has_sidecar) as platform:
@@ -83,6 +84,7 @@ def test_ten_workers_that_fall_behind_get_a_second_step_within_three_minutes():
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
 @pytest.mark.parametrize("first_workers", [1, 10])
+@pytest.mark.long_except("1-False", "10-False")
 def test_timeouts_end_after_one_step_back(has_sidecar, first_workers):
     webhook = AdmissionQueue(Webhook(seats=2, seconds=1.2, timeout_seconds=3.0))
     with open_behind(webhook, workers=first_workers, has_sidecar=has_sidecar) as platform:
@@ -157,6 +159,7 @@ def test_timeouts_that_come_at_any_load_are_no_reason_for_fewer_workers():
         pytest.param(lambda seconds: 1.0 + seconds / 200.0, False, id="rising with much room"),
     ],
 )
+@pytest.mark.long_except("rising")
 def test_rising_work_that_nearly_fills_the_workers_gets_values_before_it_is_late(busy_workers, is_advised):
     webhook = AdmissionQueue(Webhook(seats=64, seconds=2.5, timeout_seconds=10.0))
     with open_behind(webhook, workers=10, has_sidecar=True) as platform:

@@ -83,6 +83,7 @@ def test_recurring_sweep_is_sized_once_and_stands_until_it_is_applied(simulation
         assert len(list_recommended(platform.watcher.notices)) == revision
 
 
+@pytest.mark.long
 def test_harder_load_moves_it_and_is_named() -> None:
     with open_platform(settings=replace(ONE_WORKER, qps=5.0), rates=None) as platform:
         first = platform.run(7, arrivals=make_sweep(100, 30, "RayCluster"))

@@ -111,6 +111,7 @@ def test_damaged_row_is_reported_and_skipped(tmp_path: Path) -> None:
         assert get(advisor, "/metrics")[0] == 200
 
 
+@pytest.mark.long
 def test_clock_jumps_lose_no_report(tmp_path: Path) -> None:
     clock = SettableClock()
     with serving(answer(OPERATOR_METRICS)) as good, run_service(make_config(tmp_path, good.url), clock) as advisor:
@@ -133,6 +134,7 @@ def _is_clock_known(advisor: Advisor) -> bool:
         return connection.execute("SELECT 1 FROM clock").fetchone() is not None
 
 
+@pytest.mark.long
 def test_served_reports_survive_repeated_sigkill(tmp_path: Path) -> None:
     seen: dict[str, bytes] = {}
     command = (*PROGRAM, "--listen-port", "0", "--store-path", str(tmp_path / "h.db"), "--schedule-interval", "1s")

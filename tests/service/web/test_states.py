@@ -112,6 +112,7 @@ def test_burst_between_two_analyses_is_notified_once_as_past():
 
 
 @pytest.mark.parametrize("settings", [OperatorSettings(concurrency=2), OperatorSettings(qps=50.0, burst=100)])
+@pytest.mark.long_except("settings1")
 def test_rollout_is_no_warning_and_advice_that_it_does_not_follow_stands(settings):
     world, _ = watch(CALM, BURST, CALM, CALM, replace(CALM, settings=settings), CALM, analysis_seconds=10.0)
     (changed_at,) = {change.time for change in world.store.changes("prod/eu")}

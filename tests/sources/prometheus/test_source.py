@@ -111,7 +111,7 @@ def test_settings_are_those_that_a_watcher_exports_of_this_operators_pod(tool: T
 
 
 @pytest.mark.release
-@pytest.mark.slow
+@pytest.mark.untraced
 def test_every_recording_gives_same_report_through_prometheus(tool: Tool, shared: Path, tmp_path: Path) -> None:
     wrong = [
         difference
