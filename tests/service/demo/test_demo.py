@@ -103,7 +103,6 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
     assert list_files(tmp_path / "home") == []
 
 
-@pytest.mark.process_coverage
 def test_demo_serves_its_first_report_and_can_be_stopped_during_the_replay(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: read_port(log))
