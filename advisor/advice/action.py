@@ -295,7 +295,7 @@ TABLE: Final = (
     Row(Situation.STATED_FAILURE, _is_failure_stated, ActionKind.FIX),
     Row(Situation.CAUSE_IS_OPEN, _is_cause_open, ActionKind.FIND_OUT),
     Row(Situation.NO_PROBLEM, _is_no_problem, ActionKind.NOTHING),
-    Row(Situation.FINDING_HAS_STEP, has_own_instruction, ActionKind.FIX),
+    Row(Situation.FINDING_HAS_INSTRUCTION, has_own_instruction, ActionKind.FIX),
     # The next six rows are for an incident that lasts, although no new values are recommended for it and its finding
     # has no instruction of its own. The last of the six holds for every such incident.
     Row(Situation.NO_LONGER_LATE, _is_no_longer_late, ActionKind.WAIT),
@@ -359,15 +359,15 @@ def _add_details(action: Action, report: Report) -> Action:
             reason = report.reasons[0]
             may_settings_help = reason.is_operator or reason.is_vague or reason.may_need_setting
             action = replace(
-                action, step=reason.fix, command=reason.next_step, is_beyond_settings=not may_settings_help
+                action, instruction=reason.fix, command=reason.next_step, is_beyond_settings=not may_settings_help
             )
         case Situation.CAUSE_IS_OPEN:
             action = replace(action, question=get_question(report))
-        case Situation.FINDING_HAS_STEP | Situation.SETTINGS_STAY:
+        case Situation.FINDING_HAS_INSTRUCTION | Situation.SETTINGS_STAY:
             sentence, command = find_own_instruction(report)
             action = replace(
                 action,
-                step=sentence,
+                instruction=sentence,
                 command=command,
                 explains_setting=must_explain_setting(report),
                 is_beyond_settings=is_beyond_settings(report),

@@ -18,10 +18,10 @@ from advisor.model.action import Action, ActionKind, Holding, OtherSettings
 from advisor.model.advice import Direction, HardLoad, RecommendationState, Status
 from advisor.model.finding import Severity
 from advisor.model.incident import Incident
+from advisor.model.instructions import is_command, list_instructions
 from advisor.model.phase import PhaseKind
 from advisor.model.reason import KnownBug
 from advisor.model.report import Report
-from advisor.model.steps import is_command, list_steps
 
 _SETTING_OF_RESOURCE: Final = {
     "concurrency": "concurrency",
@@ -67,7 +67,7 @@ def find_own_instruction(report: Report) -> tuple[str, str]:
     of the report's ongoing reasons (failures that Kubernetes or the operator has stated) count after its own.
     """
     first_finding = report.findings[0]
-    instructions = list_steps(first_finding.next_steps)
+    instructions = list_instructions(first_finding.next_steps)
     if first_finding.until is None and rule_for(first_finding.code).is_about_stuck_objects:
         instructions += [reason.next_step for reason in report.reasons if reason.is_ongoing]
     sentence = next((instruction for instruction in instructions if not is_command(instruction)), "")

@@ -18,7 +18,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
-from advisor.advice.search import SETTINGS, Sizing, get_highest, list_values, round_up, search_settings
+from advisor.advice.search import SETTINGS, Model, Sizing, get_highest, list_values, round_up, search_settings
 from advisor.advice.slow_writes import size_try
 from advisor.advice.step import get_step_qps, get_step_workers
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
@@ -39,7 +39,7 @@ def search_within(
     current = inputs.current
     allowed = list_allowed(models, ceilings, inputs)
     preferred = [sizing for sizing in (current, standing) if _can_stay(sizing, allowed, models, current)]
-    outcomes = [model.get_outcome for model in models]
+    outcomes: list[Model] = [model.get_outcome for model in models]
     if inputs.planned is not None:
         outcomes.append(inputs.planned)
     if _is_short_of("concurrency", models, current):

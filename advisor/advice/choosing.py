@@ -34,7 +34,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import is_minor, list_serving
 from advisor.advice.results.choice import Choice, SizingMethod, make_choice
-from advisor.advice.results.upgrade import find_workers_release, upgrade_for_workers
+from advisor.advice.results.upgrade import find_upgraded_target, upgrade_for_workers
 from advisor.advice.search import SETTINGS, Sizing, size_burst
 from advisor.advice.values import list_moves
 
@@ -88,7 +88,7 @@ def _consider_upgrade(choice: Choice, model: LoadModel, inputs: AdviceInputs) ->
     In some releases, the flag for the concurrency does not reach every controller. If the load is of such a controller,
     the values are chosen again for the first release in which it does. Otherwise ``choice`` is returned.
     """
-    upgraded = find_workers_release(model.load, inputs.target)
+    upgraded = find_upgraded_target(model.load, inputs.target)
     if not upgraded:
         return choice
     after_upgrade = _choose(dataclasses.replace(inputs, target=upgraded))

@@ -26,11 +26,11 @@ from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.kept import is_late_with
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice
-from advisor.advice.results.recommendation import make_recommendation, number_recommendation, recommend_going_back
+from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.states import Trigger, find_next_state
 from advisor.advice.trial import drop_refuted_capacity, follow_trials
-from advisor.advice.values import get_values, is_at_least, list_moves, list_needed, lowers_workers, select_open
+from advisor.advice.values import get_values, is_at_least, list_moves, list_needed, lowers_workers, select_unapplied
 from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
 
 
@@ -74,10 +74,10 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     if state is RecommendationState.GOING_BACK and change is not None:
         advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
         recommendation = recommend_going_back(advice, change, inputs)
-        return Decision(number_recommendation(recommendation, last, inputs), (), {}, choice)
+        return Decision(assign_revision(recommendation, last, inputs), (), {}, choice)
     needed = _list_next_needed(state, advice, inputs)
     recommendation = make_recommendation(state, advice, choice, needed, inputs)
-    return Decision(number_recommendation(recommendation, last, inputs), choice.predictions, choice.calibration, choice)
+    return Decision(assign_revision(recommendation, last, inputs), choice.predictions, choice.calibration, choice)
 
 
 def get_state(recommendation: Recommendation | None) -> RecommendationState:
@@ -102,7 +102,7 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
     """
     if last is None or last.objective != inputs.objective:
         return inputs
-    unapplied = select_open(list_needed(last), inputs.present)
+    unapplied = select_unapplied(list_needed(last), inputs.present)
     applied = _list_earlier_steps(unapplied, inputs)
     for name, value in last.needed.items():
         if name not in unapplied and is_at_least(inputs.present, {name: value}):

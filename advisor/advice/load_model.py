@@ -5,7 +5,8 @@
 1. The load's *trials*: the times at which it really came and nothing disturbed it. They answer for the settings that
    were tried.
 2. The simulator (`loads/simulated_predictions.py`), if it has reproduced the load with the recorded settings.
-3. Formulas (`loads/capacity.py`). They need only a few means, and give a range that includes no gain at all.
+3. Formulas (`loads/calculated_predictions.py`). They need only a few means, and give a range that includes no gain at
+all.
 
 Callers do not see which source answers, so the search, the forecast and the chart cannot disagree about a load.
 
@@ -22,9 +23,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.loads.capacity import CalculatedLoad, Queue
+from advisor.advice.loads.calculated_predictions import CalculatedLoad
 from advisor.advice.loads.kept import KeptLoad, get_last_with, is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.load import Load
+from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR
 from advisor.advice.search import SETTINGS, Outcome, Sizing, size_burst
@@ -91,7 +93,7 @@ class LoadModel:
         self._is_of_late_run = self.was_late and kept is not None and kept.modelled.is_late
 
         # Only the controllers whose workers the concurrency flag sets in this release.
-        self.queues = [queue for queue in load.queues if causes.flag_reaches(inputs.target, queue.controller)]
+        self.queues = [queue for queue in load.queues if causes.does_flag_reach(inputs.target, queue.controller)]
         self.calculated = CalculatedLoad(self.queues, self.measured, load.delay_seconds, self._objective, self._policy)
 
     @cached_property

@@ -5,7 +5,7 @@ value is unknown is missing from the dictionary. *Moves* are a dictionary of the
 a `Knob` that has the direction, the present value and the new value.
 
 Suppose that the recommendation raises the concurrency from 1 to 10 and QPS from 100 to 200. `list_moves` returns these
-two moves. If the user then sets only the concurrency, `select_open` returns `{"qps": 200.0}`.
+two moves. If the user then sets only the concurrency, `select_unapplied` returns `{"qps": 200.0}`.
 """
 
 import math
@@ -93,7 +93,7 @@ def get_values(moves: Mapping[str, Knob]) -> dict[str, float]:
     return {name: knob.value for name, knob in moves.items() if knob.value is not None}
 
 
-def select_open(moves: Mapping[str, Knob], values: Mapping[str, float]) -> dict[str, float]:
+def select_unapplied(moves: Mapping[str, Knob], values: Mapping[str, float]) -> dict[str, float]:
     """Return the new values of the ``moves`` that an operator with the present ``values`` has not reached yet.
 
     A value is also reached if the user went further in the same direction, such as to 16 workers instead of 10.

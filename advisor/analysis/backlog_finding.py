@@ -12,8 +12,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from advisor.advice.loads.backlog import Backlog, Demand
-from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.load import Load, make_load
+from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import allow_workers_for_backlog
 from advisor.analysis.diagnosing import Diagnosed
 from advisor.analysis.options import Options
@@ -148,7 +148,7 @@ def _lacks_workers(queue: Queue, case: Case, *, is_late: bool) -> bool:
     anything is late, it is enough that the workers are nearly always busy.
     """
     controller = case.signals.controller(queue.controller)
-    if controller is None or not causes.flag_reaches(case.signals, queue.controller):
+    if controller is None or not causes.does_flag_reach(case.signals, queue.controller):
         return False
     if is_late:
         return case.has_backlog(controller)

@@ -69,7 +69,7 @@ def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
         seconds=float(f"{busy_seconds / (count + creations.failed_count):.3g}"),
         count=round(count),
         failed_count=creations.failed_count,
-        is_distorted=bool(causes.cpu_bound(case) or causes.limiter_bound(case)),
+        is_distorted=bool(causes.is_cpu_bound(case) or causes.is_limiter_bound(case)),
         has_outage=creations.has_outage,
         pod_share=1.0,
     )

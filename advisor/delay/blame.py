@@ -72,20 +72,19 @@ class Wait:
             is about something else, and is ignored.
         attribution: who is responsible. It is None until there is evidence, if the wait began before the observation
             or if the step may not be owed at all. It is also None while the request only waits for others.
-        is_widespread: the admission policy that refuses this object also refuses another team's objects, or Pods that
-            it admitted before. So the wait is the platform's fault, and counts as operator delay.
-        is_queued: the wait began with an event for which KubeRay puts the object in its work queue. So a reconcile has
-            to follow, even if our model is wrong about the step.
-        was_reconciled: the log has shown a reconcile after that event. This is remembered here, because the log keeps
-            only recent reconciles.
-        refusal: the team's fault, such as a quota, that held the object up before a failure of the operator hid it.
+        is_policy_outage: the admission policy that refuses this object also refuses another team's objects, or Pods
+        that it admitted before. So the wait is the platform's fault, and counts as operator delay. is_queued: the wait
+        began with an event for which KubeRay puts the object in its work queue. So a reconcile has to follow, even if
+        our model is wrong about the step. was_reconciled: the log has shown a reconcile after that event. This is
+        remembered here, because the log keeps only recent reconciles. refusal: the team's fault, such as a quota, that
+        held the object up before a failure of the operator hid it.
     """
 
     owed: Owed
     since: float
     changed_at: float
     attribution: Attribution | None = NOT_TRIED
-    is_widespread: bool = False
+    is_policy_outage: bool = False
     is_queued: bool = False
     was_reconciled: bool = False
     refusal: Attribution | None = None
@@ -93,7 +92,7 @@ class Wait:
     @property
     def is_charged(self) -> bool:
         """Whether the wait counts as operator delay: it is the operator's fault, or part of a policy's outage."""
-        return self.is_widespread or (self.attribution is not None and self.attribution.blame is Blame.OPERATOR)
+        return self.is_policy_outage or (self.attribution is not None and self.attribution.blame is Blame.OPERATOR)
 
     @property
     def may_be_charged(self) -> bool:

@@ -231,8 +231,8 @@ class Ledger:
         stopped_waits = self._policies.select_stopped(waits, now)
         for request in self._list_requests():
             if request.wait in stopped_waits:
-                request.wait.is_widespread = True
-            elif request.wait.is_widespread and self._policies.is_left_behind(request.wait, now):
+                request.wait.is_policy_outage = True
+            elif request.wait.is_policy_outage and self._policies.is_left_behind(request.wait, now):
                 request.interrupt(now)
 
     def _follow_change(self, top: ObjectId, change: ObjectChange, lost_pod_created_at: float | None) -> None:

@@ -125,7 +125,7 @@ class OpenRequest:
             wait.since = max(wait.since, attribution.last_at or now)
             # The team's refusal will be the reason again once the operator's failure is over.
             wait.refusal = wait.attribution if wait.attribution.blame is Blame.TEAM else None
-        if wait.is_widespread and not is_operators_fault and not attribution.policies:
+        if wait.is_policy_outage and not is_operators_fault and not attribution.policies:
             # The wait was charged for the outage of an admission policy, but no policy refuses the object any more.
             # The time of the outage stays charged.
             self.interrupt(now)
@@ -153,7 +153,7 @@ class OpenRequest:
             self.turn_since = wait.since
         self._end_turn(now)
         wait.since = now
-        wait.is_widespread = False
+        wait.is_policy_outage = False
 
     def skip_blind_time(self, owed: Owed, blind_since: float, now: float) -> None:
         """Continue after the watches were behind from ``blind_since`` until ``now``. ``owed`` is the step that is due.
@@ -234,7 +234,7 @@ class OpenRequest:
         attribution = self.wait.attribution
         if attribution is None:
             return Blame.UNEXPLAINED
-        if self.wait.is_widespread and attribution.policies:
+        if self.wait.is_policy_outage and attribution.policies:
             return Blame.PLATFORM
         return attribution.blame
 

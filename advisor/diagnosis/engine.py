@@ -340,7 +340,7 @@ def _rank_finding(finding: Finding) -> tuple[int, int, float, str]:
     return (finding.severity.rank, get_role(finding), -finding.lost_seconds, finding.code.value)
 
 
-def verdict_index(diagnoses: Sequence[Diagnosis]) -> int:
+def choose_main_episode(diagnoses: Sequence[Diagnosis]) -> int:
     """Return the index of the main episode, which is the episode whose figures a report shows.
 
     Of the episodes that lead with a warning or worse and allow advice, it is the episode in which most time was lost.

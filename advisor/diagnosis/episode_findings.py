@@ -106,7 +106,9 @@ def _warn_of_missed_objective(diagnosis: Diagnosis, grounds: Grounds) -> Diagnos
     for finding in diagnosis.findings:
         if _can_stand_beside_delay(finding) and rule_for(finding.code).is_about_waits:
             return _lead_with(finding, diagnosis, grounds)
-    open_cause = insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
+    open_cause = insufficient_data.describe_unexplained_delay(
+        diagnosis.case, diagnosis.supported, diagnosis.open_causes
+    )
     return _lead_with(open_cause, diagnosis, grounds)
 
 

@@ -164,7 +164,9 @@ def _look_up_cause(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: 
     elif finding is not None:
         finding = msgspec.structs.replace(finding, is_stated=False)
     else:
-        finding = insufficient_data.leave_open(diagnosis.case, diagnosis.supported, diagnosis.open_causes)
+        finding = insufficient_data.describe_unexplained_delay(
+            diagnosis.case, diagnosis.supported, diagnosis.open_causes
+        )
     return ExplainedIncident(incident, finding, diagnosis, reason)
 
 
@@ -289,7 +291,9 @@ def _choose_explanation(
             finding = resync_load.describe_idle_start(case, idle_start.seconds)
             return _Explanation(finding, wait=WaitCause(finding, finding.summary))
 
-    finding = wait.finding or insufficient_data.leave_open(case, diagnosis.supported, diagnosis.open_causes)
+    finding = wait.finding or insufficient_data.describe_unexplained_delay(
+        case, diagnosis.supported, diagnosis.open_causes
+    )
     return _Explanation(finding, wait=wait)
 
 

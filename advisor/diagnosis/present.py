@@ -28,12 +28,12 @@ import msgspec
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import (
     Diagnosis,
+    choose_main_episode,
     diagnose,
     drop_settled_checks,
     get_role,
     is_cause,
     rule_for,
-    verdict_index,
 )
 from advisor.diagnosis.episode_findings import rate_episode
 from advisor.diagnosis.incident_reasons import drop_operator_waits, end_operator_failures
@@ -183,13 +183,13 @@ def _choose_main_episode(diagnoses: Sequence[Diagnosis], incidents: Sequence[Exp
     """Return the index of the episode that the report's figures and advice are about.
 
     Of the episodes that explain an incident, it is the episode in which most time was lost. Without any incident,
-    `verdict_index` decides.
+    `choose_main_episode` decides.
 
     While an incident lasts, only incidents with the same cause count. The ongoing incident may have just begun, so an
     earlier incident with that cause can show more. An incident with another cause would lead to the wrong advice.
     """
     if not incidents:
-        return verdict_index(diagnoses)
+        return choose_main_episode(diagnoses)
     latest = incidents[-1].incident
     if latest.until is None:
         incidents = [explained for explained in incidents if explained.incident.cause is latest.cause]

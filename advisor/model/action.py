@@ -33,7 +33,7 @@ class Situation(enum.Enum):
     STATED_FAILURE = enum.auto()
     CAUSE_IS_OPEN = enum.auto()
     NO_PROBLEM = enum.auto()
-    FINDING_HAS_STEP = enum.auto()
+    FINDING_HAS_INSTRUCTION = enum.auto()
     NO_LONGER_LATE = enum.auto()
     SETTINGS_ON_TRIAL = enum.auto()
     SETTINGS_FORBIDDEN = enum.auto()
@@ -64,8 +64,8 @@ class Action(msgspec.Struct, frozen=True, kw_only=True):
 
     kind: ActionKind
     situation: Situation
-    step: str = ""  # what the first finding or its stated reason says to do
-    command: str = ""  # belongs to that step
+    instruction: str = ""  # what the first finding or its stated reason says to do
+    command: str = ""  # belongs to that instruction
     question: Question | None = None  # the figure that would decide an open cause
     setting: str = ""  # the one that can fix the first finding, or that a finding forbids
     applied: dict[str, float] = {}  # the values that were raised since the problem

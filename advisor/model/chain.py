@@ -1,4 +1,4 @@
-"""The chain of steps that a Ray object's start goes through: the result of ``why``."""
+"""The chain of links that a Ray object's start goes through: the result of ``why``."""
 
 import enum
 from collections.abc import Mapping
@@ -13,7 +13,7 @@ from advisor.model.start import START_PHASES
 
 
 class LinkKind(enum.StrEnum):
-    """A step of a start; ``OBJECT`` is the Ray object itself."""
+    """The kind of a link of a start; ``OBJECT`` is the Ray object itself."""
 
     OBJECT = "object"
     QUEUE = "queue"
@@ -64,7 +64,7 @@ CHAIN_PHASES: Final[Mapping[str, str]] = MappingProxyType(
 
 
 class Link(msgspec.Struct, frozen=True, kw_only=True):
-    """One step; ``object`` is ``Kind/name`` of what shows its state, if anything does."""
+    """One link; ``object`` is ``Kind/name`` of what shows its state, if anything does."""
 
     kind: LinkKind
     state: LinkState

@@ -33,7 +33,7 @@ def get_owner(reason: Reason) -> Owner:
     namespaces = reason.namespaces or {
         name.partition(" ")[2].partition("/")[0] for name in reason.objects if "/" in name
     }
-    is_widespread = len(namespaces) >= MANY_NAMESPACES and not is_queueing(reason.kind, reason.owner)
-    if reason.is_operator or is_widespread:
+    is_policy_outage = len(namespaces) >= MANY_NAMESPACES and not is_queueing(reason.kind, reason.owner)
+    if reason.is_operator or is_policy_outage:
         return Owner.PLATFORM
     return reason.owner or PAGES[reason.kind].owner

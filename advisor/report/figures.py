@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from advisor.advice.loads.capacity import bucket_demand_per_second, offered_workers
+from advisor.advice.loads.queues import estimate_bucket_demand_per_second, offered_workers
 from advisor.model.formatting import format_signal
 from advisor.model.inputs.policy import Policy
 from advisor.model.report import Figure, MissingFigure
@@ -99,7 +99,7 @@ def _derive_figures(signals: OperatorSignals, policy: Policy) -> Iterator[tuple[
     workers, work = busiest.max_concurrent_reconciles.value, busiest.work_seconds_mean.value
     if workers and work is not None:
         yield from _drain(signals, busiest, workers, work)
-    demand, qps = bucket_demand_per_second(signals), signals.settings.qps.value
+    demand, qps = estimate_bucket_demand_per_second(signals), signals.settings.qps.value
     if demand is not None:
         yield _estimate("bucket_demand_per_second", demand, "per_second", "workers / time of a write at the API server")
         if qps is not None and qps > 0 and workers:

@@ -23,7 +23,7 @@ from advisor.model.advice import Advice
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
 from advisor.report.summary import make_summary
-from advisor.report.summary.load_wording import describe_status
+from advisor.report.summary.recommendation_wording import describe_status
 from advisor.service.state.change_log import ChangeLog, find_last_with_settings
 from advisor.service.store.store import Store
 from advisor.simulator.parameters import OperatorSettings

@@ -2,7 +2,7 @@
 
 from advisor.advice.decision import Previous, advise
 from advisor.advice.loads.backlog import Backlog, Demand
-from advisor.advice.loads.capacity import Rates
+from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.values import get_values, list_moves
 from advisor.delay.work import Waiting, Work

@@ -3,9 +3,9 @@
 import dataclasses
 import re
 
-from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.kept import KeptLoad
 from advisor.advice.loads.load import Load
+from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect, Ruling, Rulings
 from advisor.advice.patches import Target
 from advisor.advice.search import SETTINGS

@@ -12,9 +12,9 @@ from advisor.model.advice import Recommendation, RolloutTrial, Status, Writes, r
 from advisor.model.advice import RecommendationState as State
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Incident, Objective
+from advisor.model.instructions import AdvisedInstruction
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
 from advisor.model.signals import KeyLoad
-from advisor.model.steps import AdvisedStep
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_action
 from advisor.service.web.pages.operator.advisory import summarise_recommendation
@@ -27,7 +27,9 @@ MORE_CPU = replace(KEPT, cpu_cores=raise_setting(0.015, 0.5, "as before the chan
 ASKING = {"status": Status.CHANGE, "needed": {"concurrency": 10.0}}
 
 
-def make_report(code=FindingCode.WORKERS_SATURATED, step=AdvisedStep.RAISE_CONCURRENCY, advice=KEPT, **recommended):
+def make_report(
+    code=FindingCode.WORKERS_SATURATED, step=AdvisedInstruction.RAISE_CONCURRENCY, advice=KEPT, **recommended
+):
     """Return a report whose incident has lasted for five minutes; keywords are fields of its recommendation."""
     now = example().data_until
     since = now - 300.0
@@ -58,9 +60,9 @@ def test_manual_has_the_table():
 @pytest.mark.parametrize(
     ("code", "step", "metric"),
     [
-        (FindingCode.WORKERS_SATURATED, AdvisedStep.RAISE_CONCURRENCY, "reconcile_time_seconds"),
-        (FindingCode.CPU_LIMITED, AdvisedStep.RAISE_CPU, "cfs_throttled"),
-        (FindingCode.CLIENT_THROTTLED, AdvisedStep.RAISE_QPS, "rest_client_requests_total"),
+        (FindingCode.WORKERS_SATURATED, AdvisedInstruction.RAISE_CONCURRENCY, "reconcile_time_seconds"),
+        (FindingCode.CPU_LIMITED, AdvisedInstruction.RAISE_CPU, "cfs_throttled"),
+        (FindingCode.CLIENT_THROTTLED, AdvisedInstruction.RAISE_QPS, "rest_client_requests_total"),
     ],
 )
 def test_cause_without_new_values_names_a_metric_and_no_reason_of_another_time(code, step, metric):

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from advisor.advice import bounds
 from advisor.advice.changes import Ceiling
-from advisor.advice.loads.capacity import Rates
+from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
 from advisor.advice.search import SETTINGS, Outcome, Sizing

@@ -3,8 +3,8 @@ import re
 import msgspec
 import pytest
 
-from advisor.advice.loads.capacity import offered_workers
-from advisor.diagnosis.causes import count_unfinished_workers, flag_reaches
+from advisor.advice.loads.queues import offered_workers
+from advisor.diagnosis.causes import count_unfinished_workers, does_flag_reach
 from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
@@ -123,7 +123,7 @@ def test_flag_is_kept_if_all_controllers_have_fixed_workers() -> None:
     ],
 )
 def test_flag_reach_depends_on_release_and_controller(version: str | None, controller_name: str, reached: bool) -> None:
-    assert flag_reaches(signals(settings(version=version)), controller_name) == reached
+    assert does_flag_reach(signals(settings(version=version)), controller_name) == reached
 
 
 def test_flag_is_not_raised_for_rayjobs_before_1_2() -> None:

@@ -12,7 +12,7 @@ from advisor.model.advice import Status
 from advisor.model.finding import FindingCode
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.signal import Window
-from advisor.report.summary.load_wording import describe_headroom, describe_status
+from advisor.report.summary.recommendation_wording import describe_headroom, describe_status
 from tests.advice.diagnosed_loads import burst, load_of
 from tests.diagnosis.advising import get_changes, make_inputs
 from tests.diagnosis.builders import WINDOW, budget, demand, loaded_client, saturated, settings, signal

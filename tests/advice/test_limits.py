@@ -1,7 +1,7 @@
 import msgspec
 import pytest
 
-from advisor.advice.loads.capacity import bucket_demand_per_second
+from advisor.advice.loads.queues import estimate_bucket_demand_per_second
 from advisor.advice.results.resources import advise_burst
 from advisor.model.advice import Direction, KnobAdvice, raise_setting
 from advisor.model.finding import FindingCode, Severity
@@ -41,10 +41,13 @@ def throttled_qps(
 
 def test_bucket_demand_is_workers_over_write_time() -> None:
     busy = signals(settings(concurrency=16.0), client(write_api_seconds_mean=0.02))
-    assert bucket_demand_per_second(busy) == pytest.approx(800.0)
-    assert bucket_demand_per_second(signals(settings(concurrency=16.0), classic_client())) is None
-    assert bucket_demand_per_second(signals(settings(concurrency=16.0), client(write_api_seconds_mean=0.0))) is None
-    assert bucket_demand_per_second(signals(settings(concurrency=None))) is None
+    assert estimate_bucket_demand_per_second(busy) == pytest.approx(800.0)
+    assert estimate_bucket_demand_per_second(signals(settings(concurrency=16.0), classic_client())) is None
+    assert (
+        estimate_bucket_demand_per_second(signals(settings(concurrency=16.0), client(write_api_seconds_mean=0.0)))
+        is None
+    )
+    assert estimate_bucket_demand_per_second(signals(settings(concurrency=None))) is None
 
 
 def test_an_unknown_qps_gives_a_direction_only() -> None:

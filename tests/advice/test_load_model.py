@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.load_model import DELAY, QUEUE_WAIT, LoadModel
-from advisor.advice.loads.capacity import Rates
+from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.loads.server_capacity import measure_capacity
 from advisor.advice.patches import Target

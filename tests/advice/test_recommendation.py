@@ -5,7 +5,7 @@ from msgspec.structs import replace
 
 from advisor.advice.changes import HarmfulChange
 from advisor.advice.results.choice import Choice, SizingMethod
-from advisor.advice.results.recommendation import make_recommendation, number_recommendation, recommend_going_back
+from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
 from advisor.advice.values import get_values, list_moves
 from advisor.model.advice import DAY_SECONDS, DelayForecast, Status
 from advisor.model.advice import RecommendationState as State
@@ -142,14 +142,14 @@ def follow(old_advice, advice, *loads, old=None, needed=None, **given):
     """Return what follows the third revision, which dates from second 1."""
     previous = replace(recommend(old_advice), **{"revision": 3, "since": 1.0, "why": "as before"} | (old or {}))
     new = recommend(advice, *loads, needed=needed, **given)
-    return number_recommendation(new, previous, build_inputs(*loads, now=NOW, **given))
+    return assign_revision(new, previous, build_inputs(*loads, now=NOW, **given))
 
 
 @pytest.mark.parametrize(
     ("advice", "needed", "revision"), [(EIGHT, None, 1), (EIGHT, {}, 0), (KEEP, {"concurrency": 2.0}, 0)]
 )
 def test_first_recommendation_is_a_revision_only_if_it_asks_for_values(advice, needed, revision):
-    assert number_recommendation(recommend(advice, needed=needed), None, build_inputs()).revision == revision
+    assert assign_revision(recommend(advice, needed=needed), None, build_inputs()).revision == revision
 
 
 @pytest.mark.parametrize(
@@ -186,7 +186,7 @@ def test_revision_counts_only_what_the_user_has_to_act_on(old_advice, advice, gi
 )
 def test_better_reason_replaces_the_old_one_without_a_revision(old, loads, state, since):
     previous = replace(recommend(KEEP), revision=3, since=1.0, **{"why": "as before"} | old)
-    made = number_recommendation(recommend(KEEP, *loads, state=state), previous, build_inputs(*loads))
+    made = assign_revision(recommend(KEEP, *loads, state=state), previous, build_inputs(*loads))
     assert (made.revision, made.since) == (3, since)
 
 

@@ -20,7 +20,7 @@ from advisor.model.advice import RecommendationState as State
 from advisor.model.incident import Objective
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.signal import Window
-from advisor.report.summary.load_wording import describe_status
+from advisor.report.summary.recommendation_wording import describe_status
 from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_model, make_rulings, occur
 from tests.diagnosis.advising import get_changes, make_previous
 from tests.support import ROOT

@@ -23,7 +23,7 @@ from advisor.model.inputs.policy import Policy
 from advisor.model.reason import ReasonKind
 from advisor.model.signal import Window
 from advisor.report.summary.delay_curve import draw_delay_curve
-from advisor.report.summary.load_wording import describe_status
+from advisor.report.summary.recommendation_wording import describe_status
 from tests.advice.diagnosed_loads import burst, choose_for, load_of
 from tests.diagnosis.advising import make_inputs, make_previous
 from tests.diagnosis.builders import loaded_client, saturated, settings

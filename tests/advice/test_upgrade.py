@@ -116,7 +116,7 @@ def test_upgrade_names_the_fixed_qps_if_that_is_known(qps, is_named):
 )
 def test_release_for_workers_is_the_first_whose_flag_reaches_the_controller(controllers, rulings, version, release):
     load, target = build_load(*map(build_queue, controllers), rulings=rulings), build_target(version=version)
-    upgraded = upgrade.find_workers_release(load, target)
+    upgraded = upgrade.find_upgraded_target(load, target)
     assert (upgraded and upgraded.settings.version) == release
     if upgraded:
         made = upgrade.upgrade_for_workers(

@@ -22,7 +22,9 @@ def test_limiter_that_is_off_has_the_highest_qps(qps, is_enough):
 @pytest.mark.parametrize(("direction", "reaching"), [(Direction.RAISE, [8, 16]), (Direction.LOWER, [4, 8])])
 def test_value_is_reached_at_it_or_beyond_it(direction, reaching):
     moves = {"concurrency": Knob(direction=direction, current=None, value=8.0)}
-    assert [workers for workers in (4, 8, 16) if not values.select_open(moves, {"concurrency": workers})] == reaching
+    assert [
+        workers for workers in (4, 8, 16) if not values.select_unapplied(moves, {"concurrency": workers})
+    ] == reaching
 
 
 def test_advice_starts_from_the_known_values():

@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from advisor.advice.changes import MeasuredChange
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.kept import KeptLoad
 from advisor.advice.loads.load import Load, make_load
+from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect, Ruling, Rulings
 from advisor.advice.loads.simulated_predictions import reproduce_load
 from advisor.advice.patches import Target

@@ -46,7 +46,7 @@ def event(at, message=QUOTA, **changed):
     [
         ({}, True, True),
         ({"attribution": TEAMS}, False, False),
-        ({"attribution": TEAMS, "is_widespread": True}, True, True),
+        ({"attribution": TEAMS, "is_policy_outage": True}, True, True),
         ({"attribution": UNEXPLAINED}, False, True),
         ({"attribution": None}, False, True),
         ({"attribution": None, "step": OperatorStep.WAIT}, False, False),

@@ -7,7 +7,7 @@ import msgspec
 import pytest
 
 from advisor.diagnosis import engine, findings
-from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for, verdict_index
+from advisor.diagnosis.engine import Diagnosis, choose_main_episode, diagnose, rule_for
 from advisor.diagnosis.findings import RULES
 from advisor.diagnosis.rule import Rule
 from advisor.diagnosis.thresholds import Thresholds
@@ -167,12 +167,12 @@ def episode(
     ],
 )
 def test_verdict_episode_is_the_one_with_most_lost_time(episodes: tuple[Diagnosis, ...], chosen: int) -> None:
-    assert verdict_index(episodes) == chosen
+    assert choose_main_episode(episodes) == chosen
 
 
 def test_verdict_prefers_an_episode_without_refusal() -> None:
     refusal = make_diagnosis(a_finding(FindingCode.INSUFFICIENT_DATA, Severity.CRITICAL, refuses=True))
-    assert verdict_index([refusal, episode(Severity.WARNING, lost=1.0)]) == 1
+    assert choose_main_episode([refusal, episode(Severity.WARNING, lost=1.0)]) == 1
 
 
 def test_there_is_one_rule_for_each_module_and_code() -> None:

@@ -15,7 +15,7 @@ What limits the settings:
 How a load would go with other settings:
 
 - `simulated_predictions.py` runs the load in the simulator, if `simulator_check.py` finds the simulator accurate.
-- `capacity.py` calculates the same with formulas, from the use of each limit that `usage.py` measures.
+- `calculated_predictions.py` does the same with formulas, from the figures of `queues.py` and `usage.py`.
 
 `naming.py` puts loads into words.
 """

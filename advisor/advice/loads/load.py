@@ -4,7 +4,7 @@ An *episode* is a period with one kind of work, such as a burst. Its samples are
 small enough to be stored for weeks. A load has three parts:
 
 - The *rulings* say whether a higher value of each setting is needed, useless or harmful (`rulings.py`).
-- The *queues* and *rates* are the means from which formulas predict other settings (`capacity.py`).
+- The *queues* and *rates* are the means from which formulas predict other settings (`queues.py`).
 - The *reproduction* is a calibrated simulation, if the simulator matched what was measured
   (`simulated_predictions.py`).
 
@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
-from advisor.advice.loads.capacity import Queue, Rates, measure_queues, measure_rates
+from advisor.advice.loads.queues import Queue, Rates, measure_queues, measure_rates
 from advisor.advice.loads.rulings import (
     Effect,
     Rulings,
@@ -284,7 +284,7 @@ def _get_settings(case: Case, queues: Sequence[Queue]) -> Settings:
     """
     measured_workers = None
     for queue in queues:
-        if queue.is_short and causes.flag_reaches(case.signals, queue.controller):
+        if queue.is_short and causes.does_flag_reach(case.signals, queue.controller):
             measured_workers = queue.workers
             break
 

@@ -181,7 +181,7 @@ def is_short_of_any_setting(diagnosis: Diagnosis) -> bool:
         return True
     if _has_no_cause(diagnosis):
         return False
-    return _has_limiter_warning(diagnosis) or bool(causes.cpu_bound(diagnosis.case))
+    return _has_limiter_warning(diagnosis) or bool(causes.is_cpu_bound(diagnosis.case))
 
 
 def has_queued(diagnosis: Diagnosis) -> bool:
@@ -274,7 +274,7 @@ def may_fill_server(diagnosis: Diagnosis, policy: Policy) -> bool:
         return False
     if causes.requests_refused(case, policy.refused_ratio) or causes.calls_never_end(case):
         return False
-    return _writes_enough_to_fill_server(case) and not causes.limiter_bound(case)
+    return _writes_enough_to_fill_server(case) and not causes.is_limiter_bound(case)
 
 
 def _writes_enough_to_fill_server(case: Case) -> bool:
@@ -489,7 +489,7 @@ def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
         # throttled, so an unknown limit that never throttled is taken to be absent.
         has_no_limit = limit_cores is not None or throttled_ratio == 0.0
         return Ruling(Effect.USELESS if has_no_limit else Effect.POSSIBLE, "no CPU limit is known")
-    if not causes.cpu_bound(diagnosis.case):
+    if not causes.is_cpu_bound(diagnosis.case):
         return Ruling(Effect.POSSIBLE, "CPU is not the limit")
     if throttled_ratio is None:
         return Ruling(Effect.NEEDED, f"{used_cores / limit_cores:.0%} of the limit is in use")

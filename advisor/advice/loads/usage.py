@@ -1,7 +1,8 @@
 """Measures how much of each limit the operator used in one period: of its workers, QPS, CPU and the API server.
 
-The formulas in `capacity.py` divide each setting by its use to find how much more work the setting allows. The plain
-means would mislead them. A worker that waits for the client limiter looks busy, for example, although it does nothing.
+The formulas in `calculated_predictions.py` divide each setting by its use to find how much more work the setting
+allows. The plain means would mislead them. A worker that waits for the client limiter looks busy, for example, although
+it does nothing.
 
 Suppose that 8 workers are always busy, but spend half of their time waiting for the client limiter. Every reconcile is
 then *stretched* by a factor of 2, and the work really uses 8 / 2 = 4 workers. The limiter is full, so the work uses all
@@ -42,7 +43,7 @@ def estimate_stretch(case: Case, workers: float) -> float:
 
 def _estimate_stopped_share(case: Case) -> float:
     """Return the share of their time in which the CPU quota stops the workers; 0 unless CPU is a bottleneck."""
-    if not causes.cpu_bound(case):
+    if not causes.is_cpu_bound(case):
         return 0.0
     throttled_ratio = case.signals.process.cpu_throttled_ratio.or_else(_ASSUMED_THROTTLED_RATIO)
     return causes.cpu_share(case) * throttled_ratio
@@ -57,7 +58,7 @@ def _estimate_limiter_share(case: Case, workers: float) -> float:
     measured_share = budget.client_limiter.value if budget.cpu.known else budget.client_limiter.high
     if measured_share is not None:
         return measured_share
-    if not causes.limiter_bound(case):
+    if not causes.is_limiter_bound(case):
         return 0.0
     # Behind a full limiter, each worker sends QPS / workers API requests a second, and waits for the rest of the time.
     # With QPS 100, 8 workers and 25 ms for a write, a worker is served for 12.5 x 25 ms, or 31% of each second.
@@ -76,7 +77,7 @@ def measure_used_qps(case: Case, policy: Policy) -> float | None:
     signals = case.signals
     qps = Sizing.from_settings(signals.settings).qps
     pods_per_second = signals.demand.sustained_pods_per_second.or_else(0.0)
-    is_bucket_full = causes.limiter_bound(case) or pods_per_second >= policy.bucket_full_ratio * qps
+    is_bucket_full = causes.is_limiter_bound(case) or pods_per_second >= policy.bucket_full_ratio * qps
     if is_bucket_full:
         return None if qps == math.inf else qps
 
@@ -117,7 +118,7 @@ def measure_used_cores(case: Case) -> float | None:
     if limit_cores is not None and is_often_throttled:
         return limit_cores
     if process.cpu_cores.value is None:
-        return limit_cores if causes.cpu_bound(case) else 0.0
+        return limit_cores if causes.is_cpu_bound(case) else 0.0
     return min(process.cpu_cores.value, limit_cores or math.inf)
 
 
@@ -131,7 +132,7 @@ def estimate_max_server_speedup(case: Case) -> float | None:
     whether they queued, or if there is only one worker, whose API requests never queue behind each other.
     """
     write_seconds = causes.write_seconds(case)
-    if causes.is_congested(case) is None or causes.one_at_a_time(case) or not write_seconds:
+    if causes.is_congested(case) is None or causes.has_single_worker(case) or not write_seconds:
         return None
     queueing_seconds = case.queueing_seconds.or_else(0.0)
     if queueing_seconds < case.thresholds.usual_write_seconds:

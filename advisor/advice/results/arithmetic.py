@@ -17,8 +17,8 @@ import math
 from typing import Final
 
 from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.naming import name_load
+from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.explanation import format_amount, format_workers
 from advisor.advice.search import Sizing

@@ -24,7 +24,7 @@ from msgspec.structs import replace
 from advisor.advice.changes import Ceiling, find_factors, scale_prediction
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import DELAY, QUEUE_WAIT, Effects, LoadModel
-from advisor.advice.loads.capacity import Queue
+from advisor.advice.loads.queues import Queue
 from advisor.advice.patches import Target, add_patches
 from advisor.advice.results.arithmetic import explain_step_back, explain_value
 from advisor.advice.results.backlog_wording import advise_timing, explain_needed_workers, explain_staying

@@ -15,8 +15,8 @@ import math
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from advisor.advice.loads.capacity import Queue
 from advisor.advice.loads.load import Load
+from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
@@ -141,7 +141,7 @@ def _explain_unchanged_workers(ruling: Ruling, load: Load, target: Target) -> Kn
         reason = "objects wait, but the busy time of the reconcile workers is not known"
         return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=reason)
     queue = load.queues[0]
-    if not causes.flag_reaches(target, queue.controller):
+    if not causes.does_flag_reach(target, queue.controller):
         return keep_setting(current, f"the flag does not reach {queue.controller} in this release")
     if is_behind_unknown_qps:
         return keep_setting(current, "more reconcile workers would wait in the client limiter as well")

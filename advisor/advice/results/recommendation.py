@@ -30,7 +30,7 @@ from advisor.advice.values import (
     leaves_setting_open,
     list_moves,
     lowers_workers,
-    select_open,
+    select_unapplied,
 )
 from advisor.model.advice import (
     KEPT_DAYS,
@@ -54,7 +54,7 @@ def make_recommendation(
     """Return the recommendation of one analysis, with its status, its loads and their forecasts.
 
     `needed` are the values that the loads were found to need, whether or not the operator has them already. The result
-    always has revision 0; `number_recommendation` compares it with the previous recommendation afterwards.
+    always has revision 0; `assign_revision` compares it with the previous recommendation afterwards.
     """
     loads = tuple(_add_forecast(kept, choice, inputs) for kept in inputs.loads)
     meets_objective = _judge_all_loads(loads, state, inputs)
@@ -106,7 +106,7 @@ def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceIn
     )
 
 
-def number_recommendation(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> Recommendation:
+def assign_revision(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> Recommendation:
     """Return the new recommendation with its revision, and with the time and the reason of its last change.
 
     The revision rises by one only if the user has to act differently: other values are needed than before, or values
@@ -121,7 +121,7 @@ def number_recommendation(new: Recommendation, previous: Recommendation | None, 
         return replace(new, revision=1 if asks_for_values else 0)
 
     previous_moves = list_moves(previous.advice)
-    is_withdrawn = not asks_for_values and bool(select_open(previous_moves, inputs.present))
+    is_withdrawn = not asks_for_values and bool(select_unapplied(previous_moves, inputs.present))
     concerns_user = asks_for_values or is_withdrawn
     asks_for_same_values = asks_for_values and bool(previous.needed) and new_moves == previous_moves
     # Suppose that 4 workers are needed, the user has set 32, and these overload the API server. The needed value is

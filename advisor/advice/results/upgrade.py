@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from advisor.advice.loads.load import Load
 from advisor.advice.patches import Target
-from advisor.diagnosis.causes import flag_reaches
+from advisor.diagnosis.causes import does_flag_reach
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, find_controller, find_qps_upgrade
 from advisor.model.advice import Advice, Direction, KnobAdvice, Upgrade
 from advisor.model.inputs.settings import Settings
@@ -63,7 +63,7 @@ def upgrade_for_qps(advice: Advice, target: Target) -> Advice:
     return _add_upgrade(replace(advice, qps=qps, burst=burst), upgrade)
 
 
-def find_workers_release(load: Load, target: Target) -> Target | None:
+def find_upgraded_target(load: Load, target: Target) -> Target | None:
     """Return the operator as it would be after an upgrade that lets the load's waiting controller have more workers.
 
     The result is `target` with the first release in which `--reconcile-concurrency` reaches that controller: 1.2 if
@@ -75,7 +75,7 @@ def find_workers_release(load: Load, target: Target) -> Target | None:
     controller_label = load.queues[0].controller
     controller = find_controller(controller_label)
     release = next((version for version in VERSIONS if controller in version.concurrency_reaches), None)
-    if release is None or flag_reaches(target, controller_label):
+    if release is None or does_flag_reach(target, controller_label):
         return None
     return dataclasses.replace(target, settings=replace(target.settings, version=release.series))
 

@@ -22,8 +22,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.loads.capacity import refine_writes
 from advisor.advice.loads.load import Load, make_load
+from advisor.advice.loads.queues import refine_writes
 from advisor.analysis.diagnosing import Diagnosed, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
@@ -214,7 +214,7 @@ class LoadReader:
             return None
         writes = refine_writes(writes, self.diagnose(window).case, is_burst=self.has_new_objects(window))
         # A short burst can reach the CPU limit although the mean use of the whole window stays far below it.
-        is_distorted = writes.is_distorted or bool(causes.cpu_bound(self.diagnose(self._find_core(window)).case))
+        is_distorted = writes.is_distorted or bool(causes.is_cpu_bound(self.diagnose(self._find_core(window)).case))
         pod_count = sum(request.pod_count for request in requests if request.category is not Category.CLEANUP)
         pod_share = round(min(1.0, pod_count / writes.count), 2)
         return replace(writes, is_distorted=is_distorted, pod_share=pod_share)
@@ -232,7 +232,7 @@ class LoadReader:
             episode_window = case.episode.window
             if episode_window.start not in window or episode_window.end not in window:
                 continue
-            min_share = _MIN_CPU_BOUND_CORE_SHARE if causes.cpu_bound(case) else _MIN_CORE_SHARE
+            min_share = _MIN_CPU_BOUND_CORE_SHARE if causes.is_cpu_bound(case) else _MIN_CORE_SHARE
             if case.backlog_key_seconds > min_share * queued_seconds:
                 return episode_window
         return window

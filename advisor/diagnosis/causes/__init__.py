@@ -1,8 +1,8 @@
 """Tests the figures of an episode for one cause at a time. Both the findings and the advice use these conditions.
 
 A condition that returns ``bool | None`` is True if the figures prove the cause, False if they exclude it, and None if
-they leave it open. For example, `cpu_bound` is True for an operator that uses 0.48 cores of a limit of 0.5, False for
-an operator without a limit, and None for an operator that uses 0.48 cores of an unknown limit.
+they leave it open. For example, `is_cpu_bound` is True for an operator that uses 0.48 cores of a limit of 0.5, False
+for an operator without a limit, and None for an operator that uses 0.48 cores of an unknown limit.
 
 Each condition looks at the most direct evidence first, which is a measured share of the workers' time. Only if that is
 missing does it draw conclusions from other figures.
@@ -13,29 +13,29 @@ cause that more workers would not fix (docs/report.md).
 
 from advisor.diagnosis.causes.api_server import (
     SlowPart,
-    api_slow,
     can_workers_overlap,
     cause_hidden,
     excess_share,
     find_slow_part,
+    has_single_worker,
+    is_api_slow,
     is_congested,
     is_latency,
-    one_at_a_time,
     requests_refused,
     server_sheds_load,
     write_seconds,
 )
-from advisor.diagnosis.causes.cpu import cpu_bound, cpu_share
-from advisor.diagnosis.causes.external_calls import calls_never_end, external_bound, external_controllers_busy_share
+from advisor.diagnosis.causes.cpu import cpu_share, is_cpu_bound
+from advisor.diagnosis.causes.external_calls import calls_never_end, external_controllers_busy_share, is_external_bound
 from advisor.diagnosis.causes.failures import (
     MAX_CONFLICT_RATIO,
     errors_dominate,
-    foreign_writer,
+    has_foreign_writer,
     retries_dominate,
     writes_mostly_fail,
 )
 from advisor.diagnosis.causes.hot_keys import MIN_LOOP_SECONDS, find_hot_key, get_key_rate, one_key_decides, others_wait
-from advisor.diagnosis.causes.limiter import batch_seconds_at_qps, limiter_bound, throttled_in_log
+from advisor.diagnosis.causes.limiter import batch_seconds_at_qps, is_limiter_bound, throttled_in_log
 from advisor.diagnosis.causes.long_reconciles import (
     MANY_WRITES,
     are_workers_held,
@@ -50,11 +50,11 @@ from advisor.diagnosis.causes.resyncs import (
     is_periodic_backlog,
     is_wave_without_writes,
 )
-from advisor.diagnosis.causes.retry_bucket import retry_bucket_bound
+from advisor.diagnosis.causes.retry_bucket import is_retry_bucket_bound
 from advisor.diagnosis.causes.workers import (
     best_workers,
     count_unfinished_workers,
-    flag_reaches,
+    does_flag_reach,
     levelled_off,
     more_workers_are_slower,
     peak_workers,
@@ -65,7 +65,6 @@ __all__ = [
     "MAX_CONFLICT_RATIO",
     "MIN_LOOP_SECONDS",
     "SlowPart",
-    "api_slow",
     "are_workers_held",
     "batch_seconds_at_qps",
     "best_workers",
@@ -74,36 +73,37 @@ __all__ = [
     "cause_hidden",
     "count_stuck_workers",
     "count_unfinished_workers",
-    "cpu_bound",
     "cpu_share",
     "describe_timer_demand",
     "do_others_queue",
+    "does_flag_reach",
     "errors_dominate",
     "excess_share",
-    "external_bound",
     "external_controllers_busy_share",
     "find_hot_key",
     "find_slow_part",
-    "flag_reaches",
-    "foreign_writer",
     "get_key_rate",
     "get_period_seconds",
+    "has_foreign_writer",
     "has_just_started",
+    "has_single_worker",
+    "is_api_slow",
     "is_congested",
+    "is_cpu_bound",
+    "is_external_bound",
     "is_latency",
+    "is_limiter_bound",
     "is_periodic_backlog",
+    "is_retry_bucket_bound",
     "is_scaling_up",
     "is_wave_without_writes",
     "levelled_off",
-    "limiter_bound",
     "more_workers_are_slower",
-    "one_at_a_time",
     "one_key_decides",
     "others_wait",
     "peak_workers",
     "requests_refused",
     "retries_dominate",
-    "retry_bucket_bound",
     "server_sheds_load",
     "throttled_in_log",
     "write_seconds",

@@ -4,7 +4,7 @@ Slow answers have one of two causes. Latency stays the same under any load, as w
 More workers help against latency, because they wait at the same time. Congestion grows with the number of API requests
 in flight, because they queue at the server. More workers only make that queue longer.
 
-Suppose that a write takes 0.4 s on average, and API requests take 90% of the workers' busy time. Then `api_slow` is
+Suppose that a write takes 0.4 s on average, and API requests take 90% of the workers' busy time. Then `is_api_slow` is
 True, since the limits are 0.1 s and 50%. If a request takes 0.3 s longer while many are in flight than while few are,
 more than half of its time is queueing, and `is_congested` is True. If the difference is only 0.05 s, `is_latency` is
 True instead.
@@ -14,9 +14,9 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.causes.cpu import cpu_bound
-from advisor.diagnosis.causes.external_calls import external_bound
-from advisor.diagnosis.causes.limiter import limiter_bound
+from advisor.diagnosis.causes.cpu import is_cpu_bound
+from advisor.diagnosis.causes.external_calls import is_external_bound
+from advisor.diagnosis.causes.limiter import is_limiter_bound
 from advisor.diagnosis.causes.long_reconciles import are_workers_held
 from advisor.model.formatting import capitalise, format_names, format_signal, format_value
 from advisor.model.signal import Unit
@@ -157,7 +157,7 @@ def _describe_priority_level(server: ApiServerSignals) -> SlowPart:
     return SlowPart(share, f"the priority level {name}", sentence, (instruction,), is_webhook=False, seconds=seconds)
 
 
-def api_slow(case: Case) -> bool | None:
+def is_api_slow(case: Case) -> bool | None:
     """Whether the API server holds the operator back; None if the figures leave that open.
 
     True if the server answers 5% or more of the API requests with 429. Also True if a write takes 0.1 s or more, and
@@ -167,8 +167,8 @@ def api_slow(case: Case) -> bool | None:
     if server_sheds_load(case):
         return True
 
-    has_unmeasured_limiter_wait = limiter_bound(case) and not case.signals.budget.client_limiter.known
-    if cpu_bound(case) or has_unmeasured_limiter_wait:
+    has_unmeasured_limiter_wait = is_limiter_bound(case) and not case.signals.budget.client_limiter.known
+    if is_cpu_bound(case) or has_unmeasured_limiter_wait:
         return False
     if cause_hidden(case):
         return None
@@ -189,7 +189,7 @@ def _is_mostly_in_api_requests(case: Case) -> bool:
     share = case.signals.budget.api_server
     if share.known:
         return share.at_least(case.thresholds.api_share)
-    return not external_bound(case)
+    return not is_external_bound(case)
 
 
 def cause_hidden(case: Case) -> bool:
@@ -203,8 +203,8 @@ def cause_hidden(case: Case) -> bool:
         return False
     server = case.holding_server
     is_slow_at_server = server is not None and server.write_seconds_mean.at_least(case.thresholds.slow_write_seconds)
-    is_explained = is_slow_at_server or cpu_bound(case)
-    return not is_explained and limiter_bound(case) is None
+    is_explained = is_slow_at_server or is_cpu_bound(case)
+    return not is_explained and is_limiter_bound(case) is None
 
 
 def write_seconds(case: Case) -> float | None:
@@ -255,7 +255,7 @@ def requests_refused(case: Case, ratio: float) -> bool:
     return round(refused_count) >= case.thresholds.fewest_errors
 
 
-def one_at_a_time(case: Case) -> bool:
+def has_single_worker(case: Case) -> bool:
     """Whether no controller whose keys wait for a worker is known to have more than one worker.
 
     A single worker sends one API request after the other. So if its answers are slow, the operator's own load is not
@@ -281,10 +281,10 @@ def is_congested(case: Case) -> bool | None:
         return True
     # A process that its CPU limit stops reads its answers late, so they look slow. A client that its rate limiter holds
     # back has many requests in flight only while its Burst lasts. Neither allows a comparison of busy and calm times.
-    if cpu_bound(case) or limiter_bound(case):
+    if is_cpu_bound(case) or is_limiter_bound(case):
         return None
     # A worker sends one request after the other, so a single worker cannot make its own requests queue.
-    if case.scrapes is not None and one_at_a_time(case):
+    if case.scrapes is not None and has_single_worker(case):
         return False
 
     thresholds = case.thresholds
@@ -312,7 +312,7 @@ def is_latency(case: Case) -> bool:
         return not has_queue_at_server
     has_sampled_write_times = case.scrapes is not None and case.signals.client.write_api_seconds_mean.known
     has_few_workers = case.signals.settings.concurrency.value == _FEW_WORKERS
-    return one_at_a_time(case) or (has_sampled_write_times and has_few_workers)
+    return has_single_worker(case) or (has_sampled_write_times and has_few_workers)
 
 
 def can_workers_overlap(case: Case) -> bool:

@@ -23,7 +23,7 @@ _STARVED_LIMIT_SHARE = 0.5
 """An operator counts as starved of CPU if its limit was just cut to less than this share of what it used before."""
 
 
-def cpu_bound(case: Case) -> bool | None:
+def is_cpu_bound(case: Case) -> bool | None:
     """Whether the operator's CPU limit holds it back; None if the figures leave that open.
 
     False if there is no limit, or if fewer than 25% of the CPU periods are throttled. Otherwise, if both the use and
@@ -68,7 +68,7 @@ def is_starved_of_cpu(case: Case) -> bool:
         return throttled_time_share > _STARVED_TIME_SHARE
     resize = case.signals.cpu_resize
     was_cut_below_use = resize is not None and 0.0 < resize.limit_cores < _STARVED_LIMIT_SHARE * resize.used_cores
-    return was_cut_below_use or cpu_bound(case) is True
+    return was_cut_below_use or is_cpu_bound(case) is True
 
 
 def cpu_share(case: Case) -> float:

@@ -10,12 +10,12 @@ uses 20 s of CPU. Even at a slow 0.1 s for each write, writes and CPU explain on
 """
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.causes.cpu import cpu_bound
-from advisor.diagnosis.causes.limiter import limiter_bound
+from advisor.diagnosis.causes.cpu import is_cpu_bound
+from advisor.diagnosis.causes.limiter import is_limiter_bound
 from advisor.diagnosis.causes.long_reconciles import count_stuck_workers
 
 
-def external_bound(case: Case) -> bool:
+def is_external_bound(case: Case) -> bool:
     """Whether the controllers that call other services, such as Ray's dashboard, spend most of their time on that.
 
     True if their calls hang or mostly time out. Otherwise these controllers must keep at least half a worker busy, and
@@ -32,14 +32,14 @@ def external_bound(case: Case) -> bool:
 
     # The time of external calls is what remains of the busy time, so it includes everything that is not measured. If
     # the CPU limit stops the process for an unknown time, that time would be mistaken for external calls.
-    is_throttled_for_unknown_time = cpu_bound(case) and not case.signals.process.cpu_throttled_seconds.known
+    is_throttled_for_unknown_time = is_cpu_bound(case) and not case.signals.process.cpu_throttled_seconds.known
     if is_throttled_for_unknown_time:
         return False
     external_share = case.signals.budget.external
     if external_share.known:
         certain_share = external_share.low or 0.0
         return certain_share >= case.thresholds.external_share * callers_share
-    if cpu_bound(case) or limiter_bound(case) or _may_wait_unseen_in_limiter(case):
+    if is_cpu_bound(case) or is_limiter_bound(case) or _may_wait_unseen_in_limiter(case):
         return False
     return _is_callers_time_unexplained(case)
 

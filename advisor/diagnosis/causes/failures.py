@@ -68,7 +68,7 @@ def retries_dominate(case: Case) -> bool | None:
     """
     thresholds = case.thresholds
     min_conflicts = max(thresholds.fewest_errors, thresholds.error_ratio * case.reconciles)
-    if case.conflicts >= min_conflicts and foreign_writer(case):
+    if case.conflicts >= min_conflicts and has_foreign_writer(case):
         return True
     return errors_dominate(case)
 
@@ -86,7 +86,7 @@ def writes_mostly_fail(case: Case) -> bool:
     return bool(errors_dominate(case)) and (case.failed_ratio or 0.0) > MAX_CONFLICT_RATIO
 
 
-def foreign_writer(case: Case) -> bool:
+def has_foreign_writer(case: Case) -> bool:
     """Whether another client seems to change the operator's objects: there are at least 2 reconciles for each write.
 
     An operator that only conflicts with its own stale cache writes several times in each reconcile. If it reconciles

@@ -30,7 +30,7 @@ _RARELY_EMPTY_FACTOR = 0.2
 counts as rarely empty below this factor times that share, which is 5%. The value is assumed."""
 
 
-def limiter_bound(case: Case) -> bool | None:
+def is_limiter_bound(case: Case) -> bool | None:
     """Whether the operator's own rate limiter (QPS and Burst) holds it back; None if the figures leave that open.
 
     False if the limiter is switched off. If the share of the workers' time in the limiter is measured, that share

@@ -20,7 +20,7 @@ _CLOSE_RATE_TOLERANCE = 0.05
 to be that close by chance. The value is assumed."""
 
 
-def retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | None:
+def is_retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | None:
     """Whether the work queue's limit on retries, by default 10 a second, holds a controller back.
 
     True if keys are added to the queue at that rate, give or take 15%, these adds are shown to be retries, and the

@@ -92,7 +92,7 @@ class Release(Protocol):
         """The operator's settings, which include its version."""
 
 
-def flag_reaches(signals: Release, controller: str) -> bool:
+def does_flag_reach(signals: Release, controller: str) -> bool:
     """Whether the operator's concurrency setting, such as ``--reconcile-concurrency``, sets this controller's workers.
 
     False if the controller has a fixed number of workers, or if the running KubeRay release is known not to pass the

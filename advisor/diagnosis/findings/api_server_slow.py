@@ -2,7 +2,7 @@
 
 A reconcile worker waits for the answer to each write, so slow writes keep the workers busy. The finding is made if a
 write takes at least 0.1 s on average and API requests take at least half of the workers' busy time. It is also made if
-at least 5% of the API requests are refused with 429. `causes.api_slow` has the whole condition.
+at least 5% of the API requests are refused with 429. `causes.is_api_slow` has the whole condition.
 
 Suppose that two workers spend 90% of their time in API requests, and that a write takes 0.2 s. A usual write takes
 0.03 s, so 85% of each write is lost. The finding then explains 90% x 85% = 76.5% of the time in which workers were busy
@@ -82,7 +82,9 @@ Assumed: one common cause is then likelier than a separate cause for each contro
 WEBHOOK_LABEL = "time of the admission webhook "
 """The start of a line of evidence, which the name of a webhook follows. That name is untrusted text from the cluster,
 and the MCP server finds it by this label in order to quote it."""
-SHOW_PARTS = "kubectl get --raw /metrics | grep -E '(webhook_admission|flowcontrol_request_wait)_duration_seconds_sum'"
+SHOW_SLOW_PARTS_COMMAND = (
+    "kubectl get --raw /metrics | grep -E '(webhook_admission|flowcontrol_request_wait)_duration_seconds_sum'"
+)
 """A command for the user. It prints the total time that the API server has spent in each admission webhook, and in the
 queue of each priority level."""
 _CHECK_CONTROL_PLANE = "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds"
@@ -95,7 +97,7 @@ def _examine(case: Case) -> Finding | None:
     Some operators do not expose the time of a write, which is then inferred from the time of the reconciles. Such a
     guess is not reported if the workers are idle and the finding would only be information.
     """
-    if not causes.api_slow(case):
+    if not causes.is_api_slow(case):
         return None
     severity = _rate_severity(case)
     is_harmless = case.idle and severity is Severity.INFO
@@ -103,7 +105,7 @@ def _examine(case: Case) -> Finding | None:
     if is_harmless and not is_write_time_measured:
         return None
 
-    is_cpu_limit_excluded = causes.cpu_bound(case) is False
+    is_cpu_limit_excluded = causes.is_cpu_bound(case) is False
     return finding(
         case,
         _PAGE,
@@ -140,7 +142,7 @@ def _rate_severity(case: Case) -> Severity:
        queue at the server: a warning, because the server may be full.
     5. Otherwise: information.
     """
-    if causes.one_at_a_time(case) and causes.is_latency(case):
+    if causes.has_single_worker(case) and causes.is_latency(case):
         return Severity.INFO
     if case.harm is not Severity.INFO:
         return case.harm
@@ -218,7 +220,7 @@ def _list_instructions(case: Case) -> tuple[str, ...]:
         return (f"{_CHECK_CONTROL_PLANE}; neither admission webhooks nor a priority level account for the time",)
     return (
         "look for an admission webhook or a priority level (flow control) whose total time rises quickly",
-        SHOW_PARTS,
+        SHOW_SLOW_PARTS_COMMAND,
         "set the chart's watcher.apiServerMetrics.enabled=true, so that reports name it",
         f"if there is none, {_CHECK_CONTROL_PLANE}",
     )
@@ -310,7 +312,7 @@ def _list_known_figures(*figures: tuple[str, Signal]) -> list[Evidence]:
 
 def _suspect(case: Case) -> Candidate | None:
     """Return a slow API server as a possible cause; None if the figures already prove it or rule it out."""
-    if causes.api_slow(case) is not None:
+    if causes.is_api_slow(case) is not None:
         return None
     weight, reason = _weigh_suspicion(case)
     deciding_figures = ("client.request_seconds_mean", "client.limiter_wait_seconds_mean")
@@ -328,7 +330,7 @@ def _weigh_suspicion(case: Case) -> tuple[float, str]:
     client = case.signals.client
     thresholds = case.thresholds
     no_sign = "the API server's latency is not known"
-    if causes.one_at_a_time(case):
+    if causes.has_single_worker(case):
         return REMOTE, no_sign
     if client.request_seconds_mean.at_least(thresholds.slow_write_seconds):
         return LIKELY, "API requests take long, at the API server or in the client's limiter"

@@ -8,8 +8,8 @@ Suppose that 100 new RayClusters need 500 Pods, and that QPS and Burst are both 
 (500 - 20) / 20 = 24 s, with any number of workers. If the workers spend 96% of their busy time in the limiter, the
 finding explains 96% of the time in which workers were busy or objects waited for a worker. A share of 30% is enough.
 
-KubeRay exposes the wait in the limiter only from 1.7 on. For earlier releases, `causes.limiter_bound` uses the log, or
-a rate of Pods that equals QPS. The summary, the evidence and the confidence follow whichever sign was available.
+KubeRay exposes the wait in the limiter only from 1.7 on. For earlier releases, `causes.is_limiter_bound` uses the log,
+or a rate of Pods that equals QPS. The summary, the evidence and the confidence follow whichever sign was available.
 """
 
 from msgspec.structs import replace
@@ -21,8 +21,8 @@ from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, findin
 from advisor.knowledge.versions import find_qps_upgrade
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import UNKNOWN_SIGNAL, format_setting, format_value
+from advisor.model.instructions import AdvisedInstruction
 from advisor.model.signal import Unit
-from advisor.model.steps import AdvisedStep
 
 _PAGE = Page(
     code=FindingCode.CLIENT_THROTTLED,
@@ -89,7 +89,7 @@ def _examine(case: Case) -> Finding | None:
     protects the API server, and must not be raised. And if nothing is delayed, the waits in the limiter are reported
     only if they cannot all belong to other callers than the workers, such as the recorder of Events.
     """
-    if not causes.limiter_bound(case) or causes.writes_mostly_fail(case):
+    if not causes.is_limiter_bound(case) or causes.writes_mostly_fail(case):
         return None
     signals = case.signals
     limiter_share = signals.budget.client_limiter.or_else(1.0)
@@ -265,11 +265,11 @@ def _describe_strongest_sign(case: Case) -> str:
     return f"Writes take long while objects wait, and there are enough of them to exhaust QPS. {_WAIT_IS_INFERRED}"
 
 
-def _choose_instruction(case: Case) -> AdvisedStep:
+def _choose_instruction(case: Case) -> AdvisedInstruction:
     """Return the instruction to raise QPS, or to upgrade if this release of KubeRay has no flag for QPS."""
     settings = case.signals.settings
     needs_upgrade = settings.is_kuberay and find_qps_upgrade(settings.version) is not None
-    return AdvisedStep.UPGRADE_FOR_QPS if needs_upgrade else AdvisedStep.RAISE_QPS
+    return AdvisedInstruction.UPGRADE_FOR_QPS if needs_upgrade else AdvisedInstruction.RAISE_QPS
 
 
 def _suspect(case: Case) -> Candidate | None:
@@ -279,7 +279,7 @@ def _suspect(case: Case) -> Candidate | None:
     weight is SLIGHT where reconciles take less than 0.1 s for each API request, and EVEN where they take longer or
     their time is unknown.
     """
-    if causes.limiter_bound(case) is not None:
+    if causes.is_limiter_bound(case) is not None:
         return None
     qps = case.signals.settings.qps.value
     request_seconds = estimate_request_seconds(case)

@@ -7,7 +7,7 @@ reconcile workers would only share the same CPU time.
 Suppose that the limit is 0.1 cores, as in KubeRay's chart. The operator uses 0.095 cores, and is throttled in 60% of
 the periods. The finding needs a use of 80% of the limit and, if throttling is measured, 25% of throttled periods. Both
 are reached, so the finding is made. With a use of 0.05 cores it would not be made, because short peaks can throttle a
-process that has enough CPU. `causes.cpu_bound` has the whole condition.
+process that has enough CPU. `causes.is_cpu_bound` has the whole condition.
 """
 
 from advisor.diagnosis import causes
@@ -24,8 +24,8 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
+from advisor.model.instructions import AdvisedInstruction
 from advisor.model.signal import Unit
-from advisor.model.steps import AdvisedStep
 
 _PAGE = Page(
     code=FindingCode.CPU_LIMITED,
@@ -72,7 +72,7 @@ def _examine(case: Case) -> Finding | None:
     The finding is only information if the reconcile workers are idle. Otherwise it is at least a warning, even if no
     object waits.
     """
-    if not causes.cpu_bound(case):
+    if not causes.is_cpu_bound(case):
         return None
     process = case.signals.process
     throttled_periods = evidence("CFS periods throttled", process.cpu_throttled_ratio)
@@ -92,7 +92,7 @@ def _examine(case: Case) -> Finding | None:
         summary="The operator reaches its CPU limit and is stopped by the kernel, which stretches everything it does.",
         shown=tuple(figures),
         checks=(check("Is the process only seldom stopped?", throttled_periods),),
-        next_steps=(AdvisedStep.RAISE_CPU.value,),
+        next_steps=(AdvisedInstruction.RAISE_CPU.value,),
         lost_seconds=causes.cpu_share(case) * case.worker_bound_seconds,
     )
 
@@ -124,7 +124,7 @@ def describe_starvation(case: Case) -> Finding:
 
 def _suspect(case: Case) -> Candidate | None:
     """Return CPU throttling as a possible cause; None if the figures already prove it or rule it out."""
-    if causes.cpu_bound(case) is not None:
+    if causes.is_cpu_bound(case) is not None:
         return None
     limit_cores = case.signals.process.cpu_limit_cores.value
     limit_text = f"the CPU limit is {limit_cores:g} cores" if limit_cores else "CPU limit and use are not known"
@@ -148,7 +148,7 @@ def _weigh_suspicion(case: Case, limit_cores: float | None) -> float:
        limit at all. Slow reconciles with a backlog do not count here, because too few workers are the commoner cause.
     4. Otherwise: SLIGHT (0.2) for a limit of at most 0.2 cores, and REMOTE (0.1) for a larger or unknown limit.
     """
-    if causes.api_slow(case) and not causes.server_sheds_load(case):
+    if causes.is_api_slow(case) and not causes.server_sheds_load(case):
         return EVEN
 
     may_time_go_to_cpu = not case.seems_idle and not case.signals.external.call_seconds_mean.known

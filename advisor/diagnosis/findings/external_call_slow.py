@@ -6,7 +6,7 @@ the client's rate limiter and the CPU cannot explain.
 
 Suppose that the RayJob controller's workers are busy for 400 s, and no other controller has work. API requests, the
 limiter and the CPU explain at most 40 s. The other 360 s are 90% of the busy time, and half is enough for the finding.
-The finding is also made if such reconciles never end, or if most calls time out (`causes.external_bound`).
+The finding is also made if such reconciles never end, or if most calls time out (`causes.is_external_bound`).
 
 More workers do help here, because a worker that waits for a dashboard puts no load on the API server.
 """
@@ -71,7 +71,7 @@ def _examine(case: Case) -> Finding | None:
 
     Of the controllers that make such calls, the finding names the controller whose workers were busy for longest.
     """
-    if not causes.external_bound(case):
+    if not causes.is_external_bound(case):
         return None
     signals = case.signals
     busiest = max(case.external_controllers, key=lambda controller: controller.busy_worker_seconds.or_else(0.0))
@@ -141,7 +141,7 @@ def _suspect(case: Case) -> Candidate | None:
     possible_callers = [
         controller for controller in signals.controllers if not signals.profile.stays_inside(controller.controller)
     ]
-    is_decided = causes.external_bound(case) or signals.budget.external.known
+    is_decided = causes.is_external_bound(case) or signals.budget.external.known
     if is_decided or not possible_callers:
         return None
 

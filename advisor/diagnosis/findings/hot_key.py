@@ -365,7 +365,7 @@ def _suspect(case: Case) -> Candidate | None:
 
     has_sign_of_load = case.shows_delay or case.all_objects > 0.0
     is_computing_much = case.signals.process.cpu_cores.at_least(_MIN_SUSPICIOUS_CORES)
-    if _has_many_events(case) and causes.foreign_writer(case):
+    if _has_many_events(case) and causes.has_foreign_writer(case):
         weight = LIKELY
         reason = "reconciles come far more often than the operator writes"
     elif is_computing_much and not has_sign_of_load:

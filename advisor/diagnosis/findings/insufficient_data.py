@@ -139,7 +139,7 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
     )
 
 
-def leave_open(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
+def describe_unexplained_delay(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
     """Return the finding for a time in which jobs or clusters were late, but the figures prove no cause.
 
     The arguments are those of `undecided`. The delay is a fact here, so the title is "The cause is not proven" even if

@@ -17,7 +17,7 @@ from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.inputs.policy import Policy
-from advisor.model.steps import AdvisedStep
+from advisor.model.instructions import AdvisedInstruction
 
 _PAGE = Page(
     code=FindingCode.MEMORY_LIMITED,
@@ -85,7 +85,7 @@ def _examine(case: Case) -> Finding | None:
                 cause=FindingCode.NOT_LEADER,
             ),
         ),
-        next_steps=(AdvisedStep.RAISE_MEMORY.value,),
+        next_steps=(AdvisedInstruction.RAISE_MEMORY.value,),
         lost_seconds=case.lost_seconds if was_killed else 0.0,
     )
 

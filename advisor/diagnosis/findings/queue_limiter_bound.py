@@ -6,7 +6,7 @@ for a token is in no metric, and the reconcile workers are idle.
 
 Suppose that 1,000 objects fail together. The first 100 are retried immediately, and the last after 900 / 10 = 90 s. In
 that time, ten objects a second are added to the queue. So the finding is made if the rate of adds is between 8.5 and
-11.5 a second, the adds are retries, and the workers are less than half busy (`causes.retry_bucket_bound`).
+11.5 a second, the adds are retries, and the workers are less than half busy (`causes.is_retry_bucket_bound`).
 """
 
 from advisor.diagnosis import causes
@@ -49,7 +49,7 @@ def _examine(case: Case) -> Finding | None:
     Only the classic work queue has this limit. So the confidence is medium if the kind of queue is unknown.
     """
     limited_controllers = (
-        controller for controller in case.signals.controllers if causes.retry_bucket_bound(case, controller)
+        controller for controller in case.signals.controllers if causes.is_retry_bucket_bound(case, controller)
     )
     controller = next(limited_controllers, None)
     if controller is None:
@@ -92,7 +92,7 @@ def _suspect(case: Case) -> Candidate | None:
     its reconciles. The result is None if the limit is proven or ruled out for every controller.
     """
     for controller in case.signals.controllers:
-        is_left_open = causes.retry_bucket_bound(case, controller) is None
+        is_left_open = causes.is_retry_bucket_bound(case, controller) is None
         if is_left_open:
             name = controller.controller
             reason = f"{name} reconciles at the rate of the queue's retry bucket while reconcile workers are idle"

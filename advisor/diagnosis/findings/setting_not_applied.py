@@ -49,7 +49,7 @@ def _examine(case: Case) -> Finding | None:
     worst = max(differing, key=lambda controller: controller.waiting_key_seconds.or_else(0.0))
 
     difference = f"{worst.controller} has another number of reconcile workers than the flag sets"
-    if causes.flag_reaches(case.signals, worst.controller):
+    if causes.does_flag_reach(case.signals, worst.controller):
         summary = f"{difference}."
         instruction = "look at the Deployment's arguments, --config and the time of the last rollout"
     else:

@@ -16,8 +16,8 @@ from advisor.diagnosis.candidates import LIKELY, SLIGHT, Candidate, Support, get
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding
 from advisor.model.finding import Check, Evidence, Finding, FindingCode, Severity
+from advisor.model.instructions import AdvisedInstruction
 from advisor.model.signals import ClientSignals, ControllerSignals
-from advisor.model.steps import AdvisedStep
 
 _PAGE = Page(
     code=FindingCode.WORKERS_SATURATED,
@@ -84,7 +84,7 @@ def describe_shortage(case: Case, controller: ControllerSignals) -> Finding:
     if name in case.signals.profile.fixed_workers:
         instruction = "this controller's reconcile workers are fixed; find out why its reconciles take so long"
     else:
-        instruction = AdvisedStep.RAISE_CONCURRENCY.value
+        instruction = AdvisedInstruction.RAISE_CONCURRENCY.value
     return finding(
         case,
         _PAGE,
@@ -142,8 +142,8 @@ def _estimate_lost_seconds(case: Case) -> float:
     all, and calls to other services took 30% of the workers' time, the result is 700 s. With a single worker, slow
     writes are not subtracted, because a second worker could work while the first waits for its answer.
     """
-    server_share = 0.0 if causes.one_at_a_time(case) else causes.excess_share(case)
-    cpu_share = causes.cpu_share(case) if causes.cpu_bound(case) else 0.0
+    server_share = 0.0 if causes.has_single_worker(case) else causes.excess_share(case)
+    cpu_share = causes.cpu_share(case) if causes.is_cpu_bound(case) else 0.0
     explained_share = server_share + cpu_share + case.signals.budget.external.or_else(0.0)
     return case.backlog_key_seconds * max(0.0, 1.0 - explained_share)
 
@@ -158,7 +158,7 @@ def _check_other_causes(case: Case) -> tuple[Check, ...]:
         check(
             "Does the client limiter take the reconciles' time?",
             _describe_limiter_wait(case),
-            refuted=causes.limiter_bound(case),
+            refuted=causes.is_limiter_bound(case),
             cause=FindingCode.CLIENT_THROTTLED,
         ),
         check(
@@ -193,7 +193,7 @@ def _does_cpu_limit_explain_backlog(case: Case) -> bool | None:
 
     The answer is None if it is unknown whether the limit is reached.
     """
-    is_limit_reached = causes.cpu_bound(case)
+    is_limit_reached = causes.is_cpu_bound(case)
     if is_limit_reached is None:
         return None
     return is_limit_reached and causes.cpu_share(case) >= _MIN_REFUTING_CPU_SHARE
@@ -206,7 +206,7 @@ def _does_api_server_explain_backlog(case: Case) -> bool | None:
     wait for their answers side by side. If the server is not proven slow and the time of a write is unknown, the answer
     is None: a short mean over all kinds of API requests does not show that the writes are quick.
     """
-    is_slow = causes.api_slow(case)
+    is_slow = causes.is_api_slow(case)
     if is_slow:
         return not causes.can_workers_overlap(case)
     if causes.write_seconds(case) is None:
@@ -234,7 +234,7 @@ def _describe_limiter_wait(case: Case) -> str | Evidence:
     limiter_share = case.signals.budget.client_limiter
     if limiter_share.is_rough:
         return evidence("limiter wait of an API request, mean", case.signals.client.limiter_wait_seconds_mean)
-    is_excluded_without_share = not limiter_share.known and causes.limiter_bound(case) is False
+    is_excluded_without_share = not limiter_share.known and causes.is_limiter_bound(case) is False
     if not is_excluded_without_share:
         return evidence("limiter share of busy time", limiter_share)
     if case.signals.settings.limiter_off:

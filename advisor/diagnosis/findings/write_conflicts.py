@@ -123,7 +123,7 @@ def _has_other_writer(case: Case, write_count: float) -> bool:
     for its state. A poll writes nothing, so any platform with many running jobs would otherwise seem to have another
     writer. If the number of the operator's writes is unknown, the answer is False.
     """
-    if not causes.foreign_writer(case):
+    if not causes.has_foreign_writer(case):
         return False
     polling_controllers = [
         controller

@@ -5,13 +5,13 @@ from collections.abc import Iterator, Sequence
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.manifests.settings.checkout import SettingEdit
 from advisor.model.formatting import format_setting, get_setting_name
+from advisor.model.instructions import list_instructions
 from advisor.model.report import Report
-from advisor.model.steps import list_steps
 from advisor.report import report_wording as wording
 from advisor.report.rendering.markdown_text import code, escape_markdown, fence_code, markdown_table
 from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.entries import describe_risk
-from advisor.report.summary.load_wording import describe_assumed, describe_status
+from advisor.report.summary.recommendation_wording import describe_assumed, describe_status
 
 
 def render_patch_summary(
@@ -34,7 +34,7 @@ def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]
     yield from (f"Note: {escape_markdown(note)}" for note in notes)
     if warning:
         yield f"Warning: {warning}"
-    if actions := list_steps(report.advice.actions):
+    if actions := list_instructions(report.advice.actions):
         yield f"The report advises: {escape_markdown('; '.join(actions))}."
     if not made:
         return

@@ -13,7 +13,7 @@ from advisor.model.incident import Objective
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Chart, Code, Heading, Line, Paragraph, Row, Section, Span, Table, View
-from advisor.report.summary import load_wording
+from advisor.report.summary import recommendation_wording
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.entries import choose_patches, make_patch_code
 from advisor.report.summary.incident_wording import describe_objective, format_share, name_counted
@@ -39,10 +39,10 @@ def make_recommendation_section(recommendation: Recommendation | None) -> Sectio
 
 def make_recommendation_blocks(recommendation: Recommendation, *, has_patch: bool = True) -> Iterator[Block]:
     """Yield all that a review needs to decide on the settings."""
-    yield Paragraph(Span(load_wording.describe_status(recommendation), "strong"))
+    yield Paragraph(Span(recommendation_wording.describe_status(recommendation), "strong"))
     yield Paragraph(recommendation.advice.arithmetic if has_patch else "")
-    yield Paragraph(load_wording.describe_headroom(recommendation))
-    yield Paragraph(load_wording.describe_standing(recommendation))
+    yield Paragraph(recommendation_wording.describe_headroom(recommendation))
+    yield Paragraph(recommendation_wording.describe_last_change(recommendation))
     if has_patch or recommendation.status is not Status.CHANGE:  # a report shows its patch elsewhere
         yield from _make_settings(recommendation)
     yield from list_curve_blocks(recommendation)

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 
 from advisor.model.formatting import format_names, format_value
+from advisor.model.instructions import is_command, list_instructions
 from advisor.model.report import Report
-from advisor.model.steps import is_command, list_steps
 from advisor.report import document_model as model
 from advisor.report import report_wording as wording
 from advisor.report.charts import draw_range, draw_shares
@@ -15,7 +15,7 @@ from advisor.report.documents.recommendation import make_recommendation_section
 from advisor.report.reason_wording import describe_time, list_other_actions, name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_action
-from advisor.report.summary.entries import make_entries, make_patch_code, make_step_blocks
+from advisor.report.summary.entries import make_action_blocks, make_entries, make_patch_code
 from advisor.report.summary.finding_charts import make_chart_blocks
 
 MAX_BRIEF_LINES = 25
@@ -55,7 +55,7 @@ def make_report_document(report: Report) -> model.Document:
     ]
     about = (wording.source_line(report, has_counts=False), wording.profile_line(report))
     context = [Span(line, views=View.HTML) for line in about]
-    step = model.Entry("Do", make_step_blocks(describe_action(report)))
+    step = model.Entry("Do", make_action_blocks(describe_action(report)))
     return model.Document(
         model.Headline(summary.headline, summary.severity.value, summary.label, context, blocks=[step]),
         sections,
@@ -90,7 +90,7 @@ def _make_advice(report: Report) -> Iterator[Block]:
     ]
     yield Table("Advice on each setting", ("setting", "now", "set", "do", "why"), rows, (1, 2))
     yield Paragraph("" if rows else f"No number: {report.advice.concurrency.reason}")
-    actions = list_steps(list_other_actions(report, report.reasons[:_MAX_REASONS]))
+    actions = list_instructions(list_other_actions(report, report.reasons[:_MAX_REASONS]))
     yield Bullets([Span(action, "command") if is_command(action) else action for action in actions])
     if report.predictions:
         yield model.Heading("Expected effect")

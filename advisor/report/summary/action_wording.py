@@ -107,10 +107,10 @@ def _describe_situation(action: Action, report: Report) -> str:
         case Situation.ALREADY_APPLIED:
             text = f"Nothing more: since then the operator has been given {describe_values(report, action.applied)}."
         case Situation.STATED_FAILURE:
-            text = action.step
+            text = action.instruction
         case Situation.CAUSE_IS_OPEN if action.question is not None:
             text = _describe_question(action.question)
-        case Situation.FINDING_HAS_STEP:
+        case Situation.FINDING_HAS_INSTRUCTION:
             text = _describe_instruction(action, report)
         case _:
             text = _FIXED_TEXTS.get(action.situation) or _describe_lasting_incident(action, report)
@@ -186,7 +186,7 @@ def _describe_instruction(action: Action, report: Report) -> str:
     A finding that has a command but no instruction gives "Run this command to see why." If the finding is over, the
     text begins with "It is over. If it happens again,".
     """
-    instruction = action.step or "run this command to see why"
+    instruction = action.instruction or "run this command to see why"
     is_over = report.findings[0].until is not None
     if is_over:
         return make_sentence(f"it is over. If it happens again, {uncapitalise(instruction)}")

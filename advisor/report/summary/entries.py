@@ -23,10 +23,10 @@ from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import capitalise, describe_quantity, format_value
 from advisor.model.incident import Incident
+from advisor.model.instructions import is_command, list_instructions
 from advisor.model.reason import Reason
 from advisor.model.report import Report
 from advisor.model.signal import Unit
-from advisor.model.steps import is_command, list_steps
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Bullets, Code, Entry, Line, Paragraph, Span, View
 from advisor.report.summary.action_wording import (
@@ -50,9 +50,9 @@ from advisor.report.summary.entry_parts import (
 )
 from advisor.report.summary.headline import describe_affected, get_stuck_clusters
 from advisor.report.summary.incident_wording import describe_delay
-from advisor.report.summary.load_wording import describe_assumed, describe_headroom, describe_status
 from advisor.report.summary.other_problems import make_past_problems, make_simultaneous_problems
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
+from advisor.report.summary.recommendation_wording import describe_assumed, describe_headroom, describe_status
 
 _LANGUAGE_BY_PATCH_KIND: Final = {
     "helm-values": "yaml",
@@ -191,14 +191,14 @@ def _make_action(report: Report, action: ActionText) -> Iterator[Block]:
     For a change of settings these are its gain, its risk and the patch. If the report asks for a missing figure
     instead, an entry "Then" says how to analyse that figure. A web page shows "Do" in its headline, and not here.
     """
-    yield Entry("Do", make_step_blocks(action), views=~View.HTML)
+    yield Entry("Do", make_action_blocks(action), views=~View.HTML)
     if action.changes_settings:
         yield from _make_change(report)
     elif question := get_question(report):
         yield Entry("Then", [_describe_next_analysis(question)])
 
 
-def make_step_blocks(step: ActionText) -> list[Block]:
+def make_action_blocks(step: ActionText) -> list[Block]:
     """Return an action's text as a paragraph, and its shell command as a block of code.
 
     Each flag in the text, such as "--qps", is marked as one word. A browser could otherwise break the line after the
@@ -337,7 +337,7 @@ def _make_further_instruction(report: Report) -> list[Block]:
     finding = report.findings[0]
     if finding.is_stated:
         return []
-    for instruction in list_steps(finding.next_steps):
+    for instruction in list_instructions(finding.next_steps):
         if not is_command(instruction):
             return [Paragraph(make_sentence(instruction))]
     return []

@@ -12,9 +12,9 @@ from msgspec.structs import replace
 
 from advisor.diagnosis.leading import get_leading_incident
 from advisor.model.incident import Incident
+from advisor.model.instructions import is_command, list_instructions
 from advisor.model.phase import IncidentPhase
 from advisor.model.report import Report
-from advisor.model.steps import is_command, list_steps
 from advisor.report.summary.action_wording import ActionText, describe_action, make_sentence
 
 
@@ -58,7 +58,7 @@ def _make_action_from_finding(phase: IncidentPhase) -> ActionText:
     """
     if phase.finding is None:
         return ActionText("")
-    instructions = [instruction for instruction in list_steps(phase.finding.next_steps) if instruction]
+    instructions = [instruction for instruction in list_instructions(phase.finding.next_steps) if instruction]
     sentences = [instruction for instruction in instructions if not is_command(instruction)]
     commands = [instruction for instruction in instructions if is_command(instruction)]
     return ActionText(

@@ -11,7 +11,7 @@ from msgspec import Struct
 from msgspec.structs import asdict
 
 from advisor.diagnosis.causes.api_server import SHOW_WEBHOOK_RULES
-from advisor.diagnosis.findings.api_server_slow import SHOW_PARTS, WEBHOOK_LABEL
+from advisor.diagnosis.findings.api_server_slow import SHOW_SLOW_PARTS_COMMAND, WEBHOOK_LABEL
 from advisor.diagnosis.findings.error_retries import ERROR_LABEL
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.report import Report
@@ -30,7 +30,7 @@ _HARMLESS: Final = re.compile(r"[a-z]{0,20}|v?[0-9.]{1,12}\+?")
 """One word or a version number."""
 _PLAIN_COMMAND: Final = re.compile(r"kubectl( ([\w./:=,@-]{1,300}|'[\w./:=,@?-]{1,300}')){1,16}", re.ASCII)
 """A command whose names need no shell quoting, which holds for all names that Kubernetes accepts."""
-_FIXED_COMMANDS: Final = (SHOW_PARTS, SHOW_WEBHOOK_RULES)
+_FIXED_COMMANDS: Final = (SHOW_SLOW_PARTS_COMMAND, SHOW_WEBHOOK_RULES)
 """These need quoting, but contain no name."""
 
 

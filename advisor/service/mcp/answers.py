@@ -11,6 +11,7 @@ from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import describe_quantity, format_instant, format_value
+from advisor.model.instructions import is_command, list_instructions
 from advisor.model.reason import Reason
 from advisor.model.report import Report
 from advisor.model.results.comparison import PredictionResult
@@ -18,12 +19,11 @@ from advisor.model.results.fleet import FleetVerdict
 from advisor.model.results.whatif import WhatIf
 from advisor.model.signal import Unit
 from advisor.model.start import OPERATOR_PHASES, START_PHASES, ClusterStart, StartPhase
-from advisor.model.steps import is_command, list_steps
 from advisor.report import reason_wording, report_wording
 from advisor.report.documents import comparison_wording
 from advisor.report.summary import make_summary
-from advisor.report.summary.load_wording import describe_headroom, describe_standing, describe_status
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
+from advisor.report.summary.recommendation_wording import describe_headroom, describe_last_change, describe_status
 from advisor.service.mcp.answer_text import (
     MESSAGE_BYTES,
     Marker,
@@ -116,7 +116,7 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     )
     yield make_list("Settings", settings)
     if (standing := report.recommendation) is not None:
-        sentences = (describe_status(standing), describe_headroom(standing), describe_standing(standing))
+        sentences = (describe_status(standing), describe_headroom(standing), describe_last_change(standing))
         yield [f"Standing recommendation: {mark(' '.join(filter(None, sentences)))}"]
     if report.ongoing_incident is None and (room := describe_room(report.poll_loads)):
         yield [f"Room: {mark(room)}"]
@@ -128,7 +128,7 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     shown = (summary.next_step + summary.command).casefold()
     steps = (
         _format_step(step, mark)
-        for step in list_steps(reason_wording.list_other_actions(report, report.reasons[:_MAX_NOTES]))
+        for step in list_instructions(reason_wording.list_other_actions(report, report.reasons[:_MAX_NOTES]))
         if step.casefold() not in shown and not any(question.how in step for question in report.ask)
     )
     yield make_list("Further steps for the user", steps)

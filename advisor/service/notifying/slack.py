@@ -10,8 +10,8 @@ from urllib.parse import quote
 
 import msgspec
 
+from advisor.model.instructions import is_command
 from advisor.model.reason import Owner
-from advisor.model.steps import is_command
 from advisor.report.rendering.markup import printable
 from advisor.service.state.notices import Notice, NoticeKind
 

@@ -116,7 +116,7 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
         outlook = reported.outlook if is_new_phase else recorded.outlook
         return self.with_incident(msgspec.structs.replace(recorded, outlook=outlook).with_phases(reported_phases))
 
-    def fix_if_explained(self) -> "RecordedIncident":
+    def finalise_if_explained(self) -> "RecordedIncident":
         """Return a copy that is marked as final (`is_fixed`) if the incident is over and has a cause, and else is not.
 
         Later analyses do not change a final incident.

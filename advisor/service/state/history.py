@@ -159,7 +159,7 @@ class StoreSink:
         """Return the notices of the incidents that have begun, call for a further action, or have ended."""
         record, notices = self._store.record, list[Notice]()
         for unexplained, is_new in saved:
-            recorded = (record.get_incident(unexplained.id) or unexplained).fix_if_explained()
+            recorded = (record.get_incident(unexplained.id) or unexplained).finalise_if_explained()
             incident = recorded.incident
             if is_new and incident.until is not None:
                 # What happened before the history began was not missed.

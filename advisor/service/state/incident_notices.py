@@ -24,8 +24,8 @@ from advisor.report.summary.incident_wording import (
     describe_incident,
     name_late_requests,
 )
-from advisor.report.summary.load_wording import describe_status
 from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
+from advisor.report.summary.recommendation_wording import describe_status
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_wording import format_patches
 from advisor.service.state.notice_wording import describe_end, join_lines

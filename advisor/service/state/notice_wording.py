@@ -7,13 +7,13 @@ from advisor.analysis.owners import Problem
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Recommendation, Status
 from advisor.model.formatting import capitalise
+from advisor.model.instructions import list_instructions
 from advisor.model.report import Report
-from advisor.model.steps import list_steps
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_going_back
 from advisor.report.summary.headline import describe_cause
-from advisor.report.summary.load_wording import describe_status
+from advisor.report.summary.recommendation_wording import describe_status
 from advisor.service.state.change_log import Change
 from advisor.service.state.change_wording import VERDICTS, explain_verdict, format_patches
 
@@ -40,7 +40,7 @@ def describe_problem(report: Report, problem: Problem) -> NoticeText:
     if not is_leading(report, problem):
         text = finding.summary if reason is not None else f"{capitalise(describe_cause(finding))}."
         affected = "" if reason is None else name_objects(reason)
-        return NoticeText(join_lines(text, message), affected, join_lines(*list_steps(finding.next_steps)[:2]))
+        return NoticeText(join_lines(text, message), affected, join_lines(*list_instructions(finding.next_steps)[:2]))
     summary = make_summary(report)
     patch = format_patches(report.advice.patches if report.change else ())
     return NoticeText(

@@ -127,7 +127,7 @@ def test_the_time_of_a_write_is_inferred_before_1_7() -> None:
 def test_dashboard_polling_is_not_a_slow_api_server() -> None:
     requests = classic_client(write_requests_per_second=0.5, post_requests_per_second=0.2)
     episode = case(saturated("rayjob", workers=4.0), controller(utilisation=0.1), requests, settings(version="1.6.1"))
-    assert causes.external_bound(episode)
+    assert causes.is_external_bound(episode)
     assert examine(CODE, episode) is None
 
 
@@ -137,8 +137,8 @@ def test_slow_updates_of_clusters_explain_the_time_of_jobs_too(update_seconds: f
         write_requests_per_second=0.6, post_requests_per_second=0.2, update_seconds_median=update_seconds
     )
     episode = case(saturated("rayjob"), controller(utilisation=0.1), requests, settings(version="1.6.1"))
-    assert causes.external_bound(episode) is not is_server
-    assert causes.api_slow(episode) is is_server
+    assert causes.is_external_bound(episode) is not is_server
+    assert causes.is_api_slow(episode) is is_server
 
 
 def test_unknown_qps_prevents_blaming_the_server() -> None:

@@ -165,17 +165,17 @@ def test_post_rate_below_qps_rules_out_client_throttled(posts: float | None) -> 
     known = settings(version="1.6.1", concurrency=1.0, qps=5.0, burst=10.0)
     slow = classic_client(write_requests_per_second=5.0, post_requests_per_second=posts)
     episode = case(saturated(), slow, known, queue="classic")
-    assert (causes.limiter_bound(episode) is False) == (posts is not None)
+    assert (causes.is_limiter_bound(episode) is False) == (posts is not None)
     assert (examine(CODE, episode) is None) == (posts is not None)
 
 
 def test_limiter_is_excluded_when_measured_off_or_barely_used() -> None:
     """An unknown QPS is at least 5."""
-    assert causes.limiter_bound(case(saturated(), loaded_client(), budget(client_limiter=0.0))) is False
-    assert causes.limiter_bound(case(saturated(), classic_client(), settings(qps=-1.0, burst=0.0))) is False
+    assert causes.is_limiter_bound(case(saturated(), loaded_client(), budget(client_limiter=0.0))) is False
+    assert causes.is_limiter_bound(case(saturated(), classic_client(), settings(qps=-1.0, burst=0.0))) is False
     few, many = (classic_client(post_requests_per_second=rate) for rate in (4.0, 6.0))
-    assert causes.limiter_bound(case(saturated(), few, settings(qps=None))) is False
-    assert causes.limiter_bound(case(saturated(), many, settings(qps=None))) is None
+    assert causes.is_limiter_bound(case(saturated(), few, settings(qps=None))) is False
+    assert causes.is_limiter_bound(case(saturated(), many, settings(qps=None))) is None
 
 
 def test_unknown_qps_without_throttling_lines_gives_no_finding() -> None:

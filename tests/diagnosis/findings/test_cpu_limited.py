@@ -74,5 +74,5 @@ def test_cpu_limited_is_found_without_a_controller() -> None:
 
 def test_unknown_cpu_limit_gives_no_finding() -> None:
     episode = case(saturated(), process(cpu_cores=3.0))
-    assert not causes.cpu_bound(episode)
+    assert not causes.is_cpu_bound(episode)
     assert examine(CODE, episode) is None

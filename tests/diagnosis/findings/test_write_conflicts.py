@@ -59,7 +59,7 @@ def test_thresholds_are_configurable() -> None:
 @pytest.mark.parametrize(("writes", "foreign"), [(1.0, True), (1.01, False), (None, False)])
 def test_many_reconciles_per_write_indicate_another_writer(writes: float | None, foreign: bool) -> None:
     episode = case(controller(), conflicting(writes=writes))
-    assert causes.foreign_writer(episode) == foreign
+    assert causes.has_foreign_writer(episode) == foreign
     finding = must_find(CODE, episode)
     assert finding.confidence is (Confidence.HIGH if foreign else Confidence.MEDIUM)
     assert next((answer for question, answer in get_check_results(finding).items() if "itself" in question), None) is (

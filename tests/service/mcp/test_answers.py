@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from advisor.analysis import analyse
 from advisor.diagnosis.causes.api_server import SHOW_WEBHOOK_RULES
-from advisor.diagnosis.findings.api_server_slow import SHOW_PARTS
+from advisor.diagnosis.findings.api_server_slow import SHOW_SLOW_PARTS_COMMAND
 from advisor.model.formatting import get_setting_name
 from advisor.report.rendering.json_report import render_json
 from advisor.service.mcp.answer_text import DATA_NOTICE, MAX_BYTES, NAME_BYTES, format_command, join_answer, quote
@@ -142,7 +142,7 @@ def test_every_name_of_an_incident_is_quoted(field):
 
 
 def test_commands_about_webhooks_can_be_run():
-    assert [format_command(command)[0] for command in (SHOW_PARTS, SHOW_WEBHOOK_RULES)] == ["`", "`"]
+    assert [format_command(command)[0] for command in (SHOW_SLOW_PARTS_COMMAND, SHOW_WEBHOOK_RULES)] == ["`", "`"]
 
 
 def test_command_of_a_hot_key_runs_as_it_is(shared):

@@ -68,7 +68,7 @@ def test_phases_are_taken_unless_the_analysis_knows_less(known, reported, is_tak
 def test_incident_is_fixed_once_it_is_over_and_explained(until, cause):
     recorded = RecordedIncident(operator="eu", incident=replace(INCIDENT, until=until, cause=cause))
     assert not recorded.is_fixed
-    assert recorded.fix_if_explained().is_fixed == bool(until and cause)
+    assert recorded.finalise_if_explained().is_fixed == bool(until and cause)
 
 
 @pytest.mark.parametrize(

@@ -65,4 +65,4 @@ def _add(record: Record, operator: str, incident: Incident, last_id: int) -> Non
         else:
             closed = replace(known.incident, until=known.incident.last_late, waiting_count=0)
             record.put_incident(replace(known, incident=closed, is_end_observed=False))
-    record.put_incident(recorded.fix_if_explained())
+    record.put_incident(recorded.finalise_if_explained())

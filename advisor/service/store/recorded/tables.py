@@ -183,7 +183,9 @@ class Record:
             if not known.is_fixed:
                 timeline = join_timelines(self._read_details(known).timeline, report.timeline, known.incident)
                 found = reported.get(known.incident.since)
-                self.put_incident((known if found is None else known.take_phases(found)).fix_if_explained(), timeline)
+                self.put_incident(
+                    (known if found is None else known.take_phases(found)).finalise_if_explained(), timeline
+                )
 
     def put_incident(self, recorded: RecordedIncident, timeline: Timeline | None = None) -> RecordedIncident:
         """Add an incident or replace the one with its id, and return it with that id."""

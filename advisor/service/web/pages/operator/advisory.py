@@ -12,7 +12,7 @@ from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_i
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.documents import recommendation as document
-from advisor.report.summary import load_wording
+from advisor.report.summary import recommendation_wording
 from advisor.report.summary.incident_wording import describe_objective
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.freshness import explain_outdated
@@ -60,7 +60,7 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     steps = [] if advice.upgrade is None else [f"upgrade to KubeRay {advice.upgrade.release}"]
     steps += [f"set {', '.join(values)}"] if values else []
     step = " and ".join(steps) or "go back to the earlier release"
-    return f"You may {step}" if load_wording.is_offer(recommendation) else capitalise(step)
+    return f"You may {step}" if recommendation_wording.is_offer(recommendation) else capitalise(step)
 
 
 def _format_advised(advice: Advice, name: str, knob: Knob) -> str:
@@ -83,7 +83,7 @@ def make_view(service: Service, name: str) -> View:
     # A recommendation of an earlier release has days that the record lacks.
     known = (*recommendation.days, *service.store.record.list_days(name, service.clock()))
     days = sorted({day.day: day for day in known}.values(), key=lambda day: day.day)
-    standing = Paragraph(load_wording.describe_standing(recommendation), is_note=True)
+    standing = Paragraph(recommendation_wording.describe_last_change(recommendation), is_note=True)
     is_about_earlier_loads = name in service.store.record.get_ongoing(name) and not recommendation.has_backlog
     settings = _list_settings(name, recommendation.advice, is_about_earlier_loads=is_about_earlier_loads)
     sections = [
@@ -95,7 +95,9 @@ def make_view(service: Service, name: str) -> View:
         Section("The objective, day by day", list(_list_days(service, name, days, recommendation)), "days"),
     ]
     context = (name, ", as of ", make_minute_span(status.report.time))
-    tone, badge = ("", "optional") if load_wording.is_offer(recommendation) else _BADGES[recommendation.status]
+    tone, badge = (
+        ("", "optional") if recommendation_wording.is_offer(recommendation) else _BADGES[recommendation.status]
+    )
     headline = Headline(
         summarise_recommendation(recommendation), tone, badge, [context], blocks=[make_export_menu(), *doubts]
     )
@@ -165,7 +167,10 @@ def _describe_cost(advice: Advice) -> tuple[str, str]:
 
 
 def _explain(recommendation: Recommendation) -> Iterator[Block]:
-    sentences = load_wording.describe_status(recommendation), load_wording.describe_headroom(recommendation)
+    sentences = (
+        recommendation_wording.describe_status(recommendation),
+        recommendation_wording.describe_headroom(recommendation),
+    )
     yield Paragraph(use_arrows(" ".join(filter(None, sentences))))
     yield Paragraph(f"{recommendation.advice.arithmetic} {recommendation.advice.timing}".strip())
     yield from document.list_curve_blocks(recommendation)

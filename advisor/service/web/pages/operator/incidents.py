@@ -32,7 +32,7 @@ from advisor.report.document_model import (
 from advisor.report.report_wording import select_evidence
 from advisor.report.summary import incident_wording as wording
 from advisor.report.summary.action_wording import ActionText
-from advisor.report.summary.entries import make_step_blocks
+from advisor.report.summary.entries import make_action_blocks
 from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
 from advisor.service.record.values import Delivery, DeliveryState, Ending, IncidentDetails, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
@@ -292,7 +292,7 @@ def _explain_cause(recorded: RecordedIncident) -> Iterator[Block]:
 def _advise(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[Block]:
     """Yield the next step. Once the settings have changed, the values that it names may no longer hold."""
     explanation, name = recorded.explanation, recorded.operator
-    step = make_step_blocks(ActionText(explanation.next_step, explanation.command)) if explanation.next_step else []
+    step = make_action_blocks(ActionText(explanation.next_step, explanation.command)) if explanation.next_step else []
     later = [change for change in changes if _may_answer(change, recorded.incident)]
     if later and recorded.ending is not Ending.ONGOING:
         yield Paragraph(("The next change was ", *_describe_change(later[-1], name)))

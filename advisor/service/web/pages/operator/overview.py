@@ -14,7 +14,7 @@ from advisor.model.incident import Delay, DelayOrigin
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
-from advisor.report.summary.entries import make_step_blocks
+from advisor.report.summary.entries import make_action_blocks
 from advisor.report.summary.incident_wording import describe_account, describe_objective, format_share, name_counted
 from advisor.report.summary.phase_wording import describe_outlook
 from advisor.service.record.values import DelayHistory, RecordedIncident
@@ -115,7 +115,7 @@ def _make_headline(
         incident = status.incident.incident
         blocks += [Paragraph(describe_account(incident)), Paragraph(describe_outlook(incident.outlook))]
     if state.step.text:
-        blocks.append(Entry("Do", make_step_blocks(state.step._replace(command=""))))
+        blocks.append(Entry("Do", make_action_blocks(state.step._replace(command=""))))
     about: tuple[str | Span, ...] = (_describe_settings(status),)
     if (ongoing := status.incident) is not None:
         link = Span(f"Incident {ongoing.id}", href=url_for("pages.incident", number=ongoing.id))

@@ -6,9 +6,9 @@ from typing import Final, NamedTuple
 from advisor.analysis.owners import get_platform_problem
 from advisor.model.formatting import capitalise, format_age
 from advisor.model.incident import Incident
+from advisor.model.instructions import is_command
 from advisor.model.report import Report
 from advisor.model.results.checks import Link, Outcome
-from advisor.model.steps import is_command
 from advisor.report.document_model import Block, Paragraph
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import ActionText

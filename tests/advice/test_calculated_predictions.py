@@ -4,7 +4,8 @@ import math
 
 import pytest
 
-from advisor.advice.loads.capacity import CalculatedLoad, Queue, Rates
+from advisor.advice.loads.calculated_predictions import CalculatedLoad
+from advisor.advice.loads.queues import Queue, Rates
 from advisor.advice.search import Sizing
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy

@@ -2,7 +2,7 @@
 
 import pytest
 
-from advisor.advice.loads import capacity
+from advisor.advice.loads import queues as measuring
 from advisor.model.advice import Writes
 from advisor.model.inputs.policy import Policy
 from advisor.model.signals import VerbSignals
@@ -41,7 +41,7 @@ def build_case(*parts, **options):
 
 def measure_all(*parts, lacks_capacity=True, **options):
     episode = build_case(*parts, **options)
-    return capacity.measure_queues(episode, Policy(target_utilisation=0.5), lacks_capacity=lacks_capacity)
+    return measuring.measure_queues(episode, Policy(target_utilisation=0.5), lacks_capacity=lacks_capacity)
 
 
 def measure(*parts, **options):
@@ -65,13 +65,13 @@ def measure(*parts, **options):
     ],
 )
 def test_offered_workers_are_those_that_the_load_would_keep_busy(name, figures, workers):
-    assert capacity.offered_workers(controller(name, **{"busy_workers_mean": 0.25} | figures)) == workers
+    assert measuring.offered_workers(controller(name, **{"busy_workers_mean": 0.25} | figures)) == workers
 
 
 @pytest.mark.parametrize(("workers", "seconds", "rate"), [(4.0, 0.025, 160.0), (None, 0.025, None), (4.0, 0.0, None)])
 def test_each_worker_sends_one_request_after_the_other(workers, seconds, rate):
     figures = signals(loaded_client(write_api_seconds_mean=seconds), settings(concurrency=workers))
-    assert capacity.bucket_demand_per_second(figures) == rate
+    assert measuring.estimate_bucket_demand_per_second(figures) == rate
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_each_worker_sends_one_request_after_the_other(workers, seconds, rate):
 )
 def test_queued_share_is_the_wait_of_a_cluster_in_its_time_until_ready(waiting_seconds, created, ready_seconds, share):
     starts = demand(clusters_created=created, ready_seconds_mean=ready_seconds)
-    rates = capacity.measure_rates(case(saturated(waiting_key_seconds=waiting_seconds), starts))
+    rates = measuring.measure_rates(case(saturated(waiting_key_seconds=waiting_seconds), starts))
     assert (rates.queued_share, rates.ready_seconds_mean) == (share, ready_seconds)
 
 
@@ -97,7 +97,7 @@ def test_update_time_is_that_of_put_requests(verbs, seconds):
         VerbSignals(**unknown | {"verb": verb, "api_seconds_mean": signal("api_seconds_mean", place)})
         for place, verb in enumerate(verbs, 1)
     )
-    assert capacity.measure_rates(case(loaded_client(verbs=timed))).update_seconds_mean == seconds
+    assert measuring.measure_rates(case(loaded_client(verbs=timed))).update_seconds_mean == seconds
 
 
 @pytest.mark.parametrize(
@@ -114,7 +114,7 @@ def test_update_time_is_that_of_put_requests(verbs, seconds):
 )
 def test_parallel_writes_are_those_of_the_working_workers(parts, is_burst, parallel):
     writes = Writes(parallel=3.0, seconds=0.5, count=100)
-    assert capacity.refine_writes(writes, build_case(*parts), is_burst=is_burst).parallel == parallel
+    assert measuring.refine_writes(writes, build_case(*parts), is_burst=is_burst).parallel == parallel
 
 
 @pytest.mark.parametrize(
@@ -130,7 +130,7 @@ def test_parallel_writes_are_those_of_the_working_workers(parts, is_burst, paral
 )
 def test_write_time_is_distorted_by_waits_that_it_may_include(parts, seconds, is_distorted):
     writes = Writes(parallel=3.0, seconds=seconds, count=100)
-    assert capacity.refine_writes(writes, build_case(EIGHT, *parts), is_burst=True).is_distorted is is_distorted
+    assert measuring.refine_writes(writes, build_case(EIGHT, *parts), is_burst=True).is_distorted is is_distorted
 
 
 def test_short_queues_come_first_and_then_those_with_the_longest_total_wait():
@@ -166,7 +166,7 @@ BRIEF = saturated(queue_wait_seconds_mean=0.5, oldest_wait_seconds_peak=1.0)
     ],
 )
 def test_queue_is_short_of_workers_if_its_backlog_does_harm(served, given, is_short):
-    (queue,) = capacity.measure_queues(build_case(served), Policy(), **given)
+    (queue,) = measuring.measure_queues(build_case(served), Policy(), **given)
     assert queue.is_short is is_short
 
 

@@ -250,6 +250,6 @@ def describe_headroom(recommendation: Recommendation) -> str:
     return f"{settings} can handle about {factor:.2g} times these loads{describe_assumed(recommendation)}."
 
 
-def describe_standing(recommendation: Recommendation) -> str:
+def describe_last_change(recommendation: Recommendation) -> str:
     """Say when the recommendation last changed, and why: "Unchanged since 2026-01-31 09:15 UTC. REASON"."""
     return f"Unchanged since {format_time(recommendation.since)}. {recommendation.why}"

@@ -1,0 +1,216 @@
+"""Predicts a load with other settings by formulas (the *operational laws*), where the simulator cannot reproduce it.
+
+Three settings limit the operator's throughput: the workers, QPS and the CPU limit. Each allows as much more work as its
+value exceeds what the load used of it, and the tightest of the three decides. The factor by which the throughput then
+rises is the *speedup*. The waits of a backlog shrink by the same factor.
+
+Suppose that RayClusters waited 40 s behind 2 busy workers, which used 20 of QPS 100 and a tenth of the CPU limit. With
+16 workers, the workers would allow 8 times the throughput, QPS 5 times and CPU 10 times. So the speedup is 5, and the
+predicted wait is 40 / 5 = 8 s.
+
+The API server is a fourth limit, but usually no figure shows it until it is reached. So every prediction has a range
+that includes no gain at all, here from 8 to 40 s.
+
+`queues.py` measures the figures from which `CalculatedLoad` makes these predictions.
+"""
+
+import math
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from advisor.advice.loads.queues import LONGEST_WAIT_FACTOR, Queue, Rates
+from advisor.advice.search import Outcome, Sizing
+from advisor.model.advice import Prediction
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
+from advisor.model.signal import Unit
+
+_WORKERS_METHOD: Final = "the tightest of concurrency, QPS and CPU, if the API server keeps up; the far end is no gain"
+_LIMITER_METHOD: Final = "closed loop: mean wait = max(0, workers / QPS - time per API request); the far end is no gain"
+
+
+@dataclass(frozen=True, slots=True)
+class CalculatedLoad:
+    """Predicts by formulas how a measured load goes with other settings."""
+
+    queues: Sequence[Queue]  # the controllers that need more workers come first
+    measured: Sizing  # the settings with which the load was measured
+    delay_seconds: float | None  # the measured mean operator delay; None if only metrics were seen
+    objective: Objective
+    policy: Policy
+
+    def get_speedup(self, queue: Queue, sizing: Sizing) -> float:
+        """Return the factor by which a controller's throughput rises with other settings, and its waits shrink.
+
+        The tightest of workers, QPS and CPU decides, and so does the API server if its limit was measured. The result
+        is 1 for the measured settings and for an unknown concurrency, and below 1 if the settings allow less work.
+        """
+        measured = self.measured.with_value("concurrency", queue.workers)
+        # A controller that had more workers than the general setting has a flag of its own. It keeps these workers as
+        # long as the general setting is not lowered.
+        if sizing.concurrency >= self.measured.concurrency:
+            sizing = sizing.with_value("concurrency", max(sizing.concurrency, queue.workers))
+        # A raised QPS or CPU limit should keep some room for peaks, so only a share of it counts: by default 1 / 1.3 of
+        # the QPS and 80% of the CPU limit. It never counts for less than the measured value.
+        usable_shares = {"qps": 1.0 / self.policy.qps_headroom, "cpu_cores": self.policy.cpu_headroom}
+        for name, usable_share in usable_shares.items():
+            if sizing.get(name) > measured.get(name):
+                sizing = sizing.with_value(name, max(measured.get(name), usable_share * sizing.get(name)))
+        if sizing == measured or sizing.concurrency == math.inf:
+            return 1.0
+
+        measured_factor = min(queue.list_speedups(measured).values())
+        new_factor = min(queue.list_speedups(sizing).values())
+        return min(new_factor / measured_factor, queue.max_server_speedup or math.inf)
+
+    def get_delay_seconds(self, sizing: Sizing) -> float:
+        """Return the predicted mean operator delay with other settings: a request's own reconcile, plus its waits.
+
+        A request passes the queues several times, which only its measured delay shows. So if that delay is longer than
+        one reconcile and one pass through the queues, all of it except the reconcile shrinks with the queue wait.
+        Suppose that it was 41 s, with 1 s for the reconcile. If the queue wait falls from 20 s to 5 s, the result is
+        1 + 40 / 4 = 11 s.
+
+        If nothing waited in a queue, the measured delay stays the same with any settings.
+        """
+        reconcile_seconds = self._get_reconcile_seconds()
+        measured_wait_seconds = self._get_wait_seconds(self.measured)
+        wait_seconds = self._get_wait_seconds(sizing)
+        if self.delay_seconds is None:
+            return reconcile_seconds + wait_seconds
+        if not measured_wait_seconds:
+            return self.delay_seconds
+        is_shorter_than_one_pass = self.delay_seconds < reconcile_seconds + measured_wait_seconds
+        if is_shorter_than_one_pass:
+            return reconcile_seconds + wait_seconds
+        return reconcile_seconds + (self.delay_seconds - reconcile_seconds) * wait_seconds / measured_wait_seconds
+
+    def get_outcome(self, sizing: Sizing) -> Outcome:
+        """Return the load's mean delay with other settings, and its strain, which is above 1 if the load is late.
+
+        The strain is the larger of two ratios. The first is the wait of the slowest request, taken as twice the mean
+        wait, divided by the time that the objective allows. The second is the throughput that steady work needs,
+        divided by the throughput that the settings give.
+        """
+        seconds = self.get_delay_seconds(sizing)
+        longest_wait_seconds = LONGEST_WAIT_FACTOR * (seconds - self._get_reconcile_seconds())
+        burst_strain = longest_wait_seconds / self.objective.delay_seconds
+        steady_strains = [queue.steady_speedup / self.get_speedup(queue, sizing) for queue in self.queues]
+        return Outcome(seconds, max([burst_strain, *steady_strains]))
+
+    def estimate_headroom(self, sizing: Sizing) -> float | None:
+        """Return the factor by which the load can grow until it misses the objective or fills a controller's workers.
+
+        A result below 1 means that the load is already too large for these settings. The result is None if the figures
+        show neither a wait nor busy workers.
+        """
+        strain = self.get_outcome(sizing).strain
+        utilisations = [(queue.utilisation or 0.0) / self.get_speedup(queue, sizing) for queue in self.queues]
+        largest_share = max([strain, *utilisations])
+        return 1.0 / largest_share if largest_share else None
+
+    def list_predictions(self, sizing: Sizing, rates: Rates) -> Iterator[Prediction]:
+        """Yield what other settings do to the measured waits and rates.
+
+        Of the queues, only the first is predicted, which is the one that needs workers most. If the settings do not
+        speed it up, at most the wait in the client limiter is predicted. A figure that is unknown or 0 is left out.
+        """
+        if self.queues:
+            yield from self._predict_speedup(self.queues[0], sizing, rates)
+        yield from self._predict_limiter_wait(sizing, rates)
+
+    def _predict_speedup(self, queue: Queue, sizing: Sizing, rates: Rates) -> Iterator[Prediction]:
+        """Yield the shorter waits and the higher rates that other settings give a queue; nothing without a gain."""
+        speedup = self.get_speedup(queue, sizing)
+        has_gain = speedup > 1.0
+        if not has_gain:
+            return
+        name = queue.controller
+        yield from _predict_scaled("queue_wait_seconds_mean", Unit.SECONDS, queue.wait_seconds_mean, 1 / speedup, name)
+        yield from _predict_scaled("oldest_wait_seconds", Unit.SECONDS, queue.oldest_wait_seconds, 1 / speedup, name)
+        if name == "raycluster" and rates.queued_share:
+            # Only the time in the queue shrinks. The Pods take as long to start as before.
+            ready_factor = 1.0 - rates.queued_share * (1.0 - 1.0 / speedup)
+            yield from _predict_scaled("ready_seconds_mean", Unit.SECONDS, rates.ready_seconds_mean, ready_factor)
+
+        rate_factor = min(speedup, queue.max_rate_factor or math.inf)
+        yield from _predict_scaled("api_requests_per_second", Unit.PER_SECOND, rates.requests_per_second, rate_factor)
+        yield from _predict_scaled("cpu_cores", Unit.CORES, rates.cpu_cores, rate_factor)
+        if self.delay_seconds:
+            delay_factor = self.get_delay_seconds(sizing) / self.get_delay_seconds(self.measured)
+            yield from _predict_scaled("delay_seconds_mean", Unit.SECONDS, self.delay_seconds, delay_factor)
+
+    def _get_reconcile_seconds(self) -> float:
+        """Return the longest mean reconcile of the controllers that are short of workers; 0 if none of them is."""
+        return max((queue.work_seconds for queue in self.queues if queue.is_short), default=0.0)
+
+    def _get_wait_seconds(self, sizing: Sizing) -> float:
+        """Return the predicted wait in the queue of RayClusters, plus the longest wait in any other queue.
+
+        A new RayJob or RayService passes both the queue of its own controller and the queue of RayClusters.
+        """
+        waits = {queue.controller: self._get_queue_wait_seconds(queue, sizing) for queue in self.queues}
+        cluster_wait_seconds = waits.pop("raycluster", 0.0)
+        return cluster_wait_seconds + max(waits.values(), default=0.0)
+
+    def _get_queue_wait_seconds(self, queue: Queue, sizing: Sizing) -> float:
+        """Return the predicted wait in one queue: the measured wait, divided by the speedup of the settings.
+
+        No gain is predicted below the policy's good wait, 0.25 s by default. A queue that kept growing falls straight
+        to that wait once the throughput is as high as its steady work needs.
+        """
+        speedup = self.get_speedup(queue, sizing)
+        min_wait_seconds = min(queue.wait_seconds, self.policy.good_wait_seconds)
+        has_caught_up = queue.is_overloaded and speedup >= queue.steady_speedup
+        if has_caught_up:
+            return min_wait_seconds
+        return max(min_wait_seconds, queue.wait_seconds / speedup)
+
+    def _predict_limiter_wait(self, sizing: Sizing, rates: Rates) -> Iterator[Prediction]:
+        """Yield the mean wait in the client limiter with a higher QPS; nothing if QPS stays or a figure is missing.
+
+        Workers that share a full limiter together send QPS API requests a second. With 8 workers and QPS 200, each
+        worker sends one every 40 ms. If a write takes 25 ms, the other 15 ms are its wait. The prediction is never
+        above the measured wait.
+        """
+        present_wait_seconds = rates.limiter_wait_seconds_mean
+        write_seconds = rates.write_seconds_mean
+        is_qps_raised = sizing.qps > self.measured.qps
+        are_workers_known = sizing.concurrency < math.inf
+        if not is_qps_raised or not are_workers_known:
+            return
+        if not present_wait_seconds or write_seconds is None:
+            return
+        wait_seconds = max(0.0, sizing.concurrency / sizing.qps - write_seconds)
+        yield Prediction(
+            quantity="limiter_wait_seconds_mean",
+            unit=Unit.SECONDS.value,
+            now=present_wait_seconds,
+            then=min(present_wait_seconds, wait_seconds),
+            low=0.0,
+            high=present_wait_seconds,
+            method=_LIMITER_METHOD,
+        )
+
+
+def _predict_scaled(
+    quantity: str, unit: Unit, now: float | None, factor: float, controller: str = ""
+) -> Iterator[Prediction]:
+    """Yield the prediction that a figure changes from ``now`` by a factor; nothing if ``now`` is None or 0.
+
+    The range of the prediction reaches back to the present value, because the API server may allow no gain at all.
+    """
+    if not now:
+        return
+    low, high = sorted((now, now * factor))
+    yield Prediction(
+        quantity=quantity,
+        unit=unit.value,
+        now=now,
+        then=now * factor,
+        low=low,
+        high=high,
+        method=_WORKERS_METHOD,
+        controller=controller,
+    )

@@ -1,0 +1,31 @@
+"""The instructions of a finding, which reports store under the key ``next_steps``.
+
+There are three sorts: sentences, commands, and pointers to the recommended settings.
+"""
+
+import enum
+from collections.abc import Iterable
+from typing import Final
+
+
+class AdvisedInstruction(enum.StrEnum):
+    """The instructions that only point to the recommended settings. Reports store their text, so it has to stay."""
+
+    RAISE_CONCURRENCY = "raise concurrency as advised, then compare queue wait and errors before and after"
+    RAISE_QPS = "raise QPS and Burst as advised, then check that the limiter wait is gone"
+    UPGRADE_FOR_QPS = "upgrade KubeRay as advised, then check that the limiter wait is gone"
+    RAISE_CPU = "raise the CPU limit as advised, then measure again"
+    RAISE_MEMORY = "raise the memory limit as advised; see what the caches hold (objects, namespaces watched)"
+
+
+_ADVISED_INSTRUCTIONS: Final = frozenset(instruction.value for instruction in AdvisedInstruction)
+
+
+def list_instructions(instructions: Iterable[str]) -> list[str]:
+    """Return the instructions that say more than the recommended settings do."""
+    return [instruction for instruction in instructions if instruction not in _ADVISED_INSTRUCTIONS]
+
+
+def is_command(instruction: str) -> bool:
+    """Whether an instruction is a command to run, and not a sentence."""
+    return instruction.startswith("kubectl ")
