@@ -1,4 +1,8 @@
-"""Finds a topic in the manual: among the terms of the glossary and the headings of all pages."""
+"""Finds a topic in the manual: in the glossary, in the tables of labels, and in the headings of all pages.
+
+A label is a word that a report, a page or a notice prints, such as the line "Outlook" or the reason `container-config`.
+The manual explains each label in a row of a table, so the search shows that row, and names the section that it is in.
+"""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -6,9 +10,23 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 _GLOSSARY_PAGE, _GLOSSARY_ANCHOR = "concepts", "glossary"
+_LABEL_TABLES: Final = (
+    ("report", "the-state"),
+    ("report", "the-lines"),
+    ("report", "phases-of-a-start"),
+    ("reasons", "reasons"),
+    ("incidents", "the-operator-delay"),
+    ("recommendation", "states"),
+    ("recommendation", "status"),
+    ("service", "states"),
+    ("service", "changes-of-settings"),
+    ("service", "notifications"),
+    ("why", "links"),
+)
+"""Page and anchor of each section whose first table has a label in its first column."""
 _MAX_QUOTED_SECTIONS: Final = 3
 """More sections than these are only listed."""
-_ROW: Final = re.compile(r"^\| *([^|]+?) *\| *(.+?) *\|$", re.MULTILINE)
+_TABLE: Final = re.compile(r"(?:^\|.*\|\n)+", re.MULTILINE)
 _LINK: Final = re.compile(r"\[([^\]]*)\]\([^)]*\)")
 
 
@@ -45,7 +63,7 @@ def split_sections(text: str) -> dict[str, str]:
 
 
 def search_manual(topic: str, pages: Mapping[str, Path]) -> str:
-    """Return what the manual has on a topic, as Markdown; "" if it is neither a term nor in a heading."""
+    """Return what the manual has on a topic, as Markdown; "" if it is no term, label or heading."""
     words = _normalise(topic)
     if not words.strip():
         return ""
@@ -53,7 +71,8 @@ def search_manual(topic: str, pages: Mapping[str, Path]) -> str:
     exact = [section for section in sections if _normalise(section.anchor) == words]
     closest = exact or sections
     quoted = [] if definitions or len(closest) > _MAX_QUOTED_SECTIONS else closest
-    parts = [*definitions, *(f"From {section.command}:\n\n{section.text.rstrip()}" for section in quoted)]
+    parts = [*definitions, *_find_labels(words, pages)]
+    parts += [f"From {section.command}:\n\n{section.text.rstrip()}" for section in quoted]
     if listed := [f"- {section.command}" for section in sections if section not in quoted]:
         parts += ["Sections on this topic:", "\n".join(listed)]
     return "\n\n".join(parts) + "\n" if parts else ""
@@ -66,14 +85,44 @@ def _normalise(text: str) -> str:
 
 
 def _find_definitions(words: str, pages: Mapping[str, Path]) -> Iterator[str]:
-    """Yield the rows of the glossary that have this term; a row may have several, with commas between them."""
-    if _GLOSSARY_PAGE not in pages:
+    """Yield the rows of the glossary that have this term."""
+    for row in _find_rows(words, pages.get(_GLOSSARY_PAGE), _GLOSSARY_ANCHOR):
+        yield _format_row(row)
+
+
+def _find_labels(words: str, pages: Mapping[str, Path]) -> Iterator[str]:
+    """Yield the rows that explain this label. A word can be in several tables: "worse" is a verdict and a notice."""
+    for page, anchor in _LABEL_TABLES:
+        for row in _find_rows(words, pages.get(page), anchor):
+            yield f"From {_Section(page, anchor, '').command}:\n\n{_format_row(row)}"
+
+
+def _find_rows(words: str, path: Path | None, anchor: str) -> Iterator[dict[str, str]]:
+    """Yield the rows of a section's first table that are about some words, each with its cells by their column.
+
+    The first cell of a row may have several terms, with commas between them.
+    """
+    text = "" if path is None else path.read_text(encoding="utf-8")
+    if words not in _normalise(text):  # parsing a page is slow
         return
-    glossary = split_sections(pages[_GLOSSARY_PAGE].read_text(encoding="utf-8")).get(_GLOSSARY_ANCHOR, "")
-    _head, _rule, rows = _LINK.sub(r"\1", glossary).partition("---")
-    for terms, meaning in _ROW.findall(rows):
-        if words in map(_normalise, terms.split(",")):
-            yield f"**{terms}**: {meaning}"
+    section = split_sections(text).get(anchor, "")
+    table = _TABLE.search(_LINK.sub(r"\1", section))
+    if table is None:
+        return
+    columns, _rule, *rows = map(_split_cells, table[0].splitlines())
+    for cells in rows:
+        if words in map(_normalise, cells[0].split(",")):
+            yield dict(zip(columns, cells, strict=False))
+
+
+def _split_cells(line: str) -> list[str]:
+    return [cell.strip() for cell in line.strip("|").split("|")]
+
+
+def _format_row(row: Mapping[str, str]) -> str:
+    """Return the term with the cell after it, and any further cells as a list."""
+    (_, term), (_, meaning), *others = row.items()
+    return "\n".join((f"**{term}**: {meaning}", *(f"- {column}: {cell}" for column, cell in others)))
 
 
 def _find_sections(words: str, pages: Mapping[str, Path]) -> Iterator[_Section]:

@@ -34,7 +34,8 @@ def explain(code: str | None) -> None:
     """Explain a finding or a term, such as hot-key or "operator delay". Without CODE: list the findings.
 
     A finding's page says what it means, when it is reported, and what to do. Any other CODE is looked up in the
-    manual's glossary and headings.
+    manual: in the glossary, in the headings, and among the labels that reports and pages print, such as outlook, the
+    reason container-config, or the state first-step.
     """
     if code is None:
         width = max(len(rule.code) for rule in RULES)
