@@ -11,8 +11,8 @@ from typing import Final
 _INK: Final = "#1f2933"
 _SOFT: Final = "#52606d"
 _PAPER: Final = "#fbfbf8"
-_FILLS: Final = {"plain": "#ffffff", "queue": "#e3effa", "work": "#e4f3e6", "time": "#fdf1dc", "bad": "#fbe4e0"}
-_STROKES: Final = {"plain": "#7b8794", "queue": "#2f6fab", "work": "#2d7d3c", "time": "#a86a00", "bad": "#b23a26"}
+FILLS: Final = {"plain": "#ffffff", "queue": "#e3effa", "work": "#e4f3e6", "time": "#fdf1dc", "bad": "#fbe4e0"}
+STROKES: Final = {"plain": "#7b8794", "queue": "#2f6fab", "work": "#2d7d3c", "time": "#a86a00", "bad": "#b23a26"}
 _METRIC: Final = "#6b2fa0"
 
 
@@ -29,7 +29,7 @@ def diagrams() -> Iterator[tuple[str, str]]:
         yield f"docs/diagrams/{name}.svg", draw()
 
 
-class _Drawing:
+class Drawing:
     """A diagram; coordinates are pixels from the top left."""
 
     def __init__(self, width: int, height: int, title: str, description: str) -> None:
@@ -41,8 +41,8 @@ class _Drawing:
         """Draw a box (left, top, width, height) with centred lines of text, the first one bold."""
         left, top, width, height = place
         self._parts.append(
-            f'<rect x="{left}" y="{top}" width="{width}" height="{height}" rx="6" fill="{_FILLS[kind]}" '
-            f'stroke="{_STROKES[kind]}" stroke-width="1.5"/>'
+            f'<rect x="{left}" y="{top}" width="{width}" height="{height}" rx="6" fill="{FILLS[kind]}" '
+            f'stroke="{STROKES[kind]}" stroke-width="1.5"/>'
         )
         first = top + height / 2 - (len(words) - 1) * 9 + 5
         for number, line in enumerate(words):
@@ -76,16 +76,21 @@ class _Drawing:
             f'<path d="{path}" fill="none" stroke="{_INK}" stroke-width="1.5"{dash} marker-end="url(#head)"/>'
         )
 
-    def line(self, begin: tuple[int, int], end: tuple[int, int], colour: str = _STROKES["plain"]) -> None:
+    def line(self, begin: tuple[int, int], end: tuple[int, int], colour: str = STROKES["plain"]) -> None:
         """Draw a thin line."""
         self._parts.append(
             f'<path d="M{begin[0]} {begin[1]} L{end[0]} {end[1]}" stroke="{colour}" stroke-width="1.2" fill="none"/>'
         )
 
+    def area(self, points: Sequence[tuple[float, float]], kind: str) -> None:
+        """Draw a filled shape through points."""
+        path = "M" + " L".join(f"{x:.0f} {y:.0f}" for x, y in points)
+        self._parts.append(f'<path d="{path} z" fill="{FILLS[kind]}" stroke="{STROKES[kind]}" stroke-width="1.2"/>')
+
     def dot(self, x: int, y: int, kind: str) -> None:
         """Draw a dot for a key or a token."""
         self._parts.append(
-            f'<circle cx="{x}" cy="{y}" r="7" fill="{_FILLS[kind]}" stroke="{_STROKES[kind]}" stroke-width="1.5"/>'
+            f'<circle cx="{x}" cy="{y}" r="7" fill="{FILLS[kind]}" stroke="{STROKES[kind]}" stroke-width="1.5"/>'
         )
 
     def text(self) -> str:
@@ -104,7 +109,7 @@ class _Drawing:
 
 
 def _deployment() -> str:
-    drawing = _Drawing(
+    drawing = Drawing(
         900,
         370,
         "Where the advisor's parts run",
@@ -132,7 +137,7 @@ def _deployment() -> str:
 
 
 def _queue() -> str:
-    drawing = _Drawing(
+    drawing = Drawing(
         900,
         470,
         "The work queue of one controller",
@@ -181,7 +186,7 @@ def _queue() -> str:
 
 
 def _journey() -> str:
-    drawing = _Drawing(
+    drawing = Drawing(
         900,
         330,
         "One key from its event to the end of its reconcile, and which series measures which part",
@@ -218,7 +223,7 @@ def _journey() -> str:
 
 
 def _bucket() -> str:
-    drawing = _Drawing(
+    drawing = Drawing(
         900,
         300,
         "The token bucket of the client: QPS fills it, Burst is its size, and each kind of object has its own",
@@ -259,7 +264,7 @@ def _bucket() -> str:
 
 
 def _decision() -> str:
-    drawing = _Drawing(
+    drawing = Drawing(
         900,
         660,
         "Causes to rule out before raising concurrency",
