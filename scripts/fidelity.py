@@ -50,21 +50,24 @@ This page compares forecasts with recordings of a real KubeRay operator and a re
 
 ## The delay that a report prints
 
-A report on one recording predicts the mean [operator delay](../incidents.md) for the settings of each other recording
-of the same load. It gets nothing else of that recording. The goal is a median error of at most 20% or 1 s inside the
-[measured range](../recommendation.md#steps), with the same arrivals. The operational laws are the baseline.
+Each test uses a pair of recordings of the same load with different settings. A report on the first recording predicts
+the mean [operator delay](../incidents.md) for the settings of the second, of which it knows nothing else. The goal is a
+median error of at most 20% or 1 s, for pairs whose objects arrived at the same pace and whose second recording lies
+inside the first one's [measured range](../recommendation.md#forecasts-that-are-a-best-case) of parallel writes. The
+baseline, "the laws", is the set of formulas that a report uses when it cannot simulate.
 
 {delays}
 
-The script that made these recordings creates one object after another, so a busy API server slows it down. Arrivals
-count as the same if they took as long in both runs, within 20% or 1 s. Beyond the measured range a forecast holds only
-if writes stay as quick as they were, and this small API server is full with about four workers.
+The script that made these recordings creates one object after another, so a busy API server slows the arrivals down.
+Two runs count as having the same arrivals if creating all objects took as long in both, within 20% or 1 s. A forecast
+beyond the measured range holds only if writes stay as quick as they were. They often did not, because this small API
+server is full with about four workers.
 
 ## The simulator's other figures
 
-The simulator is calibrated on one or two recordings. Of the others it gets only the settings and the load: the time
-and size of each new cluster. `kuberay-advisor backtest` makes [the same tables](../../benchmarks/results/fidelity.md)
-from your recordings.
+For this test, the simulator is calibrated on one or two recordings, and then predicts the other recordings. Of those,
+it gets only the settings and the load: the time and size of each new cluster. `kuberay-advisor backtest` makes
+[the same tables](../../benchmarks/results/fidelity.md) from your recordings.
 
 The goal is a median error of at most 10%, a worst error of at most 30% above the noise of equal runs, and 80% intervals
 that hold 75 to 90% of the measured figures. Figures below 0.2 s (5 ms for limiter waits) do not count, and this summary
