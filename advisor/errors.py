@@ -70,7 +70,7 @@ class StoreError(InputError):
         message: what is wrong, one sentence without a trailing stop.
         where: the address without credentials, or the file of a credential.
         hint: what the reader can do about it, or "".
-        too_much: whether less at once may succeed.
+        too_much: whether a smaller query may succeed.
     """
 
     def __init__(self, message: str, *, where: str = "", hint: str = "", too_much: bool = False) -> None:

@@ -22,12 +22,13 @@ from cosmic_ray.plugins import get_operator, operator_names
 
 ROOT: Final = Path(__file__).resolve().parent.parent
 _TESTS: Final = {
-    "advisor/advice": "tests/advice",
-    "advisor/delay/blame.py": "tests/delay",
-    "advisor/delay/measure.py": "tests/delay",
-    "advisor/diagnosis/rating.py": "tests/diagnosis",
-    "advisor/diagnosis/waits.py": "tests/diagnosis",
-    "advisor/service/record": "tests/service/record",
+    "advisor/advice": ("tests/advice",),
+    "advisor/analysis/phase_finding.py": ("tests/analysis/test_phase_finding.py",),
+    "advisor/analysis/standing": ("tests/analysis/standing", "tests/advice"),
+    "advisor/delay": ("tests/delay",),
+    "advisor/diagnosis": ("tests/diagnosis",),
+    "advisor/report/summary": ("tests/report",),
+    "advisor/service/record": ("tests/service/record",),
 }
 """The modules that decide, and the tests that have to catch their mutants."""
 _ARITHMETIC: Final = "(?:Add|Sub|Mul|Div)"
@@ -84,20 +85,30 @@ def list_modules(prefixes: Sequence[str]) -> list[str]:
     return [path for path in paths if path.startswith(tuple(_TESTS)) and path.startswith(tuple(prefixes))]
 
 
-def _get_test_folder(path: str) -> str:
-    return next(folder for prefix, folder in _TESTS.items() if path.startswith(prefix))
+def _get_tests(path: str) -> tuple[str, ...]:
+    return next(tests for prefix, tests in _TESTS.items() if path.startswith(prefix))
 
 
 def _list_test_files(path: str) -> list[str]:
     """Return the test files for a module. Those that name it come first, since the first failure ends a run."""
     module = path.removesuffix(".py").replace("/", ".")
-    files = sorted(file.relative_to(ROOT).as_posix() for file in (ROOT / _get_test_folder(path)).rglob("test_*.py"))
+    all_files = sorted(file.relative_to(ROOT).as_posix() for file in (ROOT / "tests").rglob("test_*.py"))
+    files = [file for file in all_files if file.startswith(_get_tests(path))]
     return sorted(files, key=lambda file: (Path(path).stem not in Path(file).stem, module not in _read(file)))
 
 
 def _do_tests_fail(python: str, copy: Path, files: Sequence[str]) -> bool:
     """Run quick tests against the copy of the package; a hang is a failure too."""
-    options = ("-x", "-q", "-m", "not untraced and not release", "-p", "no:randomly", "-p", "no:cacheprovider")
+    options = (
+        "-x",
+        "-q",
+        "-m",
+        "not untraced and not long and not release",
+        "-p",
+        "no:randomly",
+        "-p",
+        "no:cacheprovider",
+    )
     # With -P, Python does not put the working folder, which has the original, in front of the copy.
     environment = os.environ | {"PYTHONPATH": os.pathsep.join((str(copy), str(ROOT)))}
     command = (python, "-P", "-m", "pytest", *options, *files)
@@ -152,10 +163,10 @@ def main() -> None:
             )
             sys.stdout.flush()
         # Tests that always fail would catch every mutant. A survivor has shown that those of its package pass.
-        passed = {_get_test_folder(mutant.path) for mutant in survivors}
-        for tests in sorted({_get_test_folder(mutant.path) for mutant in drawn} - passed):
-            if _do_tests_fail(arguments.python, copy, [tests]):
-                sys.exit(f"mutants: {tests} fails without any mutant")
+        passed = {_get_tests(mutant.path) for mutant in survivors}
+        for tests in sorted({_get_tests(mutant.path) for mutant in drawn} - passed):
+            if _do_tests_fail(arguments.python, copy, tests):
+                sys.exit(f"mutants: {' and '.join(tests)} fail without any mutant")
     caught_count = len(drawn) - len(survivors)
     sys.stdout.write(f"{caught_count} of {len(drawn)} caught; drawn from {len(mutants)} with seed {arguments.seed}\n")
 

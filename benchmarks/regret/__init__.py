@@ -1,1 +1,1 @@
-"""Follows the advice on drawn loads, and measures what it mends, harms and promises."""
+"""Follows the advice on drawn loads, and measures what it fixes, harms and promises."""

@@ -282,7 +282,7 @@ def draw_trial(seed: int, size: Size = SIMULATED) -> DrawnLoad:
     kind = random.choices((Webhook, PriorityLevel, None), (2, 1, 5))[0]
     if kind is None:
         return draw_platform(seed, size)
-    # Fewer Pods get through, so that no settings could mend most loads of the full size.
+    # Fewer Pods get through, so that no settings could fix most loads of the full size.
     load = draw_platform(seed, replace(size, pods=min(size.pods, 800)))
     seats = random.choice((2, 3, 4))
     if kind is Webhook:

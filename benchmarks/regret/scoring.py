@@ -88,7 +88,7 @@ class Outcome:
     level: str
     before_seconds: float
     was_late: bool
-    can_be_mended: bool  # whether it was late, and some settings meet the objective without harm
+    can_be_fixed: bool  # whether it was late, and some settings meet the objective without harm
     steps: tuple[Step, ...]
     recordings: tuple[str, ...] = ()
 
@@ -125,8 +125,8 @@ class Outcome:
         late = [step for step in self.steps if not step.is_in_time]
         errors = [step.error for step in self.steps if step.error and not step.error.is_conditional]
         misses = {
-            "not mended in one": self.can_be_mended and not self.steps[0].is_good,
-            "not mended in three": self.can_be_mended and not self.last_applied.is_good,
+            "not fixed in one": self.can_be_fixed and not self.steps[0].is_good,
+            "not fixed in three": self.can_be_fixed and not self.last_applied.is_good,
             "harmed": self.is_harmed,
             "stays harmed": self.stays_harmed,
             "broken promise": any(step.answer.meets_objective for step in late),
@@ -157,8 +157,8 @@ def score_answers(world: World, column: str, level: str, answers: Sequence[Answe
         steps.append(Step(before, answer, run.wait_seconds, run.meets_objective, harms, error))
         before = answer.settings
     was_late = not start.meets_objective
-    can_be_mended = was_late and has_good_settings(world)
-    return Outcome(world.load.name, column, level, start.wait_seconds, was_late, can_be_mended, tuple(steps))
+    can_be_fixed = was_late and has_good_settings(world)
+    return Outcome(world.load.name, column, level, start.wait_seconds, was_late, can_be_fixed, tuple(steps))
 
 
 def list_harms(world: World, settings: OperatorSettings) -> tuple[str, ...]:

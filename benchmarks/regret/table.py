@@ -12,6 +12,12 @@ from benchmarks.regret.trial import ADVICE
 
 _Column = Sequence[Outcome]
 _Rows = Iterator[tuple[str, str]]
+EARLIER_TITLES: Final = {
+    "41a8d26": "without steps (41a8d26)",
+    "01e563f": "without states (01e563f)",
+    "d035991": "by past loads (d035991)",
+}
+"""The earlier advisors, by what sets each apart from the present one."""
 VERDICTS: Final = {True: "met", False: "**missed**", None: "not measured"}
 
 
@@ -33,7 +39,8 @@ def format_table(columns: Mapping[str, Mapping[str, str]]) -> str:
     """Return a table of columns that have the same rows."""
     names = next(iter(columns.values()))
     rows = [(name, *(column[name] for column in columns.values())) for name in names]
-    return markdown_table(("", *columns), rows) + "\n"
+    titles = (EARLIER_TITLES.get(name, name) for name in columns)
+    return markdown_table(("", *titles), rows) + "\n"
 
 
 def format_share(results: Iterable[bool]) -> str:
@@ -56,12 +63,12 @@ def _list_errors(outcomes: _Column, *, is_conditional: bool) -> list[ForecastErr
 
 
 def _summarise_effects(outcomes: _Column) -> _Rows:
-    late = [outcome for outcome in outcomes if outcome.can_be_mended]
+    late = [outcome for outcome in outcomes if outcome.can_be_fixed]
     yield (
-        "mended in one step, of late loads that settings can mend",
+        "fixed in one step, of late loads that settings can fix",
         format_share(item.steps[0].is_good for item in late),
     )
-    yield "mended in three", format_share(item.last_applied.is_good for item in late)
+    yield "fixed in three", format_share(item.last_applied.is_good for item in late)
     yield "harmed", format_share(item.is_harmed for item in outcomes)
     yield "stays harmed", format_share(item.stays_harmed for item in outcomes)
 
@@ -100,9 +107,9 @@ def _summarise_reports(outcomes: _Column) -> _Rows:
 
 
 def _judge_bars(outcomes: _Column, with_ten: _Column) -> Iterator[tuple[str, bool | None]]:
-    late, steps = [outcome for outcome in outcomes if outcome.can_be_mended], _list_steps(outcomes)
-    yield "mends 80 % in one step", has_share([item.steps[0].is_good for item in late], 0.8)
-    yield "mends 95 % in three", has_share([item.last_applied.is_good for item in late], 0.95)
+    late, steps = [outcome for outcome in outcomes if outcome.can_be_fixed], _list_steps(outcomes)
+    yield "fixes 80 % in one step", has_share([item.steps[0].is_good for item in late], 0.8)
+    yield "fixes 95 % in three", has_share([item.last_applied.is_good for item in late], 0.95)
     harmed, harmed_by_ten = (sum(item.is_harmed for item in column) for column in (outcomes, with_ten))
     yield f"harms no more than {TEN_WORKERS}", harmed <= harmed_by_ten if with_ten else None
     yield "none stays harmed", not any(item.stays_harmed for item in outcomes)

@@ -42,7 +42,7 @@ def keep(*occurrences, **fields):
 
 LATE, SERVED, UNTRIED = keep(occur(2)), keep(in_time(2, 1)), keep(occur(1, day=2))
 DOUBTFUL = keep(replace(in_time(2, 3), is_doubtful=True))
-MENDED = keep(occur(2), in_time(8, 1))
+FIXED = keep(occur(2), in_time(8, 1))
 
 
 def recommend(advice, *loads, delays=(), state=State.STEADY, method=SizingMethod.SEARCH, needed=None, **given):
@@ -70,10 +70,10 @@ def recommend(advice, *loads, delays=(), state=State.STEADY, method=SizingMethod
         pytest.param(EIGHT, [LATE], {"delays": [MEETS]}, Status.CHANGE, True, id="a forecast"),
         pytest.param(EIGHT, [LATE], {"delays": [UNPROVEN]}, Status.CHANGE, None, id="an unproven one"),
         pytest.param(
-            EIGHT, [MENDED], {"method": SizingMethod.MEASURED}, Status.CHANGE, True, id="values that have served"
+            EIGHT, [FIXED], {"method": SizingMethod.MEASURED}, Status.CHANGE, True, id="values that have served"
         ),
-        pytest.param(EIGHT, [MENDED], {}, Status.CHANGE, None, id="values from a search"),
-        pytest.param(FOUR, [MENDED], {"method": SizingMethod.MEASURED}, Status.CHANGE, None, id="lower values"),
+        pytest.param(EIGHT, [FIXED], {}, Status.CHANGE, None, id="values from a search"),
+        pytest.param(FOUR, [FIXED], {"method": SizingMethod.MEASURED}, Status.CHANGE, None, id="lower values"),
         pytest.param(FEWER, [SERVED], {}, Status.CHANGE, None, id="no trial vouches for fewer workers"),
     ],
 )

@@ -181,7 +181,7 @@ def test_real_timeouts_at_the_peaks_of_a_stream_lead_back_although_nothing_waits
 
 
 def test_hundreds_of_running_jobs_get_the_workers_for_their_polls():
-    """Eight workers mended this load on the real operator, and its delay was then 0.9 s."""
+    """Eight workers fixed this load on the real operator, and its delay was then 0.9 s."""
     report = report_on(ROOT / "tests" / "data" / "polling-14-minutes")
     assert report.advice.concurrency.value == 8
     assert "running RayJobs" in report.advice.arithmetic

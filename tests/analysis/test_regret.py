@@ -36,9 +36,9 @@ from benchmarks.regret.trial import ADVICE, follow_advice, get_level, run_trial
 from benchmarks.regret.world import World
 
 KNOWN_MISSES = {
-    "5-jobs": ["not mended in one", "not mended in three"],
-    "6-services": ["not mended in one", "not mended in three", "broken promise", "false suffices"],
-    "14-weak-scale-ups": ["not mended in one", "not mended in three"],
+    "5-jobs": ["not fixed in one", "not fixed in three"],
+    "6-services": ["not fixed in one", "not fixed in three", "broken promise", "false suffices"],
+    "14-weak-scale-ups": ["not fixed in one", "not fixed in three"],
 }
 SERVER = Server(0.05, 2000.0, 0.0, dashboard_seconds=0.1, pod_start_seconds=0.05, cpu_factor=1.0)
 WEAK_SERVER = replace(SERVER, writes_per_second=40.0)
@@ -250,7 +250,7 @@ def test_all_settings_meet_the_same_ordinary_life():
 
 def test_calling_late_settings_sufficient_misses_the_bars():
     outcome = score(make_world(60, 3), Answer(settings=START, status="suffices", meets_objective=True))
-    assert outcome.list_misses() == ["not mended in one", "not mended in three", "broken promise", "false suffices"]
+    assert outcome.list_misses() == ["not fixed in one", "not fixed in three", "broken promise", "false suffices"]
     tables = format_tables([outcome])
     assert (tables.count("**missed**"), tables.count("not measured")) == (4, 2)
 
@@ -261,7 +261,7 @@ def test_advice_for_small_loads_has_only_the_known_misses(tmp_path):
     loads = (draw_trial(seed, SMALL) for seed in range(len(PLATFORM_SHAPES)))
     advised = [outcome for load in loads for outcome in run_trial(load, tmp_path) if outcome.column == ADVICE]
     assert {outcome.load: misses for outcome in advised if (misses := outcome.list_misses())} == KNOWN_MISSES
-    assert any(outcome.can_be_mended and outcome.last_applied.is_good for outcome in advised)
+    assert any(outcome.can_be_fixed and outcome.last_applied.is_good for outcome in advised)
 
 
 @pytest.mark.untraced

@@ -15,14 +15,14 @@ SIDECAR: Final = {**STACK, "sidecar.enabled": True, "watcher.enabled": False}
 
 @dataclass(frozen=True)
 class Broken:
-    """A broken installation: the links that fail, a text that the first must name, and the value that mends it."""
+    """A broken installation: the links that fail, a text that the first must name, and the value that fixes it."""
 
     links: set[str]
     named: str
     change: Callable[[CheckedCluster], object] = lambda _: None
     values: dict[str, object] = field(default_factory=lambda: STACK)
     namespace: str = NAMESPACE
-    mended_by: str = ""
+    fixed_by: str = ""
 
 
 def select_nothing(cluster):
@@ -84,37 +84,37 @@ BROKEN: Final = {
         "release=monitoring",
         select_nothing,
         {**STACK, "monitoring.kubePrometheusStack": "monitoring"},
-        mended_by="monitoring.kubePrometheusStack=prom",
+        fixed_by="monitoring.kubePrometheusStack=prom",
     ),
     "only KubeRay's monitor, without the label": Broken(
         {"scrape"},
         "ServiceMonitor kuberay/kuberay-operator",
         add_unselected_monitor,
         NO_OPERATOR_MONITOR,
-        mended_by="monitoring.operatorMonitor=true",
+        fixed_by="monitoring.operatorMonitor=true",
     ),
     "second monitor in another namespace": Broken(
-        {"scrape"}, "2 times", add_second_monitor, mended_by="monitoring.operatorMonitor=false"
+        {"scrape"}, "2 times", add_second_monitor, fixed_by="monitoring.operatorMonitor=false"
     ),
     "PodMonitors, but none for the operator": Broken(
         {"scrape"},
         "operator is not scraped",
         lambda cluster: cluster.targets.pop(OPERATOR),
         {**NO_OPERATOR_MONITOR, "podMonitor.enabled": True},
-        mended_by="monitoring.operatorMonitor=true",
+        fixed_by="monitoring.operatorMonitor=true",
     ),
     "chart in another namespace": Broken(
         {"watcher"},
         "in tools",
         values={},
         namespace="tools",
-        mended_by=f"operator.namespace={NAMESPACE}",
+        fixed_by=f"operator.namespace={NAMESPACE}",
     ),
     "Grafana sees only its namespace": Broken(
-        {"dashboards"}, "only into monitoring", confine_grafana, mended_by="dashboards.namespace=monitoring"
+        {"dashboards"}, "only into monitoring", confine_grafana, fixed_by="dashboards.namespace=monitoring"
     ),
     "Prometheus without native histograms": Broken(
-        {"rules"}, "v2.39.1", use_old_prometheus, mended_by="nativeHistograms=never"
+        {"rules"}, "v2.39.1", use_old_prometheus, fixed_by="nativeHistograms=never"
     ),
     "sidecar removed by an upgrade": Broken({"watcher"}, "post-renderer", values=SIDECAR),
     "watcher beside a sidecar": Broken({"watcher"}, "beside", inject),

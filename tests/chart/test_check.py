@@ -59,17 +59,17 @@ def test_broken_installation_is_named_with_a_fix(install, check, case):
     assert all(failed["fix"] for failed in select(checks, "failed"))
 
 
-@pytest.mark.parametrize("name", [name for name, case in BROKEN.items() if case.mended_by])
+@pytest.mark.parametrize("name", [name for name, case in BROKEN.items() if case.fixed_by])
 @pytest.mark.long_except("wrong name of the stack", "chart in another namespace")
-def test_suggested_command_mends_what_the_objects_alone_show(install, check, name):
+def test_suggested_command_fixes_what_the_objects_alone_show(install, check, name):
     case = BROKEN[name]
     cluster = install(case.values, namespace=case.namespace)
     case.change(cluster)
     command = select(check(cluster, code=1, refuse=refuse_pods), "failed")[0]["command"]
-    assert case.mended_by in shlex.split(command)
-    mended = install(case.values, *list_value_options(command), namespace=case.namespace)
-    case.change(mended)
-    assert not select(check(mended, refuse=refuse_pods), "failed")
+    assert case.fixed_by in shlex.split(command)
+    fixed = install(case.values, *list_value_options(command), namespace=case.namespace)
+    case.change(fixed)
+    assert not select(check(fixed, refuse=refuse_pods), "failed")
 
 
 def test_pods_that_may_not_be_asked_are_not_checked(install, check):

@@ -71,13 +71,13 @@ def test_second_operator_gets_a_release_that_shares_rules_and_dashboards(install
     assert not any(found["is_warning"] for found in checks)
 
 
-def test_repeated_rules_fail_and_repeated_dashboards_warn_until_mended(install_beside, check):
+def test_repeated_rules_fail_and_repeated_dashboards_warn_until_fixed(install_beside, check):
     checks = check(install_beside(STACK), "--namespace", NAMESPACE, code=1, refuse=refuse_pods)
     assert list_links(checks, "failed") == {"rules"}
     commands = [found["command"] for found in checks if found["outcome"] == "failed" or found["is_warning"]]
     assert all(f"--namespace {NAMESPACE} " in command for command in commands)
-    mended = install_beside(STACK, *(word for command in commands for word in list_value_options(command)))
-    assert not any(found["is_warning"] for found in check(mended, "--namespace", NAMESPACE, refuse=refuse_pods))
+    fixed = install_beside(STACK, *(word for command in commands for word in list_value_options(command)))
+    assert not any(found["is_warning"] for found in check(fixed, "--namespace", NAMESPACE, refuse=refuse_pods))
 
 
 def test_job_of_the_second_operator_is_added_to_the_release_with_the_rules(install_beside, check):

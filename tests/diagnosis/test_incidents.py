@@ -87,7 +87,7 @@ def test_exit_of_the_operator_ends_with_its_incident_unless_it_recurs(uptime_sec
     assert present.findings[0].severity is Severity.CRITICAL
 
 
-@pytest.mark.parametrize(("refused_at", "is_ongoing"), [(190.0, False), (280.0, True)], ids=["mended", "still refused"])
+@pytest.mark.parametrize(("refused_at", "is_ongoing"), [(190.0, False), (280.0, True)], ids=["fixed", "still refused"])
 def test_missing_rbac_rule_ends_with_its_incident_unless_it_shows_again(refused_at, is_ongoing):
     refused = stated(ReasonKind.RBAC_DENIED, is_operator=True, last_seen=format_instant(refused_at))
     present = judge([calm(BEFORE), calm(DURING), calm(AFTER)], OVER, reasons=[refused])

@@ -11,7 +11,7 @@ from typing import Final
 import advisor
 from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
-from tests.service.scheduling.test_targets import GOING, configured, make_inline_plan
+from tests.service.scheduling.inline_plans import GOING, configured, make_inline_plan
 from tests.service.web.running_service import World
 from tests.sources.servers import sequence, serving, snapshots
 from tests.support import ROOT

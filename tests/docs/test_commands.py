@@ -17,7 +17,7 @@ from tests.docs.examples import list_sections, run_section
 from tests.docs.pages import BLOCK, PAGES, read_section
 from tests.support import ROOT, find_tool, golden_from, run
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.untraced
 
 SECTIONS: Final = list_sections()
 

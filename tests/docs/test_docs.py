@@ -107,7 +107,7 @@ def test_pages_named_in_other_files_exist(folder: str) -> None:
 
 
 def test_error_text_has_place_message_and_hint() -> None:
-    assert str(AdvisorError("is broken", where="a.om", hint="mend it")) == "a.om: is broken (mend it)"
+    assert str(AdvisorError("is broken", where="a.om", hint="fix it")) == "a.om: is broken (fix it)"
     assert str(AdvisorError("is broken")) == "is broken"
 
 

@@ -106,9 +106,13 @@ class Seen:
 
 
 def commands() -> list[str]:
-    """The commands of the manual's section, in order, without the blocks that show output."""
+    """The commands of the manual's section, in order, without the blocks that show output.
+
+    The lab has no storage class, so the service gets no volume.
+    """
     blocks = BLOCK.findall(read_section("install", "helm-chart"))
-    return [line for _, language, block in blocks if language != "text" for line in block.splitlines()]
+    lines = [line for _, language, block in blocks if language != "text" for line in block.splitlines()]
+    return [line.replace(" --set persistence.enabled=true", "") for line in lines]
 
 
 @contextmanager

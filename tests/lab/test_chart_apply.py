@@ -110,7 +110,7 @@ class TestEachMode:
         made = read_all(output.partition("MANIFEST:\n")[2].partition("\nNOTES:\n")[0])
         assert any(manifest["metadata"]["name"].endswith("advisor-operator") for manifest in made) == is_rendered
 
-    def test_check_names_a_wrong_stack_and_its_command_mends_it(self, plane, objects, foreign_kinds, capsys) -> None:
+    def test_check_names_a_wrong_stack_and_its_command_fixes_it(self, plane, objects, foreign_kinds, capsys) -> None:
         def check_rules() -> dict[str, str]:
             run("check", "--output=json", f"--kubeconfig={plane.kubeconfig}")
             checks = {check["link"]: check for check in json.loads(capsys.readouterr().out)["checks"]}

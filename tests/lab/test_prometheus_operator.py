@@ -48,7 +48,7 @@ _READ: Final = {
     "monitoring.googleapis.com": ["*"],
 }
 _SHOWN_BY_OBJECTS: Final = (
-    *(name for name, case in BROKEN.items() if case.mended_by),
+    *(name for name, case in BROKEN.items() if case.fixed_by),
     "sidecar removed by an upgrade",
     "watcher beside a sidecar",
     "Prometheus sees only its namespace",
@@ -150,7 +150,7 @@ def test_default_selectors_select_every_monitor_and_rule(helm, operator, deploy,
 
 
 @pytest.mark.parametrize("name", _SHOWN_BY_OBJECTS)
-def test_broken_installation_is_named_and_its_command_mends_it(helm, operator, deploy, check, kubeconfig, name):
+def test_broken_installation_is_named_and_its_command_fixes_it(helm, operator, deploy, check, kubeconfig, name):
     case = BROKEN[name]
 
     def install(*more):
@@ -163,8 +163,8 @@ def test_broken_installation_is_named_and_its_command_mends_it(helm, operator, d
     failed = install()
     assert {check["link"] for check in failed} == case.links
     assert case.named in failed[0]["text"]
-    if case.mended_by:
-        assert case.mended_by in shlex.split(failed[0]["command"])
+    if case.fixed_by:
+        assert case.fixed_by in shlex.split(failed[0]["command"])
         assert install(*list_value_options(failed[0]["command"])) == []
 
 

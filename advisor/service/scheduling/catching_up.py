@@ -22,7 +22,7 @@ from advisor.service.store.store import Store
 
 _LOG: Final = logging.getLogger(__name__)
 PART_SECONDS: Final = 4 * 3600.0
-"""The time that is read at once: with a scrape every 15 s, a Prometheus still returns all its samples."""
+"""The time that one query reads: with a scrape every 15 s, a Prometheus still returns all its samples."""
 
 
 def fill_gaps(target: OperatorTarget, store: Store, sink: StoreSink, stop: threading.Event) -> bool:

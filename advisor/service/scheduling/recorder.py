@@ -223,7 +223,7 @@ class Recorder:
         now = target.context.clock.wall()
         if (recent := target.read_requests(follower.answered_at)) is not None:
             return follower.add_requests(recent)
-        # A sidecar sends all its samples at once, which is too much for each scrape.
+        # A watcher sends all its samples in one answer, which is too much for each scrape.
         if target.spec.sidecar is not None and 0.0 <= now - watch.estimated_at < target.context.check_seconds:
             return None
         watch.estimated_at = now

@@ -32,16 +32,16 @@ def format_scores(scores: Sequence[Score]) -> str:
     return "\n".join(map(format_table, tables))
 
 
-def _list_mended(scores: Sequence[Score], levels: Sequence[str] = LEVELS) -> list[bool]:
-    return [score.is_mended for score in scores if score.can_be_mended and score.story.level in levels]
+def _list_fixed(scores: Sequence[Score], levels: Sequence[str] = LEVELS) -> list[bool]:
+    return [score.is_fixed for score in scores if score.can_be_fixed and score.story.level in levels]
 
 
 def _summarise(scores: Sequence[Score]) -> Iterator[tuple[str, str]]:
-    yield "mended within three steps of the change", format_share(_list_mended(scores))
-    yield "the same, with a known CPU limit", format_share(_list_mended(scores, LEVELS[:-1]))
-    yield "the same, with an unknown CPU limit", format_share(_list_mended(scores, LEVELS[-1:]))
+    yield "fixed within three steps of the change", format_share(_list_fixed(scores))
+    yield "the same, with a known CPU limit", format_share(_list_fixed(scores, LEVELS[:-1]))
+    yield "the same, with an unknown CPU limit", format_share(_list_fixed(scores, LEVELS[-1:]))
     for change in Change:
-        yield f"mended: {change}", format_share(_list_mended([item for item in scores if item.story.change is change]))
+        yield f"fixed: {change}", format_share(_list_fixed([item for item in scores if item.story.change is change]))
     yield "harmed", format_share(score.is_harmed for score in scores)
     yield f"{TEN_WORKERS} would harm", format_share(score.is_harmed_by_ten for score in scores)
     yield "stays harmed", format_share(score.stays_harmed for score in scores)
@@ -50,8 +50,8 @@ def _summarise(scores: Sequence[Score]) -> Iterator[tuple[str, str]]:
 
 
 def _judge_bars(scores: Sequence[Score]) -> Iterator[tuple[str, bool | None]]:
-    yield "mends 95 % with a known CPU limit", has_share(_list_mended(scores, LEVELS[:-1]), 0.95)
-    yield "mends 95 % with an unknown CPU limit", has_share(_list_mended(scores, LEVELS[-1:]), 0.95)
+    yield "fixes 95 % with a known CPU limit", has_share(_list_fixed(scores, LEVELS[:-1]), 0.95)
+    yield "fixes 95 % with an unknown CPU limit", has_share(_list_fixed(scores, LEVELS[-1:]), 0.95)
     harmed_by_ten = sum(score.is_harmed_by_ten for score in scores)
     yield f"harms no more than {TEN_WORKERS}", sum(score.is_harmed for score in scores) <= harmed_by_ten
     yield "none stays harmed", not any(score.stays_harmed for score in scores)

@@ -51,8 +51,8 @@ class Score:
 
     story: Story
     column: str
-    can_be_mended: bool
-    is_mended: bool
+    can_be_fixed: bool
+    is_fixed: bool
     is_harmed: bool
     is_harmed_by_ten: bool  # whether ten workers would do harm, before or after the change
     stays_harmed: bool
@@ -63,8 +63,8 @@ class Score:
     @property
     def has_miss(self) -> bool:
         """Whether anything counts against a bar."""
-        is_unmended = self.can_be_mended and not self.is_mended
-        return is_unmended or self.is_harmed or self.stays_harmed or self.goes_back_and_forth or not all(self.claims)
+        is_unfixed = self.can_be_fixed and not self.is_fixed
+        return is_unfixed or self.is_harmed or self.stays_harmed or self.goes_back_and_forth or not all(self.claims)
 
 
 def run_story(story: Story, cache: Path, advisors: Sequence[str]) -> list[Score]:
@@ -132,8 +132,8 @@ def score_rounds(story: Story, column: str, rounds: Sequence[Round], cache: Path
     return Score(
         story=story,
         column=column,
-        can_be_mended=not after.run(story.after.settings).meets_objective and has_good_settings(after),
-        is_mended=is_good(after, last.settings),
+        can_be_fixed=not after.run(story.after.settings).meets_objective and has_good_settings(after),
+        is_fixed=is_good(after, last.settings),
         is_harmed=any(list_harms(world, settings) for world, settings in changes),
         is_harmed_by_ten=any(map(_is_harmed_by_ten, worlds.values())),
         stays_harmed=bool(list_harms(after, last.answer.settings)),

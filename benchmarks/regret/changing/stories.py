@@ -57,7 +57,7 @@ class Story:
 def draw_story(seed: int) -> Story:
     """Draw a story. In 15 consecutive seeds, each change has each level of evidence once.
 
-    The load is sized by the webhook's seats after the change, so that settings can mend most loads.
+    The load is sized by the webhook's seats after the change, so that settings can fix most loads.
     """
     random, change = Random(f"changing-{seed}"), list(Change)[seed % len(Change)]
     few = random.choice((2, 3))
@@ -66,7 +66,7 @@ def draw_story(seed: int) -> Story:
     webhook = Webhook(old_seats, draw_log(random, 0.1, 0.35), random.choice((2.0, 3.0, 5.0)))
     work_seconds = min(new_seats, 8) * random.uniform(5.0, 8.0)
     arrival_seconds = random.choice((2.0, 5.0))
-    if change is Change.CAPACITY_FALLS:  # so that the workers which mended the load then meet timeouts
+    if change is Change.CAPACITY_FALLS:  # so that the workers which fixed the load then meet timeouts
         webhook = Webhook(old_seats, random.uniform(0.25, 0.35), timeout_seconds=1.0)
         arrival_seconds, work_seconds = 10.0, work_seconds + 8.0 * few
     shape, workload = _draw_workload(random, min(_MAX_PODS, round(work_seconds / webhook.seconds)), arrival_seconds)

@@ -9,14 +9,20 @@ from benchmarks.regret.closed_loop.rules import DOUBLING, GENEROUS, TEN
 from benchmarks.regret.closed_loop.scoring import Outcome
 from benchmarks.regret.closed_loop.stories import SHAPES
 from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, Trial
-from benchmarks.regret.table import VERDICTS, format_share, format_table, has_share
+from benchmarks.regret.table import EARLIER_TITLES, VERDICTS, format_share, format_table, has_share
 
-_TITLES: Final = {ADVICE: "the advice", EARLIER: EARLIER, TEN: "10 workers", DOUBLING: "doubling", GENEROUS: "generous"}
+_TITLES: Final = {
+    ADVICE: "the advice",
+    EARLIER: EARLIER_TITLES[EARLIER],
+    TEN: "10 workers",
+    DOUBLING: "doubling",
+    GENEROUS: "generous",
+}
 _RIVALS: Final = (EARLIER, TEN, DOUBLING)
 """The baselines whose waits the advice has to beat."""
 _MAX_WAIT_RATIO: Final = 1.5
 _WAITS: Final = "sum of all waits, geometric mean"
-_NEAR_BEST: Final = f"waits at most 1.5 times the best of {EARLIER}, 10 workers and doubling"
+_NEAR_BEST: Final = "waits at most 1.5 times the best of the next three columns"
 _TIMEOUTS: Final = "timeouts"
 _HARM: Final = "harm stays"
 _MODEST: Final = "last workers and CPU are not too large"

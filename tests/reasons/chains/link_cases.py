@@ -167,7 +167,7 @@ CASES = {
         "blocked head image-pull-failed",
         *(service(ready=True, active="old", pending="demo"), cluster(owner="RayService/chat"), pod(container(PULL))),
     ),
-    "upgrade mends failed application": (
+    "upgrade fixes failed application": (
         "waiting serve",
         service(active="old", pending="demo", application={"status": "DEPLOYING"}, earlier={"status": "DEPLOY_FAILED"}),
         *SERVED,

@@ -57,15 +57,15 @@ def test_latest_report_is_the_last_added_despite_clock_jump(store: Store) -> Non
 def test_status_shows_latest_failure_until_next_report(store: Store) -> None:
     store.add_failure("fails", NOW, failure("first"))
     store.add_failure("fails", NOW + 1, FAILURE)
-    store.add_failure("mended", NOW, FAILURE)
-    mended = store.add_report("mended", NOW + 1, verdict(), b"{}")
+    store.add_failure("fixed", NOW, FAILURE)
+    fixed = store.add_report("fixed", NOW + 1, verdict(), b"{}")
     broken = store.add_report("broken", NOW, verdict(), b"{}")
     store.add_failure("broken", NOW + 1, FAILURE)
-    assert store.operators() == ["broken", "fails", "mended"]
+    assert store.operators() == ["broken", "fails", "fixed"]
     assert store.statuses() == [
         OperatorStatus("broken", ReportRow(broken, "broken", NOW, verdict()), FailureRow("broken", NOW + 1, FAILURE)),
         OperatorStatus("fails", None, FailureRow("fails", NOW + 1, FAILURE)),
-        OperatorStatus("mended", ReportRow(mended, "mended", NOW + 1, verdict()), None),
+        OperatorStatus("fixed", ReportRow(fixed, "fixed", NOW + 1, verdict()), None),
     ]
 
 

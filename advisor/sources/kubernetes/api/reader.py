@@ -125,7 +125,7 @@ def make_failure(what: str, error: Exception, deadline: Deadline, where: str) ->
     if deadline.is_aborted:
         return KubeError(f"{what}: the client is closed", where=where)
     failure = explain_failure(error, deadline, _FAILURE_HINTS)
-    # A certificate for another name is mended in the kubeconfig, too.
+    # A certificate for another name is fixed in the kubeconfig, too.
     hint = _FAILURE_HINTS.authority if isinstance(error, ssl.SSLCertVerificationError) else failure.hint
     return (SilenceError if failure.is_silence else KubeError)(f"{what}: {failure.message}", where=where, hint=hint)
 
