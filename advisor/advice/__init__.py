@@ -7,7 +7,8 @@ The modules of this package share these words:
   few hardest loads of the last two weeks. Settings are chosen for the backlog and for these loads.
 - A *request* is what a user waits for, such as a new job, a scale-up or a deletion (see `advisor.delay`). The HTTP
   requests that the operator sends to the API server are always called *API requests*.
-- The *objective* says how long requests may wait for the operator. By default, 95% of them must be served within
-  10 s, plus 0.1 s for each of their Pods. A load that misses the objective is *late*.
+- The *objective* says how long requests may wait for the operator. By default, 95% of them must be served within 10 s,
+  plus 0.1 s for each of their Pods. A clean-up gets 120 s instead of the 10 s. A load that misses the objective is
+  *late*.
 - A *step* is one bounded change of the settings, such as from 1 to 10 workers. It takes one rollout of the operator.
 """

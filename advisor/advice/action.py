@@ -11,8 +11,10 @@ Suppose that an incident begins because both reconcile workers are busy, and tha
 3. While the new workers serve the old backlog, `SETTINGS_ON_TRIAL` holds. The action is still to wait.
 4. If the backlog stays because the API server has no more capacity, `SERVER_IS_FULL` asks for more of that capacity.
 
-While an incident lasts, one of the rows up to `NO_KNOWN_FIX` always holds. So "do not change this setting" is never
-the whole answer during an incident. docs/incidents.md has the same table, and a test compares the two.
+Each step of this example assumes that no earlier row holds. For example, if the finding has an instruction of its own,
+that instruction outranks the actions of steps 3 and 4. While the incident that the first finding causes lasts, one of
+the rows up to `NO_KNOWN_FIX` always holds. So "do not change this setting" is never the whole answer during such an
+incident. docs/incidents.md has the same table, and a test compares the two.
 """
 
 from collections.abc import Callable, Iterable
@@ -60,7 +62,10 @@ last late request only to the nearest scrape, so a shorter pause shows nothing."
 
 
 def _began_with_change(report: Report) -> bool:
-    """Whether the first finding began with a change of settings, and the recommendation is to undo that change."""
+    """Whether the first finding began with a change of settings, and the recommendation is to undo that change.
+
+    For a report that has no recommendation, it is enough that the first finding began with a change.
+    """
     return report.change is not None and is_going_back(report, report.change.settings)
 
 
@@ -92,8 +97,8 @@ def _overloads_server(report: Report) -> bool:
 
     Fewer workers must be recommended for that reason, and the report must not lead with an unrelated problem. So the
     report has to lead with an incident while a backlog has shown the capacity, with the timeouts that show the
-    capacity, with the time of a load that met the capacity, or with no problem at all. The result is False if the
-    operator is down, since it first has to run again.
+    capacity, with the time of a load that met the capacity, or with mere information. The result is always False if the
+    report leads with an incident in which the operator is down, since it first has to run again.
     """
     incident = get_leading_incident(report)
     recommendation = report.recommendation
@@ -110,7 +115,11 @@ def _overloads_server(report: Report) -> bool:
 
 
 def _leads_with_own_timeouts(report: Report, recommendation: Recommendation) -> bool:
-    """Whether the report leads with failed calls of a webhook, and this analysis shows that the workers cause them."""
+    """Whether the report leads with failed calls of a webhook, and this analysis shows that the workers cause them.
+
+    The analysis shows that if the recommendation has a capacity of the API server that is dated at the end of this
+    report's data. A capacity that was learnt earlier does not count.
+    """
     reason = get_leading_reason(report)
     if reason is None or reason.kind is not ReasonKind.WEBHOOK_UNREACHABLE:
         return False
@@ -121,9 +130,14 @@ def _can_settings_help(report: Report) -> bool:
     """Whether a change of settings or an upgrade is recommended, and is meant for the report's first finding.
 
     A recommendation stands for days, so it may be for last night's burst while the report is about failing writes. The
-    result is then False. It is True if the setting that fixes the first finding is to change. Otherwise it is False for
-    a stated failure and for stuck objects, and True if the values are for the present backlog. In the remaining cases
-    it depends on whether the first finding belongs to the loads or the episode for which the values were chosen.
+    first of these rules that applies decides:
+
+    1. No setting is to change, and no upgrade is recommended: False.
+    2. The setting that fixes the first finding is to change: True.
+    3. The first finding is a stated failure, or is about stuck objects: False.
+    4. The values are for the present backlog, or late requests wait for full workers now: True.
+    5. The kept loads need some values: `_do_needed_values_fit_first_finding` decides.
+    6. Otherwise `_do_other_values_fit_first_finding` decides.
     """
     advice = report.advice.after_upgrade()
     if advice.upgrade is None and not any(knob.should_change for _, knob in advice.knobs()):
@@ -146,8 +160,13 @@ def _can_settings_help(report: Report) -> bool:
 def _do_needed_values_fit_first_finding(report: Report, recommendation: Recommendation) -> bool:
     """Whether the values that the kept loads need can be given as the answer to the report's first finding.
 
-    They can in four cases: the finding names no problem; it is a bottleneck, such as busy workers; it, or another
-    finding of its incident, is the cause of a kept load; or it has no incident, and is about the time of a late load.
+    They can in four cases:
+
+    - The finding names no problem: it is mere information, is about missing data, or refuses advice on settings.
+    - The finding is a bottleneck: busy workers, slow calls to other services, the client limiter or the CPU limit.
+    - The finding, or another finding of its incident, is the cause of a kept load.
+    - The finding has no incident, but overlaps in time with a late run of a kept load. This case counts only if the
+      report's figures are about that finding, and the finding names a limit of a busy operator (`_leads_with_time_of`).
     """
     first_finding = report.findings[0]
     is_no_problem = first_finding.severity is Severity.INFO or not is_cause(first_finding)
@@ -183,8 +202,10 @@ def _do_other_values_fit_first_finding(report: Report) -> bool:
 def _runs_harmful_change(report: Report) -> bool:
     """Whether an incident lasts while the operator still runs with settings that an earlier analysis found harmful.
 
-    The result is False if the first finding follows from a failure that Kubernetes or the operator has stated. That
-    failure then explains the incident, and has its own fix.
+    The first finding must be the cause of that incident, and the recommendation must be to go back to earlier values of
+    the settings. Going back to only an earlier release does not count. The result is False if the first finding follows
+    from a failure that Kubernetes or the operator has stated. That failure then explains the incident, and has its own
+    fix.
     """
     if get_lasting_incident(report) is None or report.findings[0].is_stated:
         return False
@@ -197,7 +218,7 @@ def _is_bug_the_best_lead(report: Report) -> bool:
     If the report leads with a stated failure, the bug is the better lead only if the statement names no cause, or if it
     is a panic of the operator and the bug is known to cause panics. Without a stated failure, the bug is the best lead
     if the data shows nothing else. Either the data is too poor to suggest any cause, or the first finding is no problem
-    and no question is open.
+    and no question is open. If several bugs have struck, only the first is checked for panics.
     """
     bugs = list_struck_bugs(report)
     if not bugs:
@@ -212,7 +233,11 @@ def _is_bug_the_best_lead(report: Report) -> bool:
 
 
 def _is_already_applied(report: Report) -> bool:
-    """Whether the first finding is over, settings have been raised since its load, and no further change is needed."""
+    """Whether the first finding is over, settings have been raised since its load, and no further change is needed.
+
+    The result is False if a load misses the objective even with the present values. `find_applied_values` has the
+    details.
+    """
     return bool(find_applied_values(report))
 
 
@@ -222,7 +247,10 @@ def _is_failure_stated(report: Report) -> bool:
 
 
 def _is_cause_open(report: Report) -> bool:
-    """Whether the data leaves the cause open, and the report can name one further figure that would decide it."""
+    """Whether the data leaves the cause open, and the report can name one further figure that would decide it.
+
+    The result is False if the report has neither a possible cause nor any figure of a controller (`get_question`).
+    """
     return get_question(report) is not None
 
 
@@ -233,13 +261,16 @@ def _is_no_problem(report: Report) -> bool:
 
 
 def _is_no_longer_late(report: Report) -> bool:
-    """Whether an incident has not been closed yet, although no request has been late for more than 30 s."""
+    """Whether the first finding's incident is not closed yet, although no request has been late for more than 30 s."""
     incident = get_lasting_incident(report)
     return incident is not None and report.data_until - incident.last_late > _MIN_CALM_SECONDS
 
 
 def _are_settings_on_trial(report: Report) -> bool:
-    """Whether an incident lasts, new settings still get time for its backlog, and no further change is recommended."""
+    """Whether an incident lasts, new settings still get time for its backlog, and no further change is recommended.
+
+    Only the incident that the first finding causes counts.
+    """
     recommendation = report.recommendation
     if recommendation is None or get_lasting_incident(report) is None:
         return False
@@ -247,7 +278,10 @@ def _are_settings_on_trial(report: Report) -> bool:
 
 
 def _are_settings_forbidden(report: Report) -> bool:
-    """Whether an incident lasts, and a setting needs a higher value that a finding forbids for now."""
+    """Whether an incident lasts, and a setting needs a higher value that a finding forbids for now.
+
+    Only the incident that the first finding causes counts.
+    """
     return get_lasting_incident(report) is not None and bool(find_forbidden_setting(report))
 
 
@@ -255,13 +289,14 @@ def _is_server_full(report: Report) -> bool:
     """Whether an incident lasts, higher settings would gain little, and the report can name the limit that remains.
 
     That limit is usually the API server's capacity. The result is False if the advice has no sentence on the limit.
+    Only the incident that the first finding causes counts.
     """
     would_gain_little = has_state(report, RecommendationState.AT_CAPACITY) or report.advice.is_settled
     return get_lasting_incident(report) is not None and would_gain_little and bool(report.advice.next_limit)
 
 
 def _is_backlog_draining(report: Report) -> bool:
-    """Whether an incident lasts, and its backlog is being served clearly faster than new work arrives."""
+    """Whether the first finding's incident lasts, and its backlog is served clearly faster than new work arrives."""
     incident = get_lasting_incident(report)
     return incident is not None and incident.outlook is not None and incident.outlook.trend is BacklogTrend.DRAINS
 
@@ -315,6 +350,10 @@ def decide_action(report: Report) -> Action:
 
     Every report gets an action: the last row always holds, and asks for more data. The result also has all that the
     wording needs, such as the finding's instruction, or the objects that occupy the workers.
+
+    If the action includes new settings and a known bug has struck, the result also names the release that fixes the
+    bug, if there is one. If the problem began with a change of settings, the result names neither that release nor the
+    objects that occupy the workers. The action of the row `KNOWN_BUG` never names such objects either.
     """
     row = next(row for row in TABLE if row.applies(report))
     action = _add_details(Action(kind=row.kind, situation=row.situation), report)
@@ -382,9 +421,10 @@ def _add_details(action: Action, report: Report) -> Action:
 def _leads_with_time_of(report: Report, occurrences: Iterable[Occurrence]) -> bool:
     """Whether the problem that the report leads with overlaps in time with one of these occurrences of loads.
 
-    If the first finding causes an incident, the incident's time is compared. Otherwise the period of the report's
-    figures is compared, but only if these figures are about the first finding, and that finding names a limit of a busy
-    operator (busy workers, a slow API server, slow calls). For any other first finding the result is False.
+    If the first finding causes an incident, the time from the incident's start to its last late request is compared.
+    Otherwise the period of the report's figures is compared, but only if these figures are about the first finding, and
+    that finding names a limit of a busy operator (busy workers, a slow API server, slow calls). For any other first
+    finding the result is False.
     """
     incident = get_leading_incident(report)
     if incident is not None:
@@ -402,8 +442,9 @@ def _leads_with_time_of(report: Report, occurrences: Iterable[Occurrence]) -> bo
 def get_question(report: Report) -> Question | None:
     """Return the one figure that the user should find out, because it would decide between the possible causes.
 
-    The result is None if the report has no open question. It is also None if the report has neither a possible cause
-    nor any figure of a controller: so much is missing then that one more figure would not be enough.
+    Of several open questions, the first is returned. The result is None if the report has no open question. It is also
+    None if the report has neither a possible cause nor any figure of a controller: so much is missing then that one
+    more figure would not be enough.
     """
     has_controller_figures = any(name.startswith("controllers.") for name in report.figures)
     if report.ask and (report.candidates or has_controller_figures):

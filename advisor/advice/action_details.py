@@ -36,13 +36,21 @@ KubeRay creates all Pods of one scale-up in one reconcile, and needs only a few 
 
 
 def get_fixing_setting(report: Report) -> str:
-    """Return the name of the setting that can fix the report's first finding, such as "qps"; "" if no setting can."""
+    """Return the name of the setting that can fix the report's first finding, such as "qps"; "" if no setting can.
+
+    The result is one of "concurrency", "qps", "cpu_cores" and "memory_bytes". It is also "" if the fix is a setting for
+    which the advisor recommends no value, such as the period of the resync.
+    """
     resource = rule_for(report.findings[0].code).fixed_by
     return "" if resource is None else _SETTING_OF_RESOURCE[resource]
 
 
 def get_lasting_incident(report: Report) -> Incident | None:
-    """Return the incident that the report's first finding causes; None if there is no such incident, or it is over."""
+    """Return the incident that the report's first finding causes; None if there is no such incident, or it is over.
+
+    Only a critical finding counts as the cause of an incident. For a warning, the result is None even during an
+    incident.
+    """
     incident = get_leading_incident(report)
     if incident is None or incident.until is not None:
         return None
@@ -107,9 +115,13 @@ def must_explain_setting(report: Report) -> bool:
 def is_beyond_settings(report: Report) -> bool:
     """Whether it is known that no setting of the operator helps against the report's first finding.
 
-    That is so for a problem that no setting fixes by its rule, such as failing writes. There are two exceptions. More
-    workers may help behind a slow API server, as long as its capacity has not been measured; only a step can show that.
-    And while the recommendation asks for values that loads need, the result is False whatever the finding.
+    That is so for a problem that no setting fixes by its rule, such as failing writes. The result is False if the
+    finding names no problem, or if its fix is a setting for which the advisor gives no value, such as the period of the
+    resync.
+
+    If the report has a recommendation, there are two more exceptions. More workers may help behind a slow API server,
+    as long as its capacity has not been measured; only a step can show that. And while the recommendation asks for
+    values that loads need, the result is False whatever the finding.
     """
     first_finding = report.findings[0]
     rule = rule_for(first_finding.code)
@@ -127,7 +139,8 @@ def find_forbidden_setting(report: Report) -> str:
     """Return the name of a setting that needs a higher value, while a finding forbids the needed values for now.
 
     That is the case only if the recommendation's state is `HELD`. The result is then the first setting whose needed
-    value is above its present value. Otherwise the result is "".
+    value is above its present value, in the order concurrency, QPS, Burst, CPU limit. A setting whose present value is
+    unknown is passed over. Otherwise the result is "".
     """
     if report.recommendation is None or not has_state(report, RecommendationState.HELD):
         return ""
@@ -145,6 +158,10 @@ def find_applied_values(report: Report) -> dict[str, float]:
     result is {"concurrency": 8}, and there is nothing more to do. The result is empty if the finding is not over, if no
     kept load has that finding as its cause, if the recommendation still asks for a change, or if a load misses the
     objective even with the present values.
+
+    The result is also empty if the report has no recommendation, or if a setting is too low but no value can be given
+    for it. The present values are compared with those of the load's worst run. A setting that is unknown on either side
+    is left out.
     """
     first_finding = report.findings[0]
     recommendation = report.recommendation
@@ -178,8 +195,8 @@ def classify_other_settings(action: Action, report: Report) -> OtherSettings | N
     if the action is to fix something, while requests wait in the queue and the settings were sized for that backlog.
     Otherwise it is `EARLIER_TIME`: the settings follow from an earlier load.
 
-    The result is None if no incident lasts, if the action already is to change the settings, or if the recommendation
-    asks for no values that a load needs.
+    The result is None if no incident lasts, if the action already is to change the settings or to go back, or if the
+    recommendation asks for no values that a load needs.
     """
     recommendation = report.recommendation
     incident = report.ongoing_incident
@@ -197,9 +214,10 @@ def classify_other_settings(action: Action, report: Report) -> OtherSettings | N
 def find_holding(report: Report) -> Holding | None:
     """Return the way in which a few objects occupy the reconcile workers during an incident, while all others wait.
 
-    The first of these objects decides. If its time goes into creating many Pods, that is one `LARGE_SCALE_UP`, or
-    `REPEATED_SCALE_UPS` if it took ten reconciles or more. Anything else is `SLOW_RECONCILES`. The result is None if no
-    incident lasts, if the incident names no such objects, or if the problem began with a change of settings.
+    The first of these objects decides. If the operator created more Pods for that object than it ran reconciles of it,
+    that is one `LARGE_SCALE_UP`, or `REPEATED_SCALE_UPS` if it took ten reconciles or more. Anything else is
+    `SLOW_RECONCILES`. The result is None if the first finding causes no incident that lasts, if the incident names no
+    such objects, or if the problem began with a change of settings.
     """
     incident = get_lasting_incident(report)
     if incident is None or not incident.holders or report.change is not None:

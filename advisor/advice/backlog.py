@@ -3,11 +3,13 @@
 The workers have to serve what keeps arriving with some room, and what waits within two minutes. Suppose that work for
 3.5 workers arrives, and 840 worker-seconds wait. With a target utilisation of 0.7 that makes 3.5 / 0.7 + 840 / 120 = 12
 workers. If two workers serve it now, the operator will get six times as much done, and needs six times the API requests
-and CPU time that it uses now. DS2 sizes stream operators in the same way (Kalavri et al., "Three steps is all you
-need", OSDI 2018).
+and CPU time that this work takes now. DS2 sizes stream operators in the same way (Kalavri et al., "Three steps is all
+you need", OSDI 2018).
 
 One step goes only a bounded way (`step.py`). If that is too little, the rollout's trial shows it after two minutes
 (`trial.py`), and the same calculation gives the next step.
+
+The workers from this calculation are rounded up, and QPS and CPU get room to spare. `size_for_backlog` has the details.
 """
 
 import math
@@ -23,13 +25,25 @@ from advisor.advice.loads.server_capacity import CLEAR_FACTOR
 from advisor.advice.search import choose_at_least
 
 _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
-"""The numbers of workers to advise: 4, 6, 8, 12, 16, 24 and so on. Small changes of the work then change no advice."""
+"""The workers that a backlog needs are rounded up to one of these numbers: 4, 6, 8, 12, 16, 24 and so on. Small changes
+of the work then change no advice. The recommended number can still be another one: a backlog that needs more workers
+gets at least ten by default, and a ceiling or the bound of one step may cut the number."""
 
 
 def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
     """Return the settings that have to rise for the present backlog, with their values.
 
     The result is empty without a backlog, and while the effect of a rollout on the backlog is still being measured.
+
+    A setting rises only if the backlog's findings say that it may help. The workers also rise behind slow writes, where
+    only a step can show that. Each value is kept within the ceilings and within one step (`list_allowed`). The
+    controller that needs the most workers decides (`_choose_workers`). QPS and the CPU limit follow from the work that
+    these workers will do: by default, QPS gets 30% of room, and 80% of the CPU limit is planned for. The backlog asks
+    for no more QPS if it fits into the client limiter's Burst.
+
+    If the present CPU limit is unknown, a limit is returned only if more CPU is needed than the operator is known to
+    get. If that limit would be the only change, the result is empty, unless the operator's use of CPU is close to a
+    likely limit, such as the 0.1 cores of KubeRay's chart.
     """
     backlog = inputs.backlog
     if backlog is None or backlog.awaits_effect:
@@ -45,7 +59,9 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
         workers = min(_choose_workers(backlog, needed_workers, inputs), allowed["concurrency"][-1])
     values = {"concurrency": workers}
 
-    # Idle workers need neither QPS nor CPU. But a young backlog does not show how much will arrive, so it gets room.
+    # Idle workers need neither QPS nor CPU. But a young backlog does not show how much will arrive, so it gets room:
+    # until it has been measured for two minutes, QPS and CPU are sized for at least one whole step (by default four
+    # times the workers that work now). They are never sized for more workers than the operator is to have.
     least_speedup = 1.0 if backlog.is_measured else inputs.policy.largest_step
     busy_workers = min(workers, max(needed_workers, least_speedup * demand.working_workers))
     speedup = busy_workers / demand.working_workers
@@ -66,7 +82,16 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
 
 
 def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInputs) -> float:
-    """Return the workers for a backlog, before the bounds of one step. A new backlog gets at least ten."""
+    """Return the workers for a backlog, before the bounds of one step.
+
+    If the backlog needs more workers than the operator has, the result is the needed number or 1.5 times the present
+    number, whichever is more. If that is 8 or less, the result is ten. Anything more is rounded up to 12, 16, 24, 32,
+    48 and so on. So a need of 17 workers gives 24 if the operator has 16, and a need of 3 gives ten if it has one.
+
+    If the present workers seem to be enough, a backlog that arose under the present settings still gets at least ten. A
+    backlog that the settings inherited from before a restart or an outage keeps the present number, even below ten. Ten
+    is the default of `policy.first_step_workers`.
+    """
     workers = inputs.current.concurrency
     least_workers = inputs.policy.first_step_workers
     if needed_workers > workers:
@@ -78,7 +103,11 @@ def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInput
 
 
 def _fits_into_burst(backlog: Backlog, demand: Demand, inputs: AdviceInputs) -> bool:
-    """Whether the client limiter lets the whole backlog pass, since a new process starts with a full bucket."""
+    """Whether the client limiter lets the whole backlog pass, since a new process starts with a full bucket.
+
+    Two things must hold. The API requests of the waiting work must be at most the present Burst, and the work that
+    keeps arriving must need less than the present QPS. An unknown Burst counts as 0, and an unknown QPS as no limit.
+    """
     requests_per_worker_second = backlog.used_qps / demand.busy_workers
     arriving_qps = requests_per_worker_second * demand.work.arriving_workers
     waiting_count = requests_per_worker_second * demand.work.waiting_seconds

@@ -2,11 +2,13 @@
 
 The search knows only what a setting gains, and a model never shows harm that was not measured. So everything that
 protects the cluster narrows the list of values before the search begins: the ceilings (`ceilings.py`), the policy's
-limits, and the size of one step (`step.py`). No result of the search has to be corrected afterwards.
+limits, and the size of one step (`step.py`). So the search cannot raise a setting beyond these bounds. `list_allowed`
+makes the lists.
 
 Suppose that a sweep is late with 1 worker, which sent 1 write at a time. The policy allows 32 workers, but one step
 goes only to 10. So the search may choose among 1, 4, 8 and 10 workers. If 8 workers did worse than 4 last week, the
-ceiling is 4, and only 1 and 4 are left.
+ceiling is 4, and only 1 and 4 are left. That kind of ceiling is added only once a search has wanted to repeat the
+change, and `choosing.py` then searches again.
 """
 
 import math
@@ -25,7 +27,10 @@ from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.inputs.policy import Policy
 
 _MIN_RAISE_FACTOR: Final = 2.0
-"""A limit that binds is at least doubled. A smaller change would not be worth its restart."""
+"""A QPS or CPU limit that binds is at least doubled, because a smaller change would not be worth its restart. It rises
+by less only if the policy's limit or a ceiling allows no more. For a simulated load, the simulation may show that the
+limit can stay, or that a smaller rise of QPS is enough. An unknown CPU limit gets no value at all if twice the
+operator's use of CPU would reach the policy's limit."""
 
 
 def search_within(
@@ -35,6 +40,10 @@ def search_within(
 
     The present settings are preferred, and then the ``standing`` ones, which were recommended before. Other settings
     are returned only if a load would gain noticeably from them.
+
+    There are two exceptions. Settings are not preferred if they keep a limit that is proven to bind, or if they raise a
+    setting above what is allowed now (`_can_stay`). And if the present CPU limit is unknown, the result may have no CPU
+    limit (an infinite one), although the search found one (`_drop_needless_limit`).
     """
     current = inputs.current
     allowed = list_allowed(models, ceilings, inputs)
@@ -55,8 +64,12 @@ def _can_stay(
 ) -> bool:
     """Whether the search may return some present or standing settings unchanged.
 
-    It may not if they keep a QPS or CPU limit that a finding has proven to bind. Only the simulator can show that
-    raising such a limit would gain nothing. Nor may it if they raise a setting above what is allowed now.
+    Suppose that a finding has proven the present QPS or CPU limit to bind a load. Only the simulator can show that
+    raising such a limit would gain nothing. So if that load is not simulated, the result is False for settings in which
+    this limit is below its lowest ``allowed`` value.
+
+    The result is also False if a setting is above both its highest ``allowed`` value and its ``current`` value. A
+    current value that is above all allowed values may stay.
     """
     for name in ("qps", "cpu_cores"):
         is_binding = any(model.simulated is None and model.is_short_of(name, current) for model in models)
@@ -70,13 +83,22 @@ def _select_enough_for_polls(workers: Sequence[float], models: Sequence[LoadMode
 
     KubeRay polls each running RayJob and RayService again and again. With fewer workers than those polls keep busy,
     their queue never empties, even if its waits have been short so far.
+
+    ``workers`` is in rising order, and begins with the present number. That number is left out even if the loads have
+    no polls. The polls of the load that needs most decide, without room to spare: if they keep 6 workers busy, 1, 4, 8
+    and 10 become 8 and 10. If no number is left, the result has only the last of ``workers``, which may be the present
+    one.
     """
     busy_workers = policy.target_utilisation * max(model.polling_workers for model in models)
     return [value for value in workers[1:] if value >= busy_workers] or workers[-1:]
 
 
 def step_within(model: LoadModel, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Sizing:
-    """Return the settings of one whole step below the ceilings, for a load that no model can size."""
+    """Return the settings of one whole step below the ceilings, for a load that no model can size.
+
+    `size_try` gives the values. If the present CPU limit is unknown, `_drop_needless_limit` may leave the new limit
+    out.
+    """
     allowed = list_allowed([model], ceilings, inputs)
     return _drop_needless_limit(size_try(model, allowed, inputs), allowed, inputs)
 
@@ -84,9 +106,13 @@ def step_within(model: LoadModel, ceilings: Mapping[str, Ceiling], inputs: Advic
 def list_allowed(
     models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> dict[str, Sequence[float]]:
-    """Return the values that each setting may have, in rising order.
+    """Return the values that the concurrency, QPS and CPU limit may each have, in rising order.
 
-    A ceiling ends a list. If the present value is above the ceiling already, the present value ends the list instead.
+    These are the candidates of the inputs if a setting has any, and otherwise the values of `_list_values`.
+
+    A ceiling ends a list, and becomes its last value: a ceiling of 6 turns 1, 4, 8 and 10 into 1, 4 and 6. A ceiling
+    above the last value adds nothing. If the present value is above the ceiling already, the present value ends the
+    list instead. An unknown present value is infinite here.
     """
     allowed = {
         name: inputs.candidates.get(name) or _list_values(name, models, inputs.target, inputs.policy)
@@ -105,6 +131,9 @@ def _drop_needless_limit(chosen: Sizing, allowed: Mapping[str, Sequence[float]],
     The operator's own metrics do not show its CPU limit, so nothing proves that the limit binds now. A limit is
     recommended only if other settings rise too, and would then need more CPU than the operator is known to get. That
     limit is never below one that was recommended before, because the operator may have the earlier one by now.
+
+    Settings without a CPU limit have an infinite one. What the operator is known to get is the lowest ``allowed``
+    limit. If the present limit is known, ``chosen`` is returned unchanged.
     """
     if inputs.target.settings.cpu_limit_cores.known:
         return chosen
@@ -119,7 +148,8 @@ def _drop_needless_limit(chosen: Sizing, allowed: Mapping[str, Sequence[float]],
 def raise_to(sizing: Sizing, values: Mapping[str, float]) -> Sizing:
     """Return some settings, raised to those of the values that are higher. Lower values change nothing.
 
-    A CPU limit that is unknown counts as infinite in a `Sizing`. It is replaced by any value that is given for it.
+    A CPU limit that is unknown counts as infinite in a `Sizing`. It is replaced by any value that is given for it. An
+    unknown concurrency or QPS stays infinite. Values of other settings, such as Burst, are ignored.
     """
     for name in SETTINGS:
         if name not in values:
@@ -131,7 +161,15 @@ def raise_to(sizing: Sizing, values: Mapping[str, float]) -> Sizing:
 
 
 def _list_values(name: str, models: Sequence[LoadModel], target: Target, policy: Policy) -> Sequence[float]:
-    """Return the values of a setting that the loads may need, in rising order, before any ceiling."""
+    """Return the values of a setting that the loads may need, in rising order, before any ceiling.
+
+    The list has only one value in two cases. Under a cautious policy, a setting keeps its present value unless a
+    finding shows that a load lacks this setting or lacks workers. And in a release that cannot set QPS, the only QPS is
+    the default after an upgrade if a load lacks QPS, and otherwise the present QPS.
+
+    For an unknown CPU limit, the value of `_get_least_cpu_limit` takes the place of the present value. `_list_workers`,
+    `_list_qps` and `_list_cores` have the rules for each setting.
+    """
     current = Sizing.from_settings(target.settings)
     # A cautious policy raises a setting that nothing lacks only together with the workers.
     lacks_it_or_workers = _is_short_of(name, models, current) or _is_short_of("concurrency", models, current)
@@ -155,6 +193,9 @@ def _list_workers(models: Sequence[LoadModel], current: Sizing, policy: Policy) 
 
     If the loads wait in a client limiter whose QPS is unknown, no higher QPS can be recommended. More workers would
     then only wait there too, so the present number is the only one.
+
+    The policy's limit bounds the list too (`get_highest`). If the present number is unknown, or already at or above one
+    of the bounds, it is the only number.
     """
     is_behind_unknown_limiter = current.qps == math.inf and _is_short_of("qps", models, current)
     if current.concurrency == math.inf or is_behind_unknown_limiter:
@@ -171,6 +212,8 @@ def _count_most_objects(models: Sequence[LoadModel]) -> float:
     """Return the most objects that a full queue had; infinite if that is unknown, or if a burst may still grow.
 
     Two workers never reconcile the same object. So five RayServices can keep at most five workers busy.
+
+    The result is also infinite if no queue was full, or if the number of objects is unknown for even one full queue.
     """
     if any(model.load.has_just_begun for model in models):
         return math.inf
@@ -179,10 +222,18 @@ def _count_most_objects(models: Sequence[LoadModel]) -> float:
 
 
 def _list_qps(models: Sequence[LoadModel], current: Sizing, policy: Policy) -> Sequence[float]:
-    """Return the values of the QPS up to one step.
+    """Return the values of the QPS up to one step. If QPS is unknown or the limiter is off, infinity is the only value.
 
-    A high QPS takes protection from the API server. So for a simulated load the list begins with the present value,
-    even if the limiter binds, and a simulation has to show that more is needed.
+    The list ends at the policy's limit (`get_highest`) or at the QPS of one step (`get_step_qps`), whichever is lower.
+    One step always allows twice the present QPS, rounded up. The first of these rules that applies gives the list's
+    first value, which is never above that end:
+
+    1. The limiter binds a load that is not simulated: at least twice the present QPS (`_raise_binding_limit`).
+    2. A load may wait in a limiter whose wait no metric shows: twice the present QPS, rounded up.
+    3. Otherwise: the present QPS.
+
+    A high QPS takes protection from the API server. So if the limiter binds only simulated loads, the list begins with
+    the present value, and a simulation has to show that more is needed.
     """
     if current.qps == math.inf:
         return (current.qps,)
@@ -199,7 +250,12 @@ def _list_qps(models: Sequence[LoadModel], current: Sizing, policy: Policy) -> S
 
 
 def _list_cores(cores: float, models: Sequence[LoadModel], current: Sizing, policy: Policy) -> Sequence[float]:
-    """Return the CPU limits from ``cores`` on. If a load was throttled, the list begins with twice that or more."""
+    """Return the CPU limits from ``cores`` up to the policy's limit. If ``cores`` is infinite, it is the only value.
+
+    If a load was throttled and the limit has not been raised since, the list begins with twice ``cores`` or more
+    (`_raise_binding_limit`). If that is above the highest limit that the policy allows (`get_highest`), the list has
+    only this highest limit.
+    """
     if cores == math.inf:
         return (cores,)
     lacking = [model for model in models if model.is_short_of("cpu_cores", current)]
@@ -211,10 +267,11 @@ def _list_cores(cores: float, models: Sequence[LoadModel], current: Sizing, poli
 
 
 def _raise_binding_limit(name: str, value: float, lacking: Sequence[LoadModel], policy: Policy) -> float:
-    """Return the least value for a limit that some loads have hit.
+    """Return the least value for a limit that the ``lacking`` loads have hit, rounded up to a round value.
 
-    If a model can tell how much is missing, that is twice the present value, and the search may go higher. Without a
-    simulation or a queue no model can tell, so the limit rises by the policy's largest step.
+    If a model can tell how much is missing, that is twice ``value``, and the search may go higher. It is enough that
+    one of the loads has a simulation, or a queue that lacked workers. Otherwise no model can tell, so the limit rises
+    by the policy's largest step, which is four times by default. So QPS 20 becomes 50 with a model, and 100 without.
     """
     can_be_sized = any(model.simulated is not None or model.main_queue is not None for model in lacking)
     factor = _MIN_RAISE_FACTOR if can_be_sized else policy.largest_step
@@ -230,6 +287,9 @@ def _is_late(models: Sequence[LoadModel], current: Sizing) -> bool:
 
     Such a load may take a setting beyond the policy's usual limit. A load that was measured with other settings may
     not.
+
+    The figures cannot rule it out if no queue of the load lacked workers, or if the formulas predict that the load
+    misses the objective. Either counts even if the load was measured to be in time.
     """
     for model in models:
         if not model.load.can_size or model.measured != current:
@@ -245,7 +305,9 @@ def _get_least_cpu_limit(models: Sequence[LoadModel], target: Target, policy: Po
     """Return what an unknown CPU limit is at least: the default of KubeRay's chart, or more if more has been used.
 
     The result is infinite, so that no limit is recommended, in three cases: for another operator than KubeRay, if no
-    use of CPU was measured, and if the operator already uses half of the most that the policy would recommend.
+    use of CPU was measured, and if the operator already uses at least half of the policy's limit: 1 core or more by
+    default. The highest use of any load counts, but only among the loads whose findings say that more CPU may help. If
+    there is no such load, no use counts as measured.
     """
     used_cores = [model.load.rates.cpu_cores or 0.0 for model in models if model.load.rulings.cpu_cores.may_help]
     if not target.profile.is_kuberay or not any(used_cores):

@@ -1,9 +1,10 @@
 """The step to the API server's capacity, once a backlog or a burst has shown that capacity.
 
 Suppose that 32 workers got no more Pods through than 6 would, and that Pods timed out. The capacity is then 6 workers.
-It is the ceiling of every later recommendation, and the 32 workers step back to it. If the user goes back to 1 worker
-instead, the same capacity leads up to 6 again. If the operator has 8 workers and nothing fails, it keeps them: a
-restart would cost more than the two spare workers do.
+It is the ceiling of later recommendations, unless polls of running objects need more workers. The 32 workers step back
+to it. If the user goes back to 1 worker instead, the same capacity leads up to 6 again, unless the load has been in
+time with 1 worker. If the operator has 8 workers and nothing fails, it keeps them: a restart would cost more than the
+two spare workers do. `find_capacity_ceiling`, `_must_step_back` and `_has_gone_back_too_far` have the details.
 """
 
 import math
@@ -27,8 +28,9 @@ _FAR_FACTOR: Final = 2.0
 def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     """Return the most workers that a learnt capacity of the API server allows; None if no capacity is known.
 
-    Polls of running objects write nothing, so the ceiling rises to the workers that lasting polls need. But if some
-    number of workers has done harm, polls raise the ceiling to at most half of that number.
+    Polls of running objects write nothing, so the ceiling rises to the workers that the polls of the usual work need.
+    The polls of a burst do not count. But if some number of workers has done harm, polls raise the ceiling to at most
+    half of that number. The ceiling is never below the capacity's own workers.
     """
     capacity = inputs.capacity
     if capacity is None:
@@ -41,7 +43,13 @@ def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
 
 
 def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> Sizing | None:
-    """Return the settings whose workers just reach a learnt capacity; None if the present workers can stay."""
+    """Return the settings whose workers just reach a learnt capacity; None if the present workers can stay.
+
+    Only the workers change, to the ceiling of `find_capacity_ceiling`. Fewer workers than that step up only if they are
+    far too few (`_has_gone_back_too_far`). More workers step back only if that is worth a restart (`_must_step_back`),
+    and a similar number that is recommended already then stays (`_choose_fewer_workers`). The result is None if no
+    capacity is known, or if the present number of workers is unknown.
+    """
     capacity = inputs.capacity
     ceiling = find_capacity_ceiling(inputs)
     workers = inputs.current.concurrency
@@ -61,6 +69,10 @@ def _has_gone_back_too_far(capacity: Capacity, models: Sequence[LoadModel], inpu
 
     The search cannot find that out. It knows the load only from its run with too many workers, in which the API server
     was the limit, and that run does not show what a few workers lack.
+
+    Clearly fewer means at most two thirds of the writes that the server serves at a time: 4 workers or fewer for 6
+    writes. A load may need more if it has been late, was measured with more workers than the capacity, and is not
+    proven to be in time with the present settings. Without such a load the result is False.
     """
     is_far_below = CLEAR_FACTOR * inputs.current.concurrency <= capacity.served_writes
     at_capacity = [model for model in models if model.was_late and model.measured.concurrency > capacity.workers]
@@ -70,9 +82,15 @@ def _has_gone_back_too_far(capacity: Capacity, models: Sequence[LoadModel], inpu
 def _must_step_back(
     capacity: Capacity, ceiling_workers: float, models: Sequence[LoadModel], inputs: AdviceInputs
 ) -> bool:
-    """Whether workers above the capacity are worth a restart with fewer.
+    """Whether workers above the capacity are worth a restart with fewer. The first rule that applies decides.
 
-    They are if they do harm, or if they are at least twice too many and a late load was quicker with fewer.
+    1. The load that met the capacity has run with the present workers since, without meeting it again: False.
+    2. The capacity was not shown by failed writes, and either the present backlog is shrinking or the data leaves open
+       whether a late load lacks CPU: False.
+    3. Too many workers have done harm (writes failed, or other clients were slowed), and the present workers are at
+       least as many as did that harm, or at least twice ``ceiling_workers``: True.
+    4. The present workers are at least twice ``ceiling_workers``, and a late load was quicker with fewer: True.
+    5. Otherwise: False.
     """
     workers = inputs.current.concurrency
     if _has_served_since(capacity, inputs):
@@ -92,14 +110,22 @@ def _must_step_back(
 
 
 def _has_served_since(capacity: Capacity, inputs: AdviceInputs) -> bool:
-    """Whether the load that once met a capacity has run again with the present workers, without meeting it again."""
+    """Whether the load that once met a capacity has run again with the present workers, without meeting it again.
+
+    The run must be undisturbed, have measured writes, and have begun after the capacity was last met. It need not have
+    been in time. Any kept load that has a capacity counts.
+    """
     workers = inputs.current.concurrency
     trials = [trial for kept in inputs.loads if kept.load.capacity for trial in kept.load.trials if trial.writes]
     return any(trial.since > capacity.time and trial.settings.get("concurrency") == workers for trial in trials)
 
 
 def _was_quicker_with_fewer(model: LoadModel, inputs: AdviceInputs) -> bool:
-    """Whether a load is late with the present settings, and waited clearly less in a trial with fewer workers."""
+    """Whether a load is late with the present settings, and waited clearly less in a trial with fewer workers.
+
+    The load's last trial with the present settings must have been late. Clearly less means at most 80% of that trial's
+    delay. A trial with fewer workers does not count if its delay is unknown or 0.
+    """
     if model.kept is None:
         return False
     present_trial = get_last_with(model.kept.load, inputs.present)
@@ -114,8 +140,9 @@ def _was_quicker_with_fewer(model: LoadModel, inputs: AdviceInputs) -> bool:
 def _choose_fewer_workers(ceiling_workers: float, inputs: AdviceInputs) -> float:
     """Return the workers to step back to: those of the ceiling, or a similar number that is recommended already.
 
-    Each analysis measures the capacity a little differently. If 6 workers are recommended and the capacity now seems
-    to be 5, the 6 stay, so that the user is not sent a new value every few minutes.
+    Each analysis measures the capacity a little differently. If 6 workers are recommended and the capacity now seems to
+    be 5, the 6 stay, so that the user is not sent a new value every few minutes. Two numbers are similar if the larger
+    is less than twice the smaller. The recommended number stays only if it is below the present workers.
     """
     workers = inputs.current.concurrency
     recommended = inputs.unapplied.get("concurrency", workers)

@@ -2,8 +2,10 @@
 
 Each load has a ruling on each setting (`loads/rulings.py`). If the ruling is that more would do harm, the value with
 which that load ran is the setting's *ceiling*. Suppose that the API server answered 429 while the operator ran with 4
-workers and a QPS of 100. Then the ceilings are 4 workers and a QPS of 100, and no recommendation goes above them. A
-capacity of the API server that was learnt from a step is a ceiling on the workers too (`capacity_step.py`).
+workers and a QPS of 100. Then the ceilings are 4 workers and a QPS of 100, and no recommendation raises a setting above
+them. A setting that is above its ceiling already is not lowered for that reason alone. A capacity of the API server
+that was learnt from a step is a ceiling on the workers too (`capacity_step.py`). `list_forbidden` says when a ruling no
+longer counts.
 """
 
 import math
@@ -22,9 +24,15 @@ from advisor.advice.slow_writes import find_try_ceiling
 def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
     """Return the ceiling of each setting of which more would do harm. Settings without a ceiling are left out.
 
+    If the findings of a load rule that more of a setting is harmful, the value with which that load ran is a ceiling.
+    The workers also have the ceiling of a try behind slow writes (`find_try_ceiling`), or else that of the API server's
+    capacity. Of several ceilings for one setting, the lowest counts. The ceilings from earlier changes that did worse
+    are not included; `changes.find_ceilings` finds those.
+
     Two kinds of rulings no longer count. A ruling that protects the operator's memory is lifted once the memory limit
-    has been raised. A ruling against more workers behind slow writes is lifted during a backlog or for a try
-    (`slow_writes.py`), because only more workers can show whether those writes queue.
+    is known to be higher than the limit with which that load ran. A ruling against more workers behind slow writes is
+    lifted during a backlog or while a try has its own ceiling, because only more workers can show whether those writes
+    queue.
     """
     try_ceiling = find_try_ceiling(inputs)
     may_try = try_ceiling is not None or inputs.backlog is not None
@@ -67,6 +75,9 @@ def _supersedes(kept: KeptLoad, episode: Load) -> bool:
 
     It does if it was late after the episode had ended, since its findings are then newer. It also does if it is that
     same episode and the simulator has reproduced it, since a simulation settles what the findings had to leave open.
+
+    Only the undisturbed runs of the kept load count. It is the same episode if such a run overlaps the episode in time,
+    and objects lost time in a queue during the episode.
     """
     trials = kept.load.trials
     was_late_afterwards = any(trial.is_late and trial.since >= episode.window.end for trial in trials)

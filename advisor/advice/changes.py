@@ -4,12 +4,15 @@ The advisor changes nothing itself, so a user's rollout is the only experiment t
 
 A change that made things worse sets a *ceiling*, so that the same values are not recommended again. Suppose that going
 from 8 to 32 workers did worse. If 16 workers or more are wanted later, the concurrency is held at 8. (Settings act by
-their ratios, so 16 is halfway between 8 and 32.) The ceiling ends when a later rollout of such values does better.
+their ratios, so 16 is halfway between 8 and 32.) The ceiling ends when a later rollout of such values does better. A
+change that also installed another release sets no ceiling. `find_ceilings` and `AdviceInputs.valid_changes` have the
+details.
 
 The errors of earlier predictions correct the next one. Suppose that a delay of 0.9 s was predicted, and 3.9 s were
 measured. With 0.1 s added to both for noise, that is four times as long. One noisy run should not count in full, so the
 correction is the geometric mean of the errors and of one extra error of 1. The next predicted delay is thus multiplied
-by the square root of 4 x 1, which is 2.
+by the square root of 4 x 1, which is 2. Only times are corrected, only the newest five errors count, and each error
+counts as at most a factor of four (`_calculate_factor`).
 """
 
 import math
@@ -33,8 +36,9 @@ from advisor.model.results.comparison import (
 from advisor.model.signal import Unit
 
 _MAX_CORRECTING_CHANGES: Final = 5
-"""Only the newest five changes with a checked prediction correct the next prediction. With the extra error of 1, each
-of them then weighs a sixth. That is about the simulator's own error on real runs, which is 15%."""
+"""Only the newest five changes with a checked prediction correct the next prediction. They are counted for each
+quantity, and among the changes that were predicted by the same method (simulator or formulas). With the extra error of
+1, each of five changes weighs a sixth. That is about the simulator's own error on real runs, which is 15%."""
 _MAX_ERROR_FACTOR: Final = 4.0
 """One change counts as at most four times slower, or four times quicker, than predicted. A larger error usually means
 that the load was different, not that the model is wrong."""
@@ -67,7 +71,8 @@ class HarmfulChange(NamedTuple):
 
         The result is empty if the change also installed another release, or raised the concurrency, QPS or Burst, since
         that may have done the harm instead. A higher CPU or memory limit harms nothing. So a change that lowered QPS
-        and raised the CPU limit gives {"qps"}.
+        and raised the CPU limit gives {"qps"}. Turning the client limiter off counts as raising QPS, and turning it on
+        as lowering QPS.
         """
         lowered = {name for name, old, new in list_numbers(self.settings) if rank_value(new) < rank_value(old)}
         others = {changed.setting for changed in self.settings} - lowered
@@ -92,6 +97,9 @@ def find_ceilings(
 
     `wanted` has only the settings that are to change; the others are taken from `present`. `changes` has the newest
     first. If the values repeat several changes of the same setting, the oldest change gives its ceiling.
+
+    A change gives no ceiling if none of its settings is in `wanted`, if it also installed another release, or if a
+    later change repeated it and did better.
     """
     values_after = {**present, **wanted}
     ceilings: dict[str, Ceiling] = {}
@@ -155,7 +163,9 @@ def find_factors(predictions: Iterable[Prediction], changes: Sequence[MeasuredCh
 def _list_worse_changes(changes: Sequence[MeasuredChange]) -> Iterator[MeasuredChange]:
     """Yield the changes that did worse, except those that a later change repeated with a better result.
 
-    `changes` has the newest first, and so has the result.
+    A later change repeats a change if it sets every setting of that change, each at least halfway to the same value
+    (`_is_repeated_by`). A worse change that installed another release is always yielded. `changes` has the newest
+    first, and so has the result.
     """
     for index, change in enumerate(changes):
         if change.comparison.outcome is not Outcome.WORSE:
@@ -199,7 +209,9 @@ def _calculate_factor(prediction: Prediction, changes: Iterable[MeasuredChange])
     """Return the factor that corrects a prediction, to two decimals; 1 if no such prediction was checked before.
 
     The factor is the geometric mean of the ratios measured / predicted of the newest five changes that have one, and of
-    one extra ratio of 1. The extra ratio damps the error of a single run: one ratio of 4 gives the factor 2.
+    one extra ratio of 1. The extra ratio damps the error of a single run: one ratio of 4 gives the factor 2. Each ratio
+    is kept between 1/4 and 4, so one ratio of 9 gives 2 as well. Only times have a ratio, and only if both predictions
+    came from the simulator or both from formulas (`_calculate_log_error`).
     """
     log_errors = [_calculate_log_error(prediction, change) for change in changes]
     newest_errors = [error for error in log_errors if error is not None][:_MAX_CORRECTING_CHANGES]
@@ -209,6 +221,7 @@ def _calculate_factor(prediction: Prediction, changes: Iterable[MeasuredChange])
 def _calculate_log_error(prediction: Prediction, change: MeasuredChange) -> float | None:
     """Return log(measured / predicted) of an earlier change, for the quantity that `prediction` is about.
 
+    The predicted time is taken without the factor that corrected it then, and 0.1 s is added to both times for noise.
     The ratio is kept between 1/4 and 4. The result is None if the quantity is not a time, if the change's prediction of
     it is missing or was never checked, or if one prediction was simulated and the other came from formulas.
     """

@@ -1,20 +1,25 @@
-"""Chooses values for the present backlog and for the kept loads. Each setting gets the higher of the two.
+"""Chooses values for the present backlog and for the kept loads. Usually each setting gets the higher of the two.
 
 `backlog.py` sizes the backlog, and `deciding_loads.py` selects the kept loads that decide. A *trial* is one run of such
 a load with its settings and its measured delay. What was measured outranks what a model says, so the first of these
 methods that applies gives the values for the kept loads:
 
-1. `CAPACITY`: if a step has passed the API server's capacity, the workers step back to that capacity.
+1. `CAPACITY`: if a step has passed the API server's capacity, the workers step back to that capacity. They step up to
+   it if the user has gone back too far (`capacity_step.py`). The backlog then adds nothing.
 2. `MEASURED`: if higher settings have served these loads in a trial, those settings are chosen again.
-3. `WAIT`: once a step is applied, only its result can call for another step.
+3. `WAIT`: once a step is applied, only its result can call for another step for these loads. A load that deserves a try
+   does not wait.
 4. `SEARCH`: the cheapest values are chosen with which the loads go about as well as they can within one step.
-5. `TRY`: a load that is late behind slow writes gets a step without a forecast (`slow_writes.py`).
+5. `TRY`: a load that is late behind slow writes gets a step without a forecast (`slow_writes.py`), but only if the
+   search has changed nothing.
 
 For example, a nightly sweep is late with 1 worker, and the search chooses 8. The user applies them, and the method is
 `WAIT` until the next night. The sweep is then in time. If the operator is later reset to 1 worker, the 8 are chosen as
 `MEASURED`, without a search. If a backlog needs 12 workers on that day, the result is 12, and the method `FIRST_STEP`.
 
-A value that was recommended and is not applied yet stays, until a trial shows that the present settings suffice.
+A value that was recommended and is not applied yet stays, until a trial shows that the present settings suffice, a
+ceiling forbids the value, or the method `CAPACITY` or `MEASURED` replaces it. `_find_values_for_loads` and
+`_find_values` have the details, such as the other cases of `FIRST_STEP` and `WAIT`.
 """
 
 import dataclasses
@@ -40,7 +45,11 @@ from advisor.advice.values import list_moves
 
 
 def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
-    """Return the values for the backlog and the loads. The ``earlier`` choice is used again if nothing has changed."""
+    """Return the values for the backlog and the loads. The ``earlier`` choice is used again if nothing has changed.
+
+    It is also used again while the operator's settings cannot be seen, and in some quick analyses (`reuse_choice`).
+    Without kept loads, only such a quick analysis uses it again.
+    """
     basis = make_basis(inputs)
     if earlier is None:
         return replace(_choose(inputs), basis=basis)
@@ -58,7 +67,8 @@ def _choose(inputs: AdviceInputs) -> Choice:
 
     at_capacity = find_step_to_capacity(models, inputs)
     if at_capacity is not None:
-        # A step down is always allowed. A step up to the capacity must stay below what the findings forbid.
+        # A step down is always allowed. A step up to the capacity must not pass the ceiling of the workers.
+        # If it would, the other methods choose instead.
         max_workers = max(inputs.current.concurrency, ceilings["concurrency"].value)
         if at_capacity.concurrency <= max_workers:
             return make_choice(models, sized, at_capacity, ceilings, inputs, SizingMethod.CAPACITY)
@@ -86,7 +96,8 @@ def _consider_upgrade(choice: Choice, model: LoadModel, inputs: AdviceInputs) ->
     """Return the choice of an upgrade of KubeRay, if only a newer release can give a load the workers that it lacks.
 
     In some releases, the flag for the concurrency does not reach every controller. If the load is of such a controller,
-    the values are chosen again for the first release in which it does. Otherwise ``choice`` is returned.
+    the values are chosen again for the first release in which it does. ``choice`` is returned for any other load, and
+    also if the concurrency would stay the same after the upgrade.
     """
     upgraded = find_upgraded_target(model.load, inputs.target)
     if not upgraded:
@@ -114,7 +125,12 @@ def _find_lower_ceilings(chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs
 def _find_values(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> tuple[SizingMethod, Sizing]:
-    """Return the values for the kept loads and the backlog together, and the method that found them."""
+    """Return the values for the kept loads and the backlog together, and the method that found them.
+
+    Each setting gets the higher of the two values. If the backlog raises any value above that for the loads, the method
+    is `FIRST_STEP`. If no value changes while the effect of a rollout on the backlog is being measured, the method is
+    `WAIT`. Otherwise it is the method for the kept loads.
+    """
     method, for_loads = _find_values_for_loads(deciding, ceilings, inputs)
     chosen = raise_to(for_loads, _size_backlog_unless_simulated(deciding, ceilings, inputs))
     if chosen != for_loads:
@@ -131,7 +147,7 @@ def _size_backlog_unless_simulated(
     """Return the values for the present backlog; none if the simulator has reproduced it up to its last scrape.
 
     That happens in the analysis of a recording that ends during a backlog. The search then sizes the same work, and it
-    does so more exactly.
+    does so more exactly. The result is then an empty dictionary, as it is without a backlog.
     """
     if inputs.backlog is None:
         return {}
@@ -144,7 +160,19 @@ def _size_backlog_unless_simulated(
 def _find_values_for_loads(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
 ) -> tuple[SizingMethod, Sizing]:
-    """Return the values for the kept loads, and the method that found them. The module's list gives the order."""
+    """Return the values for the kept loads, and the method that found them. The first rule that applies decides.
+
+    1. Higher settings have served the late loads in a trial: those settings, as `MEASURED`.
+    2. The result of the last step is awaited, and no load deserves a try: the present settings, as `WAIT`.
+    3. The search changes nothing, and a late burst was too short to be sized (`_find_missed_burst`): one whole step, as
+       `FIRST_STEP`.
+    4. The search changes nothing, and a load deserves a try: one whole step, as `TRY`.
+    5. Otherwise: the result of the search, as `SEARCH`. The method is `FIRST_STEP` instead if a load is a young backlog
+       that no model can predict yet, or if there is a backlog and no load for the search.
+
+    The result of the search is raised to the values that were recommended before and still stand (`_list_standing`). A
+    quick analysis does not search, and has only those values.
+    """
     current = inputs.current
     sized = select_sizable(deciding)
     served = _find_settings_that_served(deciding, ceilings, inputs)
@@ -183,6 +211,9 @@ def _find_missed_burst(sized: Sequence[LoadModel], inputs: AdviceInputs) -> Load
 
     A short burst can be over before any analysis has seen its backlog, so `backlog.py` never sized it. A quick analysis
     cannot simulate it either. Without a step for it, the notice about this burst would have no values.
+
+    The result is the first of the ``sized`` loads that is late with the present settings, and is a young backlog that
+    no model can predict yet (`LoadModel.is_unfinished`). It is None if there is no such load.
     """
     if inputs.backlog is not None or inputs.applied:
         return None
@@ -195,7 +226,8 @@ def _list_standing(
     """Return the values that were recommended before, are not applied yet, and that no ceiling forbids.
 
     There are none once all loads have been in time with the present settings and nothing waits: the values have then
-    turned out to be needless.
+    turned out to be needless. Only the ``deciding`` loads count, so there are also none if no load decides and nothing
+    waits. A load whose last run with the present settings was doubtful does not count as in time.
     """
     are_loads_served = all(model.is_served_now and not model.is_doubtful_now for model in deciding)
     is_anything_waiting = inputs.backlog is not None or inputs.findings.is_behind
@@ -209,7 +241,13 @@ def _find_settings_that_served(
 ) -> Sizing | None:
     """Return the lowest settings above the present ones with which all loads that are now late have been in time.
 
-    The result is None if no trial has had such settings, or if a ceiling forbids them.
+    A load is now late if it was measured or is predicted to miss the objective with the present settings. It is left
+    out if it has only just begun, or if its runs show that the present settings serve it.
+
+    The settings of the trials are tried from the lowest on: by concurrency, then by QPS, then by CPU limit. Only the
+    values above the present ones are taken from a trial, so no setting is lowered. A setting that is unknown now, or a
+    client limiter that is off now, stays as it is. A trial is passed over if it raises nothing, or if a ceiling forbids
+    one of its raised values. The result is None if no trial is left, or if no load is late.
     """
     unserved = [model for model in deciding if not model.load.has_just_begun and not model.is_served_now]
     late_loads = [model.kept.load for model in unserved if model.kept is not None and model.misses_objective]
@@ -223,7 +261,12 @@ def _find_settings_that_served(
 
 
 def _awaits_result(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
-    """Whether all needed values have been applied, and none of the late loads has come again since."""
+    """Whether all needed values have been applied, and no load has been late or doubtful with them since.
+
+    The result is False if no value was needed. Each of the loads must have been late once, and no present setting may
+    be lower than the one with which that load was measured. A load that has come again and was in time does not make
+    the result False. With no loads, it is enough that the needed values are applied.
+    """
     if not inputs.applied or inputs.unapplied:
         return False
     if any(model.is_late_now or model.is_doubtful_now for model in models):
@@ -239,7 +282,11 @@ def _awaits_result(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
 def _search(
     models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], standing: Sizing, inputs: AdviceInputs
 ) -> Sizing:
-    """Return the result of the search; the ``standing`` settings if all loads were late once, and are in time now."""
+    """Return the result of the search; the ``standing`` settings if all loads were late once, and are in time now.
+
+    A load is in time now if its runs, or else its model, say so for the present settings. ``standing`` is also returned
+    if there are no loads. But a planned load, as in a what-if run, always gets a search.
+    """
     are_all_fixed = all(model.was_late and not model.misses_objective for model in models)
     if inputs.planned is None and are_all_fixed:
         return standing

@@ -2,7 +2,8 @@
 
 Suppose that three loads are kept: a nightly sweep that was late, the first minute of another sweep, and the usual work,
 which is in time. The two sweeps decide, since the usual work needs nothing. Of those two, the settings are sized for
-the nightly sweep alone, because one minute says little about the whole of the other sweep.
+the nightly sweep alone, because one minute says little about the whole of the other sweep. That minute would count too
+if it were late with the present settings and the nightly sweep were not (`select_sizable`).
 """
 
 from collections.abc import Sequence
@@ -15,8 +16,10 @@ from advisor.advice.results.choice import Choice
 def select_deciding(models: Sequence[LoadModel], inputs: AdviceInputs) -> list[LoadModel]:
     """Return the loads that decide the settings: those that were late, or that would be late with the present settings.
 
-    If there is no such load, higher values can only be an offer. The loads that queued with the present or higher
-    settings then decide, the one that lost most time first. Clean-ups do not count, since no user waits for them.
+    If there is no such load, higher values can only be an offer. If the findings allow no offer, the result is empty.
+    Otherwise the loads that queued with the present or higher settings decide, the one that lost most time first.
+    Clean-ups do not count, since no user waits for them. If the first of these loads is simulated, it is the only one
+    that is returned.
     """
     late = [model for model in models if model.was_late or model.misses_objective]
     if late or not inputs.findings.allows_offer:
@@ -38,9 +41,9 @@ def _has_queued(model: LoadModel, inputs: AdviceInputs) -> bool:
 def select_sizable(models: Sequence[LoadModel]) -> list[LoadModel]:
     """Return the loads of which enough was seen to size settings for them. The hardest load must come first.
 
-    A load needs a simulation, or a finding that some setting is too low. If the data has only a part of a burst, that
-    part is left out beside a harder load that is whole. It does count if it is the first load that has been late with
-    the present settings.
+    A load needs a simulation, or figures which show that some setting is too low (`Load.can_size`). If the data has
+    only a part of a burst, that part is left out beside a harder load that is whole and has such figures. The part does
+    count if it has been late with the present settings, and no load that was selected before it has.
     """
     selected: list[LoadModel] = []
     for model in models:
@@ -56,9 +59,14 @@ def select_sizable(models: Sequence[LoadModel]) -> list[LoadModel]:
 def is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
     """Whether the values that the search has found for some loads are worth a restart of the operator.
 
-    They are not if the forecasts show that each load would stay as late as it is. Otherwise they are if a load is late
-    or a finding shows a shortage. For loads that are in time, even the slow end of a forecast must show a gain that
-    users would notice. The search cannot judge that, because it compares single runs without their uncertainty.
+    The first of these rules that applies decides:
+
+    1. ``sized`` is empty, as in a what-if run: True.
+    2. Each load is late, and the simulator predicts that it would stay as late as it is: False.
+    3. A load is not known to be in time, or a finding shows a shortage (`_calls_for_change`): True.
+    4. Otherwise the result is True only if even the slow end of some kept load's forecast shows a gain that users would
+       notice, which is at least 1 s by default. The search cannot judge that, because it compares single runs without
+       their uncertainty.
     """
     if not sized:
         return True
@@ -71,7 +79,11 @@ def is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: AdviceI
 
 
 def _stays_as_late(model: LoadModel, choice: Choice) -> bool:
-    """Whether a load is late, and the simulator predicts no shorter delay for the chosen values than was measured."""
+    """Whether a load is late, and the simulator predicts no shorter delay for the chosen values than was measured.
+
+    The result is False if the forecast meets the objective all the same, if it comes from formulas, or if there is
+    none.
+    """
     delay = None if model.kept is None else choice.delays.get(model.kept.name)
     if delay is None or not (delay.is_simulated and model.is_late_now):
         return False
@@ -81,7 +93,8 @@ def _stays_as_late(model: LoadModel, choice: Choice) -> bool:
 def _calls_for_change(model: LoadModel) -> bool:
     """Whether a load is not known to be in time with the present settings, or a finding shows that it lacks a setting.
 
-    Such a finding does not count for a simulated load that is in time and that already fills the API server.
+    Such a finding does not count for a simulated load that already fills the API server, provided that its single
+    requests were measured and it was never late.
     """
     if not model.is_served_now:
         return True

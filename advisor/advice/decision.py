@@ -1,7 +1,8 @@
 """The decision on an operator's settings. Every command and channel calls `advise`, and nothing edits its result.
 
-1. The last recommendation is all that is remembered. It has a state, and the values that the loads were found to
-   *need*. A load is the work of one stretch of time, such as 60 RayJobs that were submitted together.
+1. The last recommendation is all that is remembered, apart from the last choice, which saves simulations. It has a
+   state, and the values that the loads were found to *need*. A load is the work of one stretch of time, such as 60
+   RayJobs that were submitted together.
 2. `choosing.py` chooses values for the present backlog and for the kept loads. Its `SizingMethod` says how it did so.
 3. That choice, the trials of the loads and the last change of settings give the `Trigger`s of this analysis. From those
    triggers, `states.py` finds the next `RecommendationState`.
@@ -9,8 +10,9 @@
    back. For programs, the released `Status` sums the state up.
 
 For example, a sweep is late with one worker, and ten workers are chosen. The recommendation now needs ten workers, and
-asks for them in every analysis until the operator has them. If the user sets 16, the ten stay needed but are no longer
-asked for. If a later upgrade of the chart resets the operator to one worker, the recommendation asks for ten again.
+asks for them in every analysis until the operator has them, unless new data makes them needless or forbids them. If the
+user sets 16, the ten stay needed but are no longer asked for. If a later upgrade of the chart resets the operator to
+one worker, the recommendation asks for ten again.
 """
 
 import dataclasses
@@ -57,7 +59,11 @@ class Previous:
 
 
 def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
-    """Decide which settings an operator should run with. Without ``previous``, no earlier decision is known."""
+    """Decide which settings an operator should run with. Without ``previous``, no earlier decision is known.
+
+    If the decision is to undo a harmful change, the result has no predictions and no calibration. Its `choice` then has
+    the values that would otherwise have been recommended.
+    """
     previous = previous or Previous()
     last = previous.recommendation
     inputs = _add_needed_values(inputs, last)
@@ -99,6 +105,9 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
     """Return the inputs with the values that the last recommendation needed, divided into applied and unapplied ones.
 
     If the user has changed the objective since then, the old values were for another goal, and none is added.
+
+    If the last recommendation was to go back, no value counts as unapplied. The applied values also include the present
+    value of a setting that was raised once and is to rise further (`_list_earlier_steps`).
     """
     if last is None or last.objective != inputs.objective:
         return inputs
@@ -120,6 +129,8 @@ def _list_earlier_steps(unapplied: Mapping[str, float], inputs: AdviceInputs) ->
     Suppose that a load was late with 1 worker, the user has set 10, and the recommendation now asks for 16. The 16 have
     replaced the 10 as the needed value. If the 16 are withdrawn later, the load still needs the 10. So the result is
     ``{"concurrency": 10}``.
+
+    A setting counts as raised once if any kept load was late with a lower value than the present one.
     """
     late_settings = [trial.settings for kept in inputs.loads for trial in kept.load.trials if trial.is_late]
     earlier_steps = {}
@@ -135,7 +146,7 @@ def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
     """Return the present backlog if settings should be sized for it, and otherwise None.
 
     A backlog with late requests always counts. Work that only keeps the workers nearly full counts if it is rising.
-    Once values have been recommended for such work, it also counts while it stays level. Otherwise the recommendation
+    While any needed value is not applied yet, such work also counts if it is not rising. Otherwise the recommendation
     would come and go with each analysis.
     """
     backlog = inputs.backlog
@@ -174,6 +185,9 @@ def _list_next_needed(state: RecommendationState, advice: Advice, inputs: Advice
     Values that have been applied stay needed, so that the next load is known to be their trial. Values that are not
     applied yet stay while a finding forbids them or no settings can be seen, although ``advice`` does not have them
     then. The values of an offer are never needed, because all loads are in time without them.
+
+    In every state but `OFFERED`, the new values of ``advice`` are needed too, and replace earlier values of the same
+    settings. The memory limit is never among the needed values.
     """
     needed = dict(inputs.applied)
     if state is RecommendationState.HELD or "concurrency" not in inputs.present:
@@ -186,9 +200,15 @@ def _list_next_needed(state: RecommendationState, advice: Advice, inputs: Advice
 def _must_go_back(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> bool:
     """Whether the last change of settings did harm, and undoing it is better than applying the chosen values.
 
-    If the ongoing problem began with the change, the answer is usually yes: the old values are known to work, whereas
-    the chosen ones rest on a forecast. If the change only did worse by some figure, it is undone only where nothing
-    else is advised and the old values are enough for all loads.
+    A change is never undone if its old values have at least as many workers as have done harm at the API server. Nor is
+    it undone if it lowered one setting but raised another that a late load lacked (`_has_fixed_shortage`).
+
+    Otherwise, if the ongoing problem began with the change, the answer is yes: the old values are known to work,
+    whereas the chosen ones rest on a forecast. The exception is a change that the values recommended before it would
+    undo anyway (`_is_undone_by_standing_values`).
+
+    If the change only did worse by some figure, it is undone only if the advice changes no setting, and the old values
+    are at least as high as the values that the loads need.
     """
     change = inputs.harmful
     if change is None:
@@ -219,6 +239,10 @@ def _is_undone_by_standing_values(
 
     Suppose that 2 cores have been recommended for a week, and the user cuts the limit from 1 core to 0.1. Applying the
     2 cores undoes the cut too. So the recommendation stays, and does not switch to 1 core and back.
+
+    The last recommendation must date from before the change, and must have needed exactly the values that are needed
+    now. It is enough that the advice raises one of the lowered settings. The result is False if the change also
+    installed another release, or raised the concurrency, QPS or Burst (`HarmfulChange.list_lowered`).
     """
     has_stood = last is not None and last.needed == needed and last.since <= change.time
     moves = list_moves(advice)
@@ -230,7 +254,8 @@ def _has_fixed_shortage(change: HarmfulChange, inputs: AdviceInputs) -> bool:
     """Whether a change has lowered one setting, but has also raised another that a late load lacked.
 
     Suppose that one rollout raised the workers from 1 to 10 and cut the CPU limit. Undoing that rollout would bring
-    back the shortage of workers, so it is better to raise only the CPU limit.
+    back the shortage of workers, so it is better to raise only the CPU limit. Only the concurrency, QPS and the CPU
+    limit count here, not Burst or the memory limit.
     """
     old_values = inputs.present | get_old_values(change.settings)
     before = Sizing.from_values(*map(old_values.get, SETTINGS))

@@ -47,8 +47,8 @@ class Deployment:
         """Whether a JSON patch can set these flags, which are given as pairs of flag and value.
 
         If the operator is started through a shell or another program, a patch can only replace flags that are there
-        already: a shell would take a new first argument for its script. Otherwise a patch is possible if the operator's
-        arguments are known, or if the container is known to have a `command`.
+        already: a shell would take a new first argument for its script. Otherwise a patch is possible if the command
+        line has at least one argument besides the program, or if the container is known to have a `command`.
         """
         if is_started_indirectly(self.command_line):
             return all(flag in self.flag_places for flag, _ in flags)
@@ -132,7 +132,11 @@ def _make_kustomization(deployment: Deployment, patches: Sequence[Patch]) -> Pat
 
 
 def _quote_for_yaml(name: str) -> str:
-    """Return a name in quotes if YAML might read it as a number or a boolean (`123`, `no`), and otherwise as it is."""
+    """Return a name in quotes if YAML might read it as a number or a boolean (`123`, `no`), and otherwise as it is.
+
+    To be safe, every name gets double quotes unless it begins with a lower-case letter and has only lower-case letters,
+    digits, dots and hyphens. So `1st-operator` is quoted too.
+    """
     return name if _PLAIN_YAML_NAME.fullmatch(name) else json.dumps(name)
 
 

@@ -2,10 +2,11 @@
 
 Each choice stores its *basis*, a digest of everything that it follows from. The service analyses every five minutes,
 but a nightly sweep comes once a day. So of 288 analyses a day, all but a few have the same basis, and simulate nothing.
+During a backlog, each analysis has a new basis.
 
 An incident starts a *quick* analysis, which may not simulate at all, so that its notice is not held up. A quick
-analysis has only formulas. Unless it sees a new backlog, those must not overrule what the simulator said of the same
-settings.
+analysis has only formulas. Unless it sees a backlog or timeouts of Pods, those must not overrule what the simulator
+said of the same settings. `reuse_choice` and `add_earlier_forecasts` have the details.
 """
 
 from hashlib import sha256
@@ -22,7 +23,16 @@ from advisor.advice.values import get_present_values, get_values, is_same, list_
 
 
 def reuse_choice(earlier: Choice, basis: str, inputs: AdviceInputs) -> Choice | None:
-    """Return the earlier choice if it still holds for the inputs of this ``basis``; None if a new choice is needed."""
+    """Return the earlier choice if it still holds for the inputs of this ``basis``; None if a new choice is needed.
+
+    The earlier choice holds in three cases, of which the first that applies counts:
+
+    1. There are kept loads, and the basis is the same. The choice is returned unchanged.
+    2. There are kept loads, and the operator's concurrency cannot be seen. The choice is returned without its basis and
+       without its curve of delays.
+    3. The analysis is quick and has found neither a backlog nor timeouts of Pods, and the earlier choice was to keep
+       the concurrency, QPS and CPU limit that the operator still has. The choice is returned without its curve.
+    """
     if inputs.loads and earlier.basis == basis:
         return earlier
     if inputs.loads and "concurrency" not in inputs.present:
@@ -40,7 +50,9 @@ def add_earlier_forecasts(choice: Choice, earlier: Choice, inputs: AdviceInputs)
 
     Suppose that the simulator predicted a delay of 4 s for ten workers, and the user has just applied them. A quick
     analysis cannot simulate, so it would lose that forecast. It takes the 4 s over as the delay with the present
-    settings. In any other case the new choice is returned unchanged.
+    settings. That happens only in a quick analysis that has found neither a backlog nor timeouts of Pods, and only if
+    the new choice changes no setting and the operator has exactly the values of the earlier choice. The result then
+    also has the earlier headroom, and no curve of delays. In any other case the new choice is returned unchanged.
     """
     if not _is_quick_without_news(inputs) or list_moves(choice.advice) or not _is_applied(earlier, inputs):
         return choice
@@ -49,19 +61,30 @@ def add_earlier_forecasts(choice: Choice, earlier: Choice, inputs: AdviceInputs)
 
 
 def _is_quick_without_news(inputs: AdviceInputs) -> bool:
-    """Whether the analysis may not simulate, and has found neither a backlog nor timeouts of Pods."""
+    """Whether the analysis may not simulate, and has found neither a backlog nor timeouts of Pods.
+
+    A kept load that has only just begun counts as a backlog here.
+    """
     has_backlog = inputs.backlog is not None or any(kept.model.has_just_begun for kept in inputs.loads)
     return inputs.is_quick and not has_backlog and inputs.overload is None
 
 
 def _is_applied(choice: Choice, inputs: AdviceInputs) -> bool:
-    """Whether the operator has exactly the values of a choice. A setting that cannot be seen is not compared."""
+    """Whether the operator has exactly the values of a choice. A setting that cannot be seen is not compared.
+
+    Only the concurrency, QPS, Burst and the CPU limit are compared. A value above the chosen one gives False.
+    """
     chosen_values = get_present_values(choice.advice) | get_values(list_moves(choice.advice))
     return is_same(chosen_values, inputs.present)
 
 
 def make_basis(inputs: AdviceInputs) -> str:
-    """Return a digest of everything that a choice follows from. It leaves out what changes with each analysis."""
+    """Return a digest of the inputs that a choice follows from.
+
+    The digest leaves out what changes with each analysis, such as the time of the analysis. The exception is the time
+    of a present backlog, so each analysis of a backlog has a new digest. The digest also leaves out whether the
+    analysis is quick, and the values that the last recommendation needed.
+    """
     present = inputs.present
     results = [
         (kept.name, kept.load.worst.is_late, is_late_with(kept.load, present), is_served_with(kept.load, present))

@@ -4,9 +4,10 @@ A what-if run simulates one load with many combinations of settings. Each combin
 module passes the cells to `advise` as the model of a load, and their values as the only ones that may be chosen. So
 `whatif` recommends by the same rules as a report, with one addition: the mean queue wait has to meet a target.
 
-Suppose that the target is 4 s, and the requests themselves are in time in every cell. The mean queue wait is 20 s with
-the present single worker, 4.1 s with 4 workers, 4 s with 8 and 1 s with 16. The cell with 8 workers is chosen, because
-it is the cheapest one that meets the target.
+Suppose that the target is 4 s, and the requests themselves are in time and about equally quick in every cell. The mean
+queue wait is 20 s with the present single worker, 4.1 s with 4 workers, 4 s with 8 and 1 s with 16. The cell with 8
+workers is chosen, because it is the cheapest one that meets the target. If the requests were noticeably quicker with 16
+workers than with 8, that cell could be chosen instead (`search.py`).
 """
 
 import math
@@ -28,7 +29,8 @@ def choose_cell(
     """Return the cell of a what-if table whose settings to recommend. That may be the cell of the present settings.
 
     Returns None if the mean queue wait of even the chosen cell may exceed ``wait_target_seconds``, or if the present
-    settings have not been simulated yet.
+    settings have not been simulated yet. The wait may exceed the target if the upper end of its interval is above the
+    target, if the cell has no such wait, or if its run ended before all objects were ready.
 
     ``measured_wait_seconds`` is the mean queue wait that was measured with the present settings. If the simulator
     gives these settings a shorter wait, the measured wait counts instead.
@@ -37,7 +39,8 @@ def choose_cell(
     def get_share_of_target(cell: Cell) -> float:
         """Return the upper end of a cell's mean queue wait, divided by the target.
 
-        The result is infinite if the cell has no such wait, or if its run ended before all objects were ready.
+        The result is infinite if the cell has no such wait, or if its run ended before all objects were ready. For the
+        cell of the present settings, the measured wait counts instead if it is longer.
         """
         wait = cell.forecast.estimate("queue_wait_seconds_mean")
         if wait is None or not cell.is_complete:
@@ -93,9 +96,11 @@ def _list_candidates(
 ) -> dict[str, Sequence[float]]:
     """Return for each setting the values that the search may try, in rising order.
 
-    These are the table's values from the present value up to the policy's limit. If the table has no value of a setting
-    in that range, all of its values are returned. Every combination of the returned values has a finished cell. The
-    result is empty if no concurrency has been simulated with every QPS and CPU limit.
+    These are the table's values from the present value up to the policy's limit. The cell of the present settings adds
+    no values, so a present value is returned only if another cell has it too. If the table has no value of a setting in
+    that range, all of its values are returned. Every combination of the returned values has a finished cell, because a
+    concurrency that lacks one of its cells is left out. The result is empty if no concurrency has been simulated with
+    every QPS and CPU limit.
     """
     other_sizings = [sizing for sizing in cells if sizing != current]
     candidates: dict[str, Sequence[float]] = {}

@@ -53,6 +53,8 @@ class AdviceInputs:
     days: tuple[Day, ...] = ()
     # The values that the last recommendation needed are divided between the next two fields. The operator has reached
     # those in `applied`, and has not yet reached those in `unapplied`. `advise` fills in both fields.
+    # A setting can be in both: if the user has raised the workers to 10 for a late load and 16 are needed now,
+    # `applied` has the 10 and `unapplied` has the 16.
     applied: dict[str, float] = field(default_factory=dict)
     unapplied: dict[str, float] = field(default_factory=dict)
     # The work that fills the reconcile workers now; None if they have room.
@@ -109,7 +111,10 @@ class AdviceInputs:
 
     @property
     def current(self) -> Sizing:
-        """The concurrency, QPS and CPU limit that the operator runs with now. An unknown value is infinite."""
+        """The concurrency, QPS and CPU limit that the operator runs with now. An unknown value is infinite.
+
+        QPS is also infinite if the client limiter is off.
+        """
         return Sizing.from_settings(self.target.settings)
 
     @property
@@ -124,7 +129,8 @@ class AdviceInputs:
 
         Sometimes the last run of a load with these settings is doubtful: its data leaves open whether it was in time.
         Such a run must not count as the fix of a late load, nor withdraw a recommendation. So it makes the result false
-        if that load was ever late, or if a recommended value is not applied yet.
+        if that load was ever late, or if a recommended value is not applied yet. Without a backlog and without kept
+        loads, the result is true.
         """
         if self.backlog is not None:
             return False
@@ -153,8 +159,9 @@ class AdviceInputs:
     def may_be_at_unknown_limit(self, used_cores: float) -> bool:
         """Whether the operator's CPU limit is unknown, and a use of some cores is about what a likely limit allows.
 
-        The likely limits are the 0.1 cores of KubeRay's chart, and a limit that was recommended before. So a use of
-        0.09 cores may be throttled, whereas nothing suggests that a use of 0.17 cores is.
+        The likely limits are the 0.1 cores of KubeRay's chart, and a limit that was recommended before and counts as
+        applied. The use must be within a factor of 1.25 of such a limit, which is 0.08 to 0.125 cores for the chart. So
+        a use of 0.09 cores may be throttled, whereas nothing suggests that a use of 0.17 cores is.
         """
         if self.target.settings.cpu_limit_cores.known:
             return False

@@ -3,17 +3,19 @@
 `LoadModel` has three sources for an answer, and trusts them in this order:
 
 1. The load's *trials*: the times at which it really came and nothing disturbed it. They answer for the settings that
-   were tried.
+   were tried: whether the load is late with them, and its present delay. The search compares many settings, so it
+   always asks one of the two models below.
 2. The simulator (`loads/simulated_predictions.py`), if it has reproduced the load with the recorded settings.
 3. Formulas (`loads/calculated_predictions.py`). They need only a few means, and give a range that includes no gain at
-all.
+   all.
 
 Callers do not see which source answers, so the search, the forecast and the chart cannot disagree about a load.
 
 Suppose that a burst was late with one worker. Its requests waited 4 s on average, so the formulas give its slowest
 request 8 s of the 10 s that the objective allows. That is a *strain* of 0.8, which would mean that the burst was in
 time. The measurement wins: all strains of this load are multiplied by 1.05 / 0.8. The burst is then just late with one
-worker, and has a strain of about 0.53 with two.
+worker, and has a strain of about 0.53 with two. The factor is at most 2.1, so a model with a strain below 0.5 may still
+say that a late load is in time (`LoadModel._strain_factor`).
 """
 
 import math
@@ -43,15 +45,18 @@ DELAY: Final = "delay_seconds_mean"
 QUEUE_WAIT: Final = "queue_wait_seconds_mean"
 _LATE_STRAIN: Final = 1.05
 """If a load was measured to be late but its model says that it was in time, the model is scaled up until the slow
-requests take 1.05 times their allowed time. The model then just misses the objective, as the real load did."""
+requests take 1.05 times their allowed time. The model then just misses the objective, as the real load did. A model
+between 1 and 1.05 is scaled up to 1.05 too. The factor is at most 2.1, so a model that gives the slow requests less
+than half of their allowed time does not reach 1.05."""
 _MIN_LATE_STRAIN: Final = 0.5
 """A model of a late load should give the slow requests at least half of their allowed time. A model with less lacks
-whatever held the real requests up. Such a simulation is replaced by formulas if these can size the load. If such a
+whatever held the real requests up. Such a simulation is replaced by formulas if these can size the load, and if the
+load's single requests were measured. (If only metrics were seen, `_MIN_ESTIMATE_SHARE` applies instead.) If such a
 model is used anyway, its strains are multiplied by at most 1.05 / 0.5 = 2.1."""
 _MIN_ESTIMATE_SHARE: Final = 0.125
 """If only metrics showed that a load was late, its simulation must have at least an eighth of the delay that was
-estimated from them. The share is this low because that estimate is for a RayJob at the worst time, and the mean of all
-requests may be far below it."""
+estimated from them. Otherwise formulas replace the simulation, provided that they can size the load. The share is this
+low because that estimate is for a RayJob at the worst time, and the mean of all requests may be far below it."""
 
 
 class Effects(NamedTuple):
@@ -66,7 +71,8 @@ class LoadModel:
     """How one load goes with any settings: as measured if possible, else in the simulator, else by formulas.
 
     ``load`` has the figures of one period. ``kept`` adds the other times at which the same load came. It is None for a
-    load without such a history, such as the present backlog. Such a load counts as neither late nor served.
+    load without such a history, such as the present backlog. For such a load, `was_late`, `is_late_now` and
+    `is_served_now` are all false, and only its model decides `misses_objective`.
     """
 
     def __init__(self, load: Load, inputs: AdviceInputs, kept: KeptLoad | None = None) -> None:
@@ -86,6 +92,9 @@ class LoadModel:
         # Whether the load has been late with any settings.
         self.was_late = kept is not None and kept.load.worst.is_late
         # What the load's past runs say about the present settings. All three are false if the runs say nothing.
+        # The load is late if any undisturbed run with exactly these settings was late. It is served if none was, and a
+        # run with these or lower settings proves them sufficient (`is_served_with`). It is doubtful if its last run
+        # with these settings leaves open whether they suffice; it can then be late or served as well.
         self.is_late_now = kept is not None and is_late_with(kept.load, inputs.present)
         self.is_served_now = kept is not None and is_served_with(kept.load, inputs.present)
         self.is_doubtful_now = kept is not None and is_doubtful_with(kept.load, inputs.present)
@@ -100,9 +109,9 @@ class LoadModel:
     def simulated(self) -> "SimulatedLoad | None":
         """The load in the simulator, or None if formulas have to predict it.
 
-        It is None if the simulator has not reproduced the load, if the present concurrency is unknown, and if
-        simulations are turned off or the analysis has to be quick. It is also None if the load was late but its
-        simulation is far from late, provided that formulas can size the load instead.
+        It is None if the simulator has not reproduced the load or the stored reproduction can no longer be read, if the
+        present concurrency is unknown, and if simulations are turned off or the analysis has to be quick. It is also
+        None if the load was late but its simulation is far from late, provided that formulas can size the load instead.
         """
         random = self._inputs.random
         if random is None or self._inputs.is_quick or not self._policy.most_simulated_pods:
@@ -141,7 +150,8 @@ class LoadModel:
 
         A past run decides if there is one that shows the load to be late or in time with these settings. Otherwise the
         model's prediction decides. It also decides if the load has been late before, and its last run with the present
-        settings was doubtful: such a run is no proof that the load has been fixed.
+        settings was doubtful: such a run is no proof that the load has been fixed. But one late run with exactly the
+        present settings always gives True, whatever later runs showed.
         """
         if self.is_late_now:
             return True
@@ -174,7 +184,10 @@ class LoadModel:
 
     @property
     def _bottlenecks(self) -> list[Queue]:
-        """The queues of the controllers that need more workers, the longest total wait first."""
+        """The queues of the controllers that need more workers, the longest total wait first.
+
+        Only controllers whose workers the concurrency flag sets are included.
+        """
         return [queue for queue in self.queues if queue.is_bottleneck]
 
     @property
@@ -240,8 +253,9 @@ class LoadModel:
     def polling_workers(self) -> float:
         """The workers that the polls of running objects need at the target utilisation; 0 if the load has no polls.
 
-        The controller that needs most decides. During a burst, a controller that usually polls is mostly busy with
-        writes. So it counts in a burst only if it spends its time on slow calls to other services.
+        A controller needs its busy workers divided by the target utilisation, or the workers for its steady work if
+        those are more. The controller that needs most decides. During a burst, a controller that usually polls is
+        mostly busy with writes. So it counts in a burst only if it spends its time on slow calls to other services.
         """
         needed_workers = 0.0
         for queue in self.queues:
@@ -263,7 +277,8 @@ class LoadModel:
         """The most writes that the load has been seen to send at the same time, in any of its undisturbed runs.
 
         If no writes were measured, the working workers of a controller that writes and lacked workers stand in for
-        them. Without such a controller the result is 1.
+        them. Of several such controllers, the one with the most working workers counts. This stand-in is at least 1,
+        and is 1 without such a controller.
         """
         if self._most_parallel_writes is not None:
             return self._most_parallel_writes.parallel
@@ -275,7 +290,9 @@ class LoadModel:
         """The time that a write took at the API server, in the load's run with the most parallel writes.
 
         If no run has measured writes, it is the mean time of all writes of the load. The result is None if the time is
-        unknown, or if it includes waits for the operator's own CPU quota or client limiter.
+        unknown, or if it includes waits for the operator's own CPU quota or client limiter. There is one exception: if
+        the load was measured with a single worker and the mean time of all its writes is known, the time of the run is
+        returned despite such waits.
         """
         writes = self._most_parallel_writes
         mean_seconds = self.load.rates.write_seconds_mean
@@ -311,7 +328,9 @@ class LoadModel:
         """Whether the client limiter may be why the load is late, although no metric shows a wait there.
 
         KubeRay before 1.7 does not measure that wait. The limiter is suspected if the load is late with the present
-        settings, it created at least as many objects a second as QPS allows, and no finding rules out a higher QPS.
+        settings, it created at least as many objects a second as QPS allows, and no finding rules out a higher QPS. The
+        result is always false if the time of a write without the limiter's wait is known, since that wait is then
+        measured.
         """
         if self.kept is None or not self.is_late_now:
             return False
@@ -347,6 +366,10 @@ class LoadModel:
 
         Nobody waits for a clean-up. So its delay is returned as 0, and the search raises settings for it only as far as
         it takes to meet the objective.
+
+        The outcome always comes from the simulator or from formulas, even for settings with which the load has run. If
+        the measured run was late but the model says otherwise, the strain is scaled up by a factor of at most 2.1. The
+        delay is not scaled.
         """
         outcome = self._get_raw_outcome(self._drop_useless_increases(sizing))
         is_cleanup = self.kept is not None and self.kept.load.category is Category.CLEANUP
@@ -371,7 +394,11 @@ class LoadModel:
         return Outcome(outcome.seconds + other_outcome.seconds, max(outcome.strain, other_outcome.strain))
 
     def get_delay_seconds(self, sizing: Sizing) -> float:
-        """Return the predicted mean operator delay with these settings, from the simulator or else from formulas."""
+        """Return the predicted mean operator delay with these settings, from the simulator or else from formulas.
+
+        As in `get_outcome`, a raised setting gains nothing if it cannot help. Unlike there, a clean-up gets its real
+        delay.
+        """
         model = self.calculated if self.simulated is None else self.simulated
         return model.get_delay_seconds(self._drop_useless_increases(sizing))
 
@@ -413,11 +440,13 @@ class LoadModel:
     def _add_condition(self, effects: Effects, sizing: Sizing, server_writes_per_second: float | None) -> Effects:
         """Add to the predictions what they assume, such as "if writes stay at 30 ms", if the settings are unproven.
 
-        Settings are unproven if they allow clearly more parallel writes than were ever measured. Their forecast also
-        loses its headroom. For other settings, the effects are returned unchanged.
+        Settings are unproven if they have at least a quarter more workers than the load ever had parallel writes,
+        unless the load only polls or has already run with such settings (`is_unproven`). Their forecast also loses its
+        headroom. For other settings, the effects are returned unchanged.
 
         ``server_writes_per_second`` is the capacity of the simulated API server if these settings use it fully, and
-        otherwise None. If it is given, the condition names that capacity instead of the time of a write.
+        otherwise None. If it is given, the condition names that capacity instead of the time of a write. If neither is
+        known, the condition is "if writes get no slower".
         """
         if not self.is_unproven(sizing):
             return effects
@@ -466,7 +495,9 @@ class LoadModel:
     def _simulate_effects(self, simulated: "SimulatedLoad", current: Sizing, sizing: Sizing) -> Effects:
         """Return the effects of other settings according to the simulator.
 
-        If the load has no requests and only polls, the queue wait of a poll takes the place of the operator delay.
+        If the load has no requests and only polls, the queue wait of a poll takes the place of the operator delay. If
+        the simulation has neither figure, there is no forecast of the delay. For unproven settings, the predictions say
+        what they assume (`_add_condition`).
         """
         simulation = simulated.forecast(sizing)
         raw_predictions = simulated.list_predictions(simulation, self.load.delay_seconds)
@@ -490,7 +521,8 @@ class LoadModel:
         """Return the load's mean operator delay with the present settings.
 
         That is the measured delay if the load has run with these settings and its delay is known. Otherwise the model
-        predicts it.
+        predicts it. A measured delay of 0 counts as unknown. If the modelled run had the present settings, only its
+        delay counts, and otherwise only that of the last undisturbed run with them.
         """
         if current != self.measured:
             trial = self._last_present_trial
@@ -507,11 +539,13 @@ class LoadModel:
         """Return the settings to ask the model about: ``sizing`` without the increases that cannot help this load.
 
         The models do not know every limit, and would predict a gain for these increases. So a setting is put back to
-        its measured value if the findings say that more of it cannot help. A lowered setting stays lowered.
+        its measured value if the findings say that more of it is useless or harmful, or if they allow no advice on it.
+        A lowered setting stays lowered.
 
-        For a burst, the API server's known capacity counts too. If the server works on 4 writes at a time, 16 workers
-        are treated as 4. If the burst was measured with 8 workers, the server was already full. Any number from 4 on is
-        then treated as those 8, and more QPS or CPU counts only if a finding shows that it is needed.
+        For a burst without polls, the API server's known capacity counts too. If the server works on 4 writes at a
+        time, 16 workers are treated as 4. If the burst was measured with 8 workers, the server was already full. Any
+        number from 4 on is then treated as those 8, and more QPS or CPU counts only if a finding shows that it is
+        needed.
         """
         is_server_full = False
         served_workers = self._count_served_workers()
@@ -529,8 +563,9 @@ class LoadModel:
     def _count_served_workers(self) -> float | None:
         """Return the number of workers beyond which this load's writes would only queue at the API server.
 
-        The result is None if the server's capacity is unknown. It is also None for a load that is no burst or has
-        polls, because the capacity limits only writes.
+        That is the number of writes that the server serves at a time, rounded up, or the capacity's workers if those
+        are fewer. The result is None if the server's capacity is unknown. It is also None for a load that is no burst
+        or has polls, because the capacity limits only writes.
         """
         capacity = self._inputs.capacity
         if capacity is None or not self.is_burst or self.polling_workers:

@@ -9,7 +9,9 @@ Operators are installed in different ways, so the same values come in several fo
     kustomize              a kustomization with both of these patches
 
 The forms that fit the way in which this operator was installed are marked as *preferred*. Together they set every
-value. A form that would have no effect is left out: flags, for example, if the operator reads a configuration file.
+value. A form that would have no effect is left out: flags, for example, if the operator reads a configuration file. If
+the recommendation includes an upgrade of KubeRay, the only form is the Helm values for the newer chart, and it is not
+marked as preferred.
 
 An operator other than KubeRay has a *profile*, which says by which flag, chart value, configuration field or
 environment variable each setting is changed. `deployment_patches.py` writes the last three forms above for both.
@@ -38,9 +40,9 @@ _KEEP_SIDECAR_COMMENT: Final = (
     "# helm upgrade removes the injected sidecar, also with --reuse-values. To keep it, pass again:\n"
     "# --post-renderer kuberay-advisor-inject --post-renderer-args=--image=IMAGE (docs/install.md#inject-the-sidecar)\n"
 )
-"""A warning that is appended to the Helm values if the watcher was injected into the operator's Pod. Helm stores a
-release's values, but not its post-renderer, so a plain `helm upgrade` would remove the watcher. The warning is a YAML
-comment, so that it stays with the values wherever they are shown or copied."""
+"""A warning that is appended to the values for KubeRay's chart if the watcher was injected into the operator's Pod.
+Helm stores a release's values, but not its post-renderer, so a plain `helm upgrade` would remove the watcher. The
+warning is a YAML comment, so that it stays with the values wherever they are shown or copied."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,8 +85,9 @@ def render_patches(
     """Return the patches that set the advice's new values in a KubeRay operator; empty if no setting gets a new value.
 
     `version_text` is the operator's release, such as "1.6.1" or "1.7+". If it is unknown, the patches are written for
-    the newest release, and their titles say what older releases lack. `args` is the operator's command line, or empty
-    if that is unknown.
+    the newest release, and their titles say what older releases lack. A release before all known ones is treated as the
+    oldest known one. `args` is the operator's command line, or empty if that is unknown. `_make_kuberay_patches` says
+    which forms are returned.
     """
     new_values = _get_new_values(advice)
     if not new_values:
@@ -141,6 +144,8 @@ def _name_charts_for_unknown_release(new_values: Mapping[str, float], args: tupl
 
     Every chart reads resource limits, so with only these the result is "of any release". The concurrency, QPS and Burst
     need chart 1.5 or newer, or 1.6 or newer if the operator is started with a configuration file.
+
+    For these settings, the result reads "1.5 or newer; older charts ignore all but resources".
     """
     changes_a_flag = any(name in FLAGS for name in new_values)
     if not changes_a_flag:
@@ -183,7 +188,8 @@ def _get_new_values(advice: Advice) -> dict[str, float]:
 def format_advised_values(advice: Advice) -> dict[str, str]:
     """Return the new values of an advice as a manifest spells them, such as {"concurrency": "8", "cpu_cores": "500m"}.
 
-    Settings that keep their value, or for which no value can be given, are left out.
+    Settings that keep their value, or for which no value can be given, are left out. So are values that can be set only
+    after an upgrade. The CPU limit is always in millicores ("2000m"), and the memory limit in MiB ("1024Mi").
     """
     formatted = {}
     for name, value in _get_new_values(advice).items():
@@ -204,9 +210,10 @@ def _make_kuberay_patches(
 ) -> Iterator[Patch]:
     """Yield every form in which the new values can be set in a KubeRay operator of this release.
 
-    The Helm values come first; `chart` names the chart's releases in their title. The concurrency, QPS and Burst then
-    come as fields of the configuration file if the operator has such a file, and otherwise as flags. The flags are a
-    patch of the Deployment if it is known where they go, and otherwise a plain list for the user to insert. Resource
+    The Helm values come first, unless the chart can set none of the values; `chart` names the chart's releases in their
+    title. The concurrency, QPS and Burst then come as fields of the configuration file if the operator has such a file,
+    and otherwise as flags. QPS and Burst are left out of the flags if the release has no flags for them. The flags are
+    a patch of the Deployment if it is known where they go, and otherwise a plain list for the user to insert. Resource
     limits always get a patch of the Deployment.
     """
     helm_patch = _make_kuberay_helm_patch(new_values, version, chart, command_line, placement)
@@ -336,6 +343,10 @@ def _make_profile_patches(
     """Yield a patch for each way in which the profile can set the new values, and last one in words for the rest.
 
     The order is: Helm values, flags and resource limits, fields of the configuration file, environment variables.
+
+    The Helm values never include the resource limits. The flags are a patch of the Deployment if it is known where they
+    go, and otherwise a plain list. If the name of the Deployment or of its container is unknown, the resource limits
+    are given in words. The patch in words is left out if nothing remains for it.
     """
     settings = [
         _ProfileSetting(name, profile.knob(name), _format_number(new_values[name]))
@@ -372,7 +383,10 @@ def _make_profile_patches(
 
 
 def _list_profile_flags(settings: Sequence[_ProfileSetting], subject: str) -> list[tuple[str, str]]:
-    """Return the flag and the value of each setting that has a flag, for the controller `subject` or for all."""
+    """Return the flag and the value of each setting that has a flag, for the controller `subject` or for all.
+
+    A controller that has no flag of its own for a setting gets the setting's general flag, if there is one.
+    """
     flags = []
     for setting in settings:
         flag = setting.ways.flag_for(subject)
@@ -424,7 +438,11 @@ def _has_known_way(setting: _ProfileSetting, subject: str) -> bool:
 
 
 def _describe_in_words(setting: _ProfileSetting, subject: str) -> str:
-    """Return a line such as "reconcile workers of mycontroller: 8", followed by the profile's remark if it has one."""
+    """Return a line such as "reconcile workers of mycontroller: 8", followed by the profile's remark if it has one.
+
+    Only the concurrency names the controller, and only if `subject` is not "". The remark follows in parentheses, after
+    a space. The line ends with a newline.
+    """
     line = _SETTING_TITLES[setting.name]
     if setting.name == "concurrency" and subject:
         line += f" of {subject}"
@@ -459,7 +477,11 @@ def _list_yaml_lines(values: Mapping[str, str]) -> list[str]:
 
 
 def _list_limits(new_values: Mapping[str, float]) -> list[tuple[str, str]]:
-    """Return the CPU and memory limits among the new values as Kubernetes spells them: ("cpu", "500m"), for example."""
+    """Return the CPU and memory limits among the new values as Kubernetes spells them: ("cpu", "500m"), for example.
+
+    The CPU limit comes first. It is always in whole millicores, and the memory limit in whole MiB: 2 cores are "2000m",
+    and 1 GiB is "1024Mi".
+    """
     limits = []
     if "cpu_cores" in new_values:
         limits.append(("cpu", f"{new_values['cpu_cores'] * 1000:.0f}m"))

@@ -12,6 +12,10 @@ add 1.5 s. With QPS 100 the requests wait 5 s, so QPS comes down to 100. Less CP
 with 1 core and 7 s with half a core, so the limit becomes 1 core. Fewer workers may add a tenth of the delay. They wait
 5.5 s with 8 workers and 9 s with 4, so the result is 8 workers, QPS 100 and 1 core. A lower value is never taken if it
 makes a load miss the objective.
+
+Each allowance is a number of seconds or a fraction of the delay, whichever is more (`_get_tolerance`). Beyond ten
+workers, a load that is served with room to spare asks for no more workers, even if it would gain (`_lower_setting`).
+And the present settings stay if no load would gain noticeably from the result (`search_settings`).
 """
 
 import math
@@ -39,10 +43,11 @@ _ROUNDING_ERROR: Final = 1e-9
 """A calculated value that exceeds a round value by less than this fraction, such as 8.000000001, is not rounded up."""
 _QPS_RATIO_FACTOR: Final = 2.0
 """A lower QPS may lengthen the delay by twice the fraction that a lower CPU limit may: by default 20% instead of 10%.
-The search accepts more here, because a higher QPS takes protection away from the API server."""
+If the allowance in seconds (by default 1.5 s) is more, that counts instead. The search accepts more here, because a
+higher QPS takes protection away from the API server."""
 _QPS_SECONDS_FACTOR: Final = 3.0
 """However short the delay is, a lower QPS may add three times the seconds that a lower CPU limit may: by default 1.5 s
-instead of 0.5 s."""
+instead of 0.5 s. If the allowed fraction of the delay (by default 20%) is more, that counts instead."""
 _MAX_AMPLE_STRAIN: Final = 0.5
 """A load whose slow requests use at most half of their allowed time would still be in time at twice its size. Once a
 load is served this well by more workers than a first step has (10 by default), it asks for no further workers."""
@@ -71,7 +76,11 @@ class Sizing:
 
     @classmethod
     def after(cls, advice: Advice) -> "Sizing":
-        """Return the sizing once the advice is applied. A setting that gets no new value keeps its present value."""
+        """Return the sizing once the advice is applied. A setting that gets no new value keeps its present value.
+
+        A value that can be set only after an upgrade of KubeRay does not count, unless the caller passes
+        `advice.after_upgrade()`.
+        """
         knobs = [getattr(advice, name) for name in SETTINGS]
         values = [knob.value if knob.moves else knob.current for knob in knobs]
         return cls.from_values(*values)
@@ -103,7 +112,8 @@ class Outcome(NamedTuple):
     RayServices, the queue wait of one poll is added.
 
     ``strain`` is the delay of the load's slow requests, divided by the delay that the objective allows. Requests that
-    wait 15 s and may wait 10 s have a strain of 1.5. A load meets the objective if its strain is at most 1.
+    wait 15 s and may wait 10 s have a strain of 1.5. A load meets the objective if its strain is at most 1. Formulas
+    also give a strain above 1 if the settings cannot keep up with steady work.
     """
 
     seconds: float
@@ -150,7 +160,8 @@ def get_highest(name: str, current: float, policy: Policy, *, is_late: bool, nee
       round value within one step, which is four times the present value. So 20 workers may become 64.
     - A steady load has ``needed`` more than the limit. Then that value is allowed, rounded up: 64 for 40 workers.
 
-    A cautious policy ignores all of this, and allows exactly one step from the present value.
+    A cautious policy ignores all of this, and allows exactly one step: four times the present value by default, even if
+    that is above the policy's limit.
     """
     value_after_step = policy.largest_step * current
     if policy.cautious:
@@ -191,6 +202,9 @@ def search_settings(
     kept: Sequence[Sizing] = (),
 ) -> Sizing:
     """Return the cheapest settings with which every load goes about as well as with the highest allowed settings.
+
+    QPS is lowered first, then the CPU limit, then the concurrency. Each of them may add its own allowance to the delay
+    (`_get_tolerance`), so the three allowances add up. `is_noticed_gain` says which gain is noticeable.
 
     Args:
         models: for each load, a function that predicts how the load goes with any settings.
@@ -238,6 +252,10 @@ def _lower_setting(
     """Return ``start`` with the lowest of the ``values`` of one setting at which no load gets noticeably slower.
 
     ``values`` are in rising order, and ``start`` has the last of them. If every lower value is too slow, that stays.
+
+    A value is too slow if a load's outcome with it is not close to its outcome with ``start`` (`_is_close`). There is
+    one exception, for more workers than a first step has (10 by default). At such a number, a load whose slow requests
+    use at most half of their allowed time does not count, however much quicker it would be with ``start``.
     """
     tolerance = _get_tolerance(name, policy)
 
@@ -259,14 +277,18 @@ def _lower_setting(
 
 
 def _is_amply_served(outcome: Outcome) -> bool:
-    """Whether a load would still meet the objective if it were twice as large."""
+    """Whether a load would still meet the objective if it were twice as large.
+
+    That is taken to be so if its slow requests use at most half of their allowed time: a strain of 0.5 or less.
+    """
     return outcome.strain <= _MAX_AMPLE_STRAIN
 
 
 def _get_tolerance(name: str, policy: Policy) -> _Tolerance:
     """Return how much delay a lower value of a setting may add.
 
-    By default that is 10% or 0.25 s for fewer workers, 20% or 1.5 s for a lower QPS, and 10% or 0.5 s for less CPU.
+    By default that is 10% or 0.25 s for fewer workers, 20% or 1.5 s for a lower QPS, and 10% or 0.5 s for less CPU. Of
+    the fraction and the seconds, the larger allowance counts.
     """
     if name == "concurrency":
         return _Tolerance(policy.close_ratio, policy.smallest_gain_ratio * policy.wait_target_seconds)
@@ -278,8 +300,9 @@ def _get_tolerance(name: str, policy: Policy) -> _Tolerance:
 def _is_close(outcome: Outcome, best: Outcome, tolerance: _Tolerance) -> bool:
     """Whether a load's ``outcome`` with a lower setting is about as good as its ``best`` outcome with the higher one.
 
-    The mean delay may grow only within the tolerance. If the best outcome meets the objective, ``outcome`` has to meet
-    it too. Otherwise the slow requests may miss the objective by a little more, within the tolerance's ratio.
+    The mean delay may grow by at most the tolerance's seconds, or by its ratio of the best delay if that is more. If
+    the best outcome meets the objective, ``outcome`` has to meet it too. Otherwise the slow requests may miss the
+    objective by a little more, within the tolerance's ratio.
     """
     max_strain = 1.0 if best.strain <= 1.0 else (1.0 + tolerance.ratio) * best.strain
     if outcome.strain > max_strain:

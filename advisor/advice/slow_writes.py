@@ -3,7 +3,8 @@
 Suppose that each Pod takes 1.5 s at an admission webhook, and that one worker creates the Pods of a sweep. If the
 webhook can judge many Pods at the same time, ten workers end the sweep ten times sooner. If it judges one Pod at a
 time, they gain nothing. The data of one worker is the same in both cases. So the load gets a whole step without a
-forecast, and the result of that step shows which case it is.
+forecast, and the result of that step shows which case it is. If a finding already suggests that the writes queue, the
+step goes only to 1.5 times the present workers (`find_try_ceiling`).
 """
 
 import math
@@ -21,7 +22,11 @@ from advisor.advice.step import count_whole_step_workers
 def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     """Return the most workers of a try behind slow writes that already seem to queue: 1.5 times the present workers.
 
-    The result is None if no load gets a try, or if nothing suggests that its writes queue.
+    The number is rounded up, so 1 worker may become 2. During a backlog, while the API server's capacity is unknown,
+    only the findings of that backlog count. Otherwise the findings of the kept loads that deserve a try count.
+
+    The result is None unless these findings say both that more workers are untried and that they would do harm. So it
+    is None if there is neither such a backlog nor such a load, or if nothing suggests that the writes queue.
     """
     if inputs.backlog is not None and inputs.capacity is None:
         # The findings of the present backlog are newer than those of the kept loads.
@@ -40,6 +45,10 @@ def size_try(model: LoadModel, allowed: Mapping[str, Sequence[float]], inputs: A
 
     ``allowed`` has the values that each setting may have, in rising order. If no queue of the load lacked workers, each
     setting gets the lowest of those values.
+
+    Otherwise no setting goes above its highest allowed value, or below its lowest. QPS and the CPU limit each get the
+    lowest allowed value that covers the need with room to spare: by default 30% more QPS, and a limit that is 80% used.
+    If the load's findings do not say that more QPS or CPU may help, that setting gets its lowest allowed value.
     """
     policy = inputs.policy
     chosen = Sizing(**{name: values[0] for name, values in allowed.items()})

@@ -1,12 +1,13 @@
 """The states of a recommendation, and what takes it from one state to the next.
 
 Each analysis finds some `Trigger`s. The first row of `TRANSITIONS` that has the present state and one of those triggers
-gives the next state. So the order of the rows is their rank: harm outranks any shortage.
+gives the next state. So the order of the rows is their rank: harm outranks any shortage. If no row applies, the next
+state is `steady`.
 
-For example, a sweep queues behind one worker. The analysis finds `BACKLOG` and `SHORTAGE`, and the recommendation goes
-from `steady` to `first-step`, with ten workers. The user applies them, and the backlog ends. The next analysis finds
-only `UNTRIED`, so the state is `awaiting`. When the sweep comes again and is in time, an analysis finds no trigger, and
-the state is `steady` again.
+For example, a sweep queues behind one worker. The analysis finds `BACKLOG` and `SHORTAGE` among other triggers, and the
+recommendation goes from `steady` to `first-step`, with ten workers. The user applies them, and the backlog ends. The
+next analysis finds only `UNTRIED`, so the state is `awaiting`. When the sweep comes again and is in time, an analysis
+finds no trigger, and the state is `steady` again.
 """
 
 import enum
@@ -19,31 +20,41 @@ from advisor.model.advice import RecommendationState
 class Trigger(enum.StrEnum):
     """A fact that one analysis can find, and that may change the state of the recommendation.
 
-    The *needed* values are those that the last recommendation asked for, whether or not they have been applied.
+    The *needed* values are those that the last recommendation asked for, whether or not they have been applied. The
+    values of an offer are never needed. The operator is *in time* if it has no backlog, and measurements show that its
+    settings serve every kept load (`AdviceInputs.is_in_time`). One analysis can find several triggers.
     """
 
     OVERLOAD = "overload"
-    """The present workers do harm at the API server, and fewer workers would get as many Pods through."""
+    """Fewer workers were chosen, because they would get as many Pods through the API server. Either the present workers
+    do harm there, or they are at least twice too many and a late load was quicker with fewer."""
     HARM = "harm"
     """The last change of settings did some other harm, and the values before that change are the best choice."""
     BLIND = "blind"
-    """The operator's settings cannot be seen, because its new Pod shows none while it waits for the lease."""
+    """The operator's concurrency cannot be seen, as when its new Pod shows no settings while it waits for the lease."""
     FORBIDDEN = "forbidden"
-    """A finding forbids a needed value that is not applied yet, as an outage of the API server forbids more workers."""
+    """A finding forbids a needed value that is not applied yet, as an outage of the API server forbids more workers.
+    This does not count if the operator is in time, or if the API server's capacity is known."""
     BACKLOG = "backlog"
-    """Higher values were chosen for the backlog that is there now."""
+    """Higher values were chosen for the backlog that is there now, or for a young burst that no model can predict
+    yet."""
     SHORTAGE = "shortage"
-    """Higher values were chosen for a load that is late, or that is expected to be late."""
+    """New values were chosen while the operator is not in time: there is a backlog, or a kept load is late or is not
+    proven to be in time with the present settings. A new memory limit alone does not count."""
     GAIN = "gain"
-    """Higher values were chosen. Without `SHORTAGE`, all loads are in time, and the values would only save time."""
+    """New values were chosen, which may also be fewer workers. A new memory limit alone does not count. Without
+    `SHORTAGE`, all loads are in time, and the values are only an offer."""
     FULL = "full"
-    """A load is not in time, and the API server's capacity has been met."""
+    """The API server's capacity has been met, and there is a backlog or a kept load that is not proven to be in
+    time."""
     BEHIND = "behind"
     """Late requests are waiting now. This does not count while the effect of a rollout on them is being measured."""
     UNTRIED = "untried"
-    """The needed values are applied, and the loads that were late have not come again since."""
+    """The present values stay until their result is known, and the operator is not proven to be in time. Either the
+    needed values are applied and the late loads have not come again since, or the effect of a rollout on the present
+    backlog is being measured."""
     LATE = "late"
-    """A kept load has missed the objective with the present settings."""
+    """A kept load has missed the objective with exactly the present settings, in any run that nothing disturbed."""
 
 
 class Transition(NamedTuple):
@@ -75,7 +86,12 @@ TRANSITIONS: Final = (
 
 
 def find_next_state(state: RecommendationState, triggers: Container[Trigger]) -> RecommendationState:
-    """Return the state of a recommendation after an analysis has found some triggers; `STEADY` if it found none."""
+    """Return the state of a recommendation after an analysis has found some triggers; `STEADY` if it found none.
+
+    The first row of `TRANSITIONS` that has the present state and one of the triggers decides. The result is also
+    `STEADY` if no such row exists. That happens if the only trigger is `FORBIDDEN` or `BLIND`, and the recommendation
+    is in a state to which that trigger does not apply, such as `OFFERED`.
+    """
     for row in TRANSITIONS:
         if state in row.sources and row.trigger in triggers:
             return row.target or state

@@ -4,8 +4,11 @@ A recording with one worker says nothing about 32 parallel writes: a webhook may
 step goes a bounded way beyond the parallel writes that were measured, as in TCP's slow start. With the default policy,
 that is four times as many, and at least ten. A load that sent 1 write at a time may get 10 workers. If it then sends 9
 writes at a time and they stay quick, the next step may go to 32. If they became slower, `capacity_step.py` leads back.
+A step is smaller if writes are slow or have already become slower, and loads that are known to be in time do not get
+the minimum of ten. `_count_step_writes` has the details.
 
-Polls of running RayJobs and RayServices write nothing. So they get the workers that they need in one step.
+Polls of running RayJobs and RayServices write nothing. So the polls of the usual work get the workers that they need in
+one step. A burst also creates Pods, so the workers for its polls are bounded by the time that its writes may take.
 """
 
 import math
@@ -20,7 +23,9 @@ from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 
 _SLOW_WRITES_FACTOR: Final = 2.0
-"""The factor of a step for a kept load whose writes could run into a webhook's timeout after a whole step."""
+"""The factor of a step for a kept load whose writes could run into a webhook's timeout after a whole step. It takes the
+place of the policy's factor of four. The minimum of ten workers still holds, unless all loads are known to be in
+time."""
 _CAUTIOUS_WRITE_SECONDS: Final = 1.0
 """The value of ``policy.max_write_seconds`` under a cautious policy that does not set it."""
 _NOISE_FACTOR: Final = 1.15
@@ -38,7 +43,10 @@ def get_step_workers(models: Sequence[LoadModel], policy: Policy) -> float:
 
 
 def count_whole_step_workers(models: Sequence[LoadModel], policy: Policy) -> float:
-    """Return the workers for the parallel writes of one step, or the workers for lasting polls if those are more."""
+    """Return the workers for the parallel writes of one step, or the workers for lasting polls if those are more.
+
+    Lasting polls are those of the usual work, not those of a burst (`count_lasting_workers`).
+    """
     return max(_count_step_writes(models, policy), count_lasting_workers(models))
 
 
@@ -47,6 +55,10 @@ def get_step_qps(models: Sequence[LoadModel], workers: float, policy: Policy) ->
 
     Suppose that 64 workers wait behind a client limiter, and that a write takes 0.1 s. Then the QPS decides how many
     writes are under way: a QPS of 100 makes 10. So raising the QPS is a step too, and has the same bound.
+
+    The result is the parallel writes of one step, divided by the longest time of a write among the loads, and rounded
+    up to 10, 20, 30, 50, 100 and so on. It is infinite if the present ``workers`` are no more than one step may give,
+    or if no load has a known time of a write.
     """
     write_seconds = max((model.write_seconds or 0.0 for model in models), default=0.0)
     if not write_seconds or workers <= get_step_workers(models, policy):
@@ -58,7 +70,9 @@ def _count_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
     """Return the most parallel writes of one step. It starts from the load that has sent most writes at a time.
 
     If the writes of that load have already become slower with their number, the step is only the smallest one whose
-    effect can be measured.
+    effect can be measured: 1.5 times the measured parallel writes, rounded up, even if that is less than ten. Otherwise
+    `_count_writes_within` decides if the policy limits the time of a write, as a cautious policy always does (to 1 s,
+    unless it sets another limit). `_count_writes_before_timeouts` decides for any other policy.
     """
     widest = max(models, key=lambda model: (model.parallel_writes, model.write_seconds or 0.0))
     if widest.has_slowed_down:
@@ -72,7 +86,10 @@ def _count_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
 
 
 def _count_smallest_step(model: LoadModel) -> float:
-    """Return the fewest parallel writes whose effect on a load can be told from chance: 1.5 times the measured ones."""
+    """Return the fewest parallel writes whose effect on a load can be told from chance: 1.5 times the measured ones.
+
+    The result is rounded up to a whole number, so 1 parallel write gives 2.
+    """
     return float(math.ceil(CLEAR_FACTOR * model.parallel_writes))
 
 
@@ -82,6 +99,11 @@ def _count_writes_before_timeouts(widest: LoadModel, models: Sequence[LoadModel]
     A step that turns out too large for the present backlog is undone within minutes. But a step for a kept load shows
     its harm only when that load comes again, and then does harm for the whole load. So for a kept load the step only
     doubles the writes, if a whole step could run into the shortest timeout that a webhook can have, which is 1 s.
+
+    A whole step is four times the measured parallel writes by default. With either factor, the result is rounded down,
+    and is at least ten unless all loads are known to be in time (`_multiply_writes`). So a late load with one slow
+    write at a time still gets ten. The result is also at least 1.5 times the measured writes, and at least the workers
+    that the loads' polls need, as far as that many writes stay within the timeout.
     """
     safe_writes = _count_bearable_writes(widest, MIN_WEBHOOK_TIMEOUT_SECONDS)
     factor = policy.largest_step
@@ -96,9 +118,15 @@ def _count_writes_before_timeouts(widest: LoadModel, models: Sequence[LoadModel]
 def _count_writes_within(seconds: float, widest: LoadModel, models: Sequence[LoadModel], policy: Policy) -> float:
     """Return the parallel writes of one step under a policy that no Pod may take longer than some seconds.
 
-    With a limit of 1 s, Pods that take 0.3 s get six workers. Pods that take 2 s are beyond the limit already. A load
-    of such Pods that is not known to be in time still gets the smallest step, because only a step can show whether its
-    writes queue.
+    The result is a whole step (`_multiply_writes`), or the workers for the loads' polls if those are more, provided
+    that a Pod would stay within the limit even at a full API server. That is assumed if the time of a Pod is unknown.
+    Otherwise the result is the most writes that stay within the limit, rounded down: to an even number up to ten, and
+    above that to 10, 16, 32 and so on.
+
+    Suppose that the limit is 1 s, and that a late load sent one write at a time. Pods that take 0.3 s then get six
+    workers. Pods that take 2 s are beyond the limit already. They still get the smallest step, which is 1.5 times the
+    measured writes, because only a step can show whether the writes queue. That minimum does not hold if all loads are
+    in time with the present settings and have measured writes.
     """
     wanted_writes = max(_multiply_writes(widest, policy.largest_step, models, policy), _count_polling_workers(models))
     bearable_writes = _count_bearable_writes(widest, seconds)
@@ -120,7 +148,9 @@ def _has_writes_in_time(model: LoadModel) -> bool:
 def _multiply_writes(widest: LoadModel, factor: float, models: Sequence[LoadModel], policy: Policy) -> float:
     """Return a multiple of the measured parallel writes, rounded down to a value that is recommended.
 
-    The result is at least the policy's first step of ten workers, unless all loads are known to be in time.
+    The multiple first gets 15% more for noise. It is then rounded down to 4, 8, 16 and so on, or to a whole number if
+    it is below 4 or the policy is cautious. So 4 x 3.9 writes give 16. The result is at least the policy's first step
+    of ten workers, unless all loads are known to be in time.
     """
     writes = factor * _NOISE_FACTOR * widest.parallel_writes
     writes = writes // 1.0 if policy.cautious else round_down("concurrency", writes)
@@ -133,7 +163,8 @@ def _count_bearable_writes(model: LoadModel, seconds: float) -> float:
     """Return the parallel writes at which a Pod would take some seconds, if the API server is already full.
 
     At a full server, the time of a write grows with the number of parallel writes. If a Pod takes 0.5 s with 4 parallel
-    writes, it takes 1 s with 8. The result is infinite if the time of a Pod is unknown.
+    writes, it takes 1 s with 8. A server is assumed to serve at least two writes at a time, so a load with fewer
+    parallel writes counts as having had two. The result is infinite if the time of a Pod is unknown.
     """
     pod_seconds = _estimate_pod_seconds(model)
     if not pod_seconds:
@@ -147,6 +178,10 @@ def _estimate_pod_seconds(model: LoadModel) -> float:
     Metrics give only the mean time of all creations. A slow webhook usually sees Pods alone, so all the time that
     creations take beyond an update is charged to the Pods. If creations take 0.3 s, updates take 0.1 s, and half of the
     creations are Pods, then a Pod takes 0.1 + 0.2 / 0.5 = 0.5 s.
+
+    If the time of an update is unknown, the mean time of all writes stands in for it, or else 0. An update counts as no
+    slower than a creation, so a Pod never takes less time than the mean creation. `_estimate_pod_share` gives the share
+    of Pods.
     """
     creation_seconds = model.write_seconds or 0.0
     rates = model.load.rates
@@ -155,7 +190,11 @@ def _estimate_pod_seconds(model: LoadModel) -> float:
 
 
 def _estimate_pod_share(model: LoadModel) -> float:
-    """Return the share of Pods among a load's creations. A load of scale-ups creates little else."""
+    """Return the share of Pods among a load's creations. A load of scale-ups creates little else.
+
+    For a kept load of scale-ups whose Pods were counted, the share is these Pods divided by the load's creations, kept
+    between 0.5 and 1. For every other load it is 0.5.
+    """
     if model.kept is None:
         return _POD_SHARE
     load = model.kept.load
@@ -165,7 +204,11 @@ def _estimate_pod_share(model: LoadModel) -> float:
 
 
 def _count_polling_workers(models: Sequence[LoadModel]) -> float:
-    """Return the workers that the polls of some loads need, rounded up; 0 if one worker is enough."""
+    """Return the workers that the polls of some loads need, rounded up; 0 if one worker is enough.
+
+    The load that needs most decides; the loads are not added up. Its need is rounded up to 4, 8, 16 and so on, so a
+    need of 1.5 workers gives 4.
+    """
     workers = max((model.polling_workers for model in models), default=0.0)
     return round_up("concurrency", workers) if workers > 1.0 else 0.0
 
@@ -173,6 +216,7 @@ def _count_polling_workers(models: Sequence[LoadModel]) -> float:
 def count_lasting_workers(models: Sequence[LoadModel]) -> float:
     """Return the workers that the polls of the usual work need; 0 if one worker is enough.
 
-    The polls of a burst do not count. A burst also creates Pods, so the bounds on parallel writes hold for it.
+    The polls of a burst do not count. A burst also creates Pods, so the bounds on parallel writes hold for it. Of the
+    other loads, the one that needs most decides, and its need is rounded up to 4, 8, 16 and so on.
     """
     return _count_polling_workers([model for model in models if not model.is_burst])
