@@ -8,11 +8,12 @@ The modules of this package share these terms:
   `steps` derives from the present objects which operator steps are *owed*, that is, still to be taken.
 - A *wait* is the time that a request spends on one operator step. The `ledger` times each wait.
 - The *attribution* of a wait says who is responsible for it: the operator, the team that owns the object, or nobody
-  that is known (see `blame`). A wait is *charged* if it counts as operator delay.
+  that is known (see `blame`). A wait is *charged* if it counts as operator delay. The operator's waits are charged, and
+  so are the waits for an admission policy that stops the whole platform (see `policies`).
 - A *turn* is an unbroken time in which the waits of a request are charged. The operator delay of a request is the sum
-  of its turns.
-- A request is *late* if its operator delay exceeds the objective, which by default allows a start 10 s, plus 0.1 s
-  for each Pod. `measure` groups the late requests into *incidents*.
+  of its turns. Of the turns that are over, only the three longest count.
+- A request is *late* if its operator delay exceeds the objective, which by default allows a start or a repair 10 s and
+  a clean-up 120 s, plus 0.1 s for each Pod. `measure` groups the late requests into *incidents*.
 
 For example, a RayJob waits 8 s for its RayCluster and its Pods. The Pods take a minute to start. Then the RayJob waits
 5 s more until the operator has submitted it. This is one request with two turns, and its operator delay is 13 s.

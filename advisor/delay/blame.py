@@ -1,14 +1,17 @@
 """Finds out who is responsible for a wait: the operator, the team that owns the object, or nobody that is known.
 
-Our model of KubeRay's steps will always lack cases, so a step that is not taken proves nothing by itself. A wait stays
-*charged*, that is, counted as operator delay, only on evidence that does not come from that model: the operator is
-down, its queue is behind, its writes fail, or its cache is stale. The object's last finished reconcile in the
+Our model of KubeRay's steps will always lack cases, so a step that is not taken proves nothing by itself. A new wait
+for a step that is certainly owed is *charged*, that is, counted as operator delay. But it stops being charged once
+evidence that does not come from that model shows a team's fault, or shows that the operator has had its chance. So
+unless a team is at fault, the wait stays charged while the operator is down, its queue is behind, its writes fail, or
+its cache is stale. It also stays charged if there is no evidence at all. The object's last finished reconcile in the
 operator's log decides first, then the object's *statements* (its conditions and Events), and then the metrics.
 
 Suppose that a RayCluster is created at 10 s, and still has no Pod at 300 s:
 
 - If its last reconcile failed because a webhook was unreachable, all 290 s are charged, including the back-off.
-- If its last reconcile failed because of a quota, the wait is the team's, and nothing is charged.
+- If its last reconcile failed because of a quota, the wait is the team's, and nothing is charged. The exception is an
+  admission policy that stops the whole platform (see `policies`).
 - If there is no failure, and the metrics show that the queue has not reached the RayCluster, all 290 s are charged.
 - If the operator has reconciled the RayCluster twice without an error, the operator has had its chance. The wait is
   then *unexplained*. It is not charged and makes no incident, however many objects wait in the same way.
@@ -31,7 +34,8 @@ from advisor.model.reason import Statement, StatementSource
 
 _SKEW_SECONDS: Final = 0.5
 """The operator may get a watch event earlier than the watcher does. So a reconcile up to half a second before the
-watcher saw a change still counts as a reaction to that change."""
+watcher saw a change still counts as a reaction to that change. But such an early reconcile is not one of the two
+reconciles that show that the operator has had its chance."""
 
 
 class Attribution(NamedTuple):
@@ -68,16 +72,19 @@ class Wait:
     Attributes:
         owed: the step for which the request waits.
         since: when the wait began.
-        changed_at: when the owed step last changed, for example by asking for more Pods. Evidence from before that time
-            is about something else, and is ignored.
-        attribution: who is responsible. It is None until there is evidence, if the wait began before the observation
-            or if the step may not be owed at all. It is also None while the request only waits for others.
+        changed_at: when the owed step last changed, for example by asking for more Pods. Reconciles and Events from
+            before that time are about something else, and are ignored. A condition counts at any age.
+        attribution: who is responsible. It is None until there is evidence, if the wait began before the observation or
+            if the step may not be owed at all. It is also None while the request only waits for others, such as the
+            scheduler. But if a terminating Pod or a mistake in the spec holds such a request up, the wait is the
+            team's.
         is_policy_outage: the admission policy that refuses this object also refuses another team's objects, or Pods
-        that it admitted before. So the wait is the platform's fault, and counts as operator delay. is_queued: the wait
-        began with an event for which KubeRay puts the object in its work queue. So a reconcile has to follow, even if
-        our model is wrong about the step. was_reconciled: the log has shown a reconcile after that event. This is
-        remembered here, because the log keeps only recent reconciles. refusal: the team's fault, such as a quota, that
-        held the object up before a failure of the operator hid it.
+            that it admitted before. So the wait is the platform's fault, and counts as operator delay.
+        is_queued: the wait began with an event for which KubeRay puts the object in its work queue. So a reconcile has
+            to follow, even if our model is wrong about the step.
+        was_reconciled: the log has shown a reconcile after that event. This is remembered here, because the log keeps
+            only recent reconciles.
+        refusal: the team's fault, such as a quota, that held the object up before a failure of the operator hid it.
     """
 
     owed: Owed
@@ -127,7 +134,10 @@ class OperatorActivity:
 
         Suppose that a quota refuses a Pod, and then the API server fails for a while. During the outage the wait is the
         operator's. Once another object has got its Pod after this object's last failure, the quota is returned as the
-        reason again, so the rest of the back-off is the team's.
+        reason again, so the rest of the back-off is the team's. If the time of the last failure is unknown, the wait
+        stays the operator's.
+
+        `_find_last_failure` says which evidence decides.
         """
         attribution = self._find_last_failure(wait, now)
         if wait.refusal is None or attribution is None or attribution.blame is not Blame.OPERATOR:
@@ -139,11 +149,14 @@ class OperatorActivity:
         """Return the attribution of a wait if the operator has had its chance to take the step; None if it has not.
 
         The operator has had its chance if it has reconciled the object twice without a known failure, or if the metrics
-        show that its queue has passed the object. A back-off after a mistake of the object's team counts as a chance
-        too. The result is always None in the first 4 s after the step changed, and if the operator missed the event.
+        show that its queue has passed the object. Both reconciles must have begun after the step changed and after the
+        object's latest version was seen, and must have ended at least 4 s ago. A write conflict is a known failure, but
+        an error that is not understood is none. A back-off after a mistake of the object's team counts as a chance too.
+        The result is always None in the first 4 s after the step changed, and if the operator missed the event.
 
-        After its chance, the wait is the team's if a Pod of the object is still terminating. Otherwise the wait is
-        unexplained, and quotes the error of the last reconcile if there is one.
+        After its chance, the wait is the team's if the step names a terminating Pod (`Owed.terminating_pod`). Otherwise
+        the wait is unexplained, and quotes the error of the last reconcile since the step changed, if that reconcile
+        had an error.
         """
         if now - wait.changed_at < SETTLE_SECONDS or self.has_missed_event(wait, now):
             return None
@@ -169,9 +182,10 @@ class OperatorActivity:
     def has_missed_event(self, wait: Wait, now: float) -> bool:
         """Whether the operator has failed to react to the event that began a wait, which means that its cache is stale.
 
-        That is so if KubeRay always reconciles an object after such an event, and the operator's log has lines from
-        before and after the event, but no reconcile of this object. Without such a log the answer is False, and also in
-        the first 4 s after the event.
+        That is so if KubeRay always reconciles an object after such an event, and the operator's log shows no reconcile
+        of this object from 4 s before the event on. The log must have begun at least 4 s before the event, and must
+        show the begin of some reconcile after the event. Without such a log the answer is False, and also in the first
+        4 s after the event.
 
         A reconcile that began in the last 4 s is ignored, since it may be the late reconcile that finally takes the
         step. Otherwise the wait would lose its evidence just before it ends.
@@ -191,7 +205,8 @@ class OperatorActivity:
 
         That is so if the wait has lasted at least 4 s without a failed attempt, no scrape in that time shows any
         trouble, and the operator has missed no event. Later scrapes will show whose wait it is. If the metrics do not
-        cover the whole wait, the answer is False.
+        cover the whole wait, the answer is False. It is also False for a wait that is not charged, or that is charged
+        because of a failure.
         """
         if wait.attribution != NOT_TRIED or now - wait.since < SETTLE_SECONDS:
             return False
@@ -203,6 +218,10 @@ class OperatorActivity:
 
         The object's last finished reconcile decides, if it failed after the step last changed and has not been retried
         since. Otherwise, or if its error is not understood, the object's conditions and Events decide.
+
+        If that reconcile only had a write conflict or waited for the operator's cache, a failure that the object states
+        comes first. Without such a failure, a wait that is already charged is the operator's, and any other wait gives
+        None. But if the reconcile waited for the cache while the step names a terminating Pod, the wait is the team's.
         """
         reconciles = self.log.list_last(wait.owed.actor.id, now)
         if not reconciles:
@@ -270,7 +289,9 @@ class OperatorActivity:
         """Whether the object waits for its retry after a reconcile that failed by its team's fault.
 
         Such an object is not in the work queue, so even a long queue is not the cause of its wait. The answer is False
-        if an event has queued the object anyway, or if another reconcile has begun since the failure.
+        if an event has queued the object anyway, or if another reconcile of the object has begun since the failure. It
+        is also False until the log shows a later reconcile of some other object, because only that proves that the log
+        goes on.
         """
         if wait.is_queued:
             return False
@@ -288,6 +309,9 @@ class OperatorActivity:
         The metrics do not say whose write has failed, so any failed write may have put this object in a back-off. The
         pause before a retry doubles each time, so it is at most as long as the wait before it, and at most 1000 s. If
         the wait began at 100 s and a write last failed at 120 s, the operator must have finished all work up to 140 s.
+
+        In any case, the operator must have finished all work up to the last change of the step. Without metrics the
+        answer is False.
         """
         failed_at = self.health.failed_at
         latest_retry_at = failed_at + min(MAX_BACKOFF_SECONDS, failed_at - wait.since)
@@ -303,9 +327,10 @@ def _is_about_step(statement: Statement, wait: Wait) -> bool:
     """Whether an Event, a condition or a status of the object can explain why this step has not been taken.
 
     An Event outlives the failure that it reports. So it counts only if it is a Warning about the object itself, and has
-    occurred since the step last changed. KubeRay removes a condition with the next success, so a condition's age does
-    not matter. ReplicaFailure counts, but a failed creation explains only the step that creates Pods. Any other
-    statement counts only if it reports a failed validation, or if the object's state is "failed".
+    occurred since the step last changed (less half a second, rounded down to a whole second). KubeRay removes a
+    condition with the next success, so a condition's age does not matter. ReplicaFailure counts, but a failed creation
+    explains only the step that creates Pods. Any other statement counts only if it reports a failed validation, or if
+    the object's state is "failed".
     """
     if statement.source is StatementSource.EVENT:
         # The time of an Event is cut to whole seconds.

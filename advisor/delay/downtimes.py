@@ -34,8 +34,9 @@ class Downtimes:
         """Note that the operator has created an object or logged a reconcile at ``time``.
 
         An operator that works but answers no scrape is not down. Only its metrics are out of reach, so the rest of the
-        present silence is no downtime. Work in the first 4 s of a silence is ignored, since it may have been done just
-        before the operator stopped.
+        present silence is no downtime, unless `add_silence` later learns that the operator has no ready Pod. A downtime
+        that was already recorded is kept, but stops growing. Work in the first 4 s of a silence is ignored, since it
+        may have been done just before the operator stopped. Work while a leader answers is ignored too.
         """
         if time > self._silent_since + SETTLE_SECONDS:
             self._has_worked_in_silence = True

@@ -61,7 +61,11 @@ class Families:
         return cluster.latest is not None
 
     def get_live_pod_creation(self, pod: ObjectChange) -> float | None:
-        """Return the Unix time at which a Pod was created; None if the Pod is unknown, has ended or is terminating."""
+        """Return the Unix time at which a Pod was created; None if the Pod is unknown, has ended or is terminating.
+
+        If the Pod's creation was observed, the result is the time at which it was seen. Otherwise it is the Pod's
+        creation timestamp, or 0.0 if the data lacks that.
+        """
         cluster = self._clusters.get(_get_cluster_id(pod))
         if cluster is None:
             return None
@@ -72,7 +76,8 @@ class Families:
         """Store the latest version of a Ray object or a Ray Pod, and return the top of each family that this affects.
 
         A change of a RayCluster also affects the RayJobs and RayServices that need this RayCluster by name. For a Pod,
-        the list is empty if its RayCluster has not been seen yet, or if the change cannot alter what the operator owes.
+        the list is empty if its RayCluster has not been seen yet or is gone, or if the change of a known Pod leaves the
+        `PodGroup.outline` of its group as it is. Such a change cannot alter what the operator owes.
         """
         if change.kind not in ("Pod", "RayCluster"):
             self._update_owner(change)

@@ -10,6 +10,9 @@ For example, at 100 s a queue has handed out 1,000 keys and holds 50, so a key t
 behind. Unlike waiting for an empty queue, this method also works beside hundreds of running jobs, which KubeRay
 reconciles every few seconds, so that the queue is never empty.
 
+The operator also counts as behind if the keys that were handed out between two scrapes waited 4 s or more on average,
+or if a reconcile has been running for 4 s or more. Each controller's queue is judged by itself.
+
 All times are Unix seconds.
 """
 
@@ -31,7 +34,8 @@ SETTLE_SECONDS: Final = _WATCH_SECONDS + _REQUEUE_SECONDS
 """The watcher sees a healthy operator take an owed step within these 4 s: 3 s for KubeRay's own pause, and 1 s for the
 watch. So a shorter wait is no sign of trouble."""
 _MAX_SILENT_INTERVALS: Final = 3.0
-"""The operator counts as down once its last scrape is older than this many scrape intervals."""
+"""The operator counts as down once its last scrape is older than this many scrape intervals. The interval is the time
+between the last two scrapes. `Health._is_down` has the other cases in which the operator counts as down."""
 _ASSUMED_INTERVAL_SECONDS: Final = 30.0
 """The scrape interval that is assumed until two scrapes show the real interval."""
 _READ_RETRY_SECONDS: Final = 60.0
@@ -148,7 +152,8 @@ class _QueueProgress:
         drained_at: any key that was queued by this time has had time for two reconciles, and a watch would have shown
             their results. It is minus infinity until the scrapes show such a time.
         behind_at: the latest scrape at which keys took at least 4 s (`SETTLE_SECONDS`) to be served; minus infinity if
-            there was none.
+            there was none. A reconcile that has been running for 4 s counts too, even beside an empty queue, provided
+            that the scrapes have covered 4 s.
     """
 
     def __init__(self, time: float, queue: Queue) -> None:
@@ -234,7 +239,8 @@ class Health:
     """Follows the scrapes of the operator, and answers whether the operator is down, fails to write, or is behind.
 
     Attributes:
-        failed_at: the time of the latest scrape that showed new failed writes; minus infinity if there was none.
+        failed_at: the time of the latest scrape that showed new failed writes, of any controller; minus infinity if
+            there was none. `_note_failures` says which writes count as failed.
     """
 
     def __init__(self) -> None:
@@ -249,7 +255,8 @@ class Health:
     def add(self, scrape: Scrape) -> None:
         """Add the next scrape. A scrape that is not later than the previous scrape is ignored.
 
-        After a restart of the operator, or after a gap in the scrapes, the progress of the queues is measured afresh.
+        After a restart of the operator, or after a gap of more than three scrape intervals, the progress of the queues
+        is measured afresh.
         """
         previous = self._latest
         if previous is not None and scrape.time <= previous.time:
@@ -286,7 +293,9 @@ class Health:
     def shows_trouble(self, kind: str, now: float) -> bool:
         """Whether the operator is down, or its latest scrape shows new failed writes or a slow queue for this kind.
 
-        Without any scrape the answer is True, since the operator cannot be told from one that is down.
+        A queue is slow if its keys take at least 4 s to be served. Only the queue of this kind counts, but the failed
+        writes of every controller do. Without any scrape the answer is True, since the operator cannot be told from one
+        that is down.
         """
         return self._latest is None or self._is_down(now) or self._get_troubled_at(kind) == self._latest.time
 
@@ -294,7 +303,8 @@ class Health:
         """Whether the metrics show an operator without any trouble for a kind of object, from ``since`` until ``now``.
 
         The answer is False if a scrape in that time shows failed writes or a slow queue for this kind. It is also False
-        if the scrapes do not cover the whole time, or if the operator has restarted in it.
+        if the scrapes of this kind's queue do not begin before ``since`` or have a gap, if the operator has restarted
+        in that time, or if the operator is down now.
         """
         is_covered = kind.lower() in self._progress and self._covered_since < since
         return is_covered and self._get_troubled_at(kind) < since and not self.shows_trouble(kind, now)

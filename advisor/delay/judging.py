@@ -1,7 +1,8 @@
 """Applies the evidence to the present wait of one open request. `blame` says what each piece of evidence shows.
 
 A failed attempt at the operator step decides first. Without a failure, the question is whether the operator has had its
-chance to take the step. If neither is known, the wait keeps the attribution that it has.
+chance to take the step. If neither is known, the wait keeps the attribution that it has. `judge_wait` names the two
+exceptions.
 
 A wait that was *found* has no attribution at first, because it began before the watcher saw the object. Its first
 evidence also decides when the wait began. Suppose that the watcher starts at 190 s, and finds a RayJob that was created
@@ -30,8 +31,14 @@ def judge_wait(
 ) -> None:
     """Update who is responsible for the present wait of a request, by the evidence up to ``now``.
 
-    Nothing changes if there is no evidence, or if the request waits for somebody other than the operator, such as the
-    scheduler.
+    Nothing changes if the request waits for somebody other than the operator, such as the scheduler. Otherwise a failed
+    attempt decides first, and then whether the operator has had its chance. Having had its chance changes nothing for a
+    wait that is a team's fault, or for an uncertain step whose wait has no attribution yet.
+
+    If neither is known, the wait keeps its attribution, with two exceptions. An unexplained wait is the operator's
+    again if the log shows that the operator missed its event. And a wait without an attribution is charged from 4 s
+    after it was first seen, if its step is certainly owed and `Health.shows_trouble` is True, as it also is without
+    metrics.
 
     Args:
         request: the request to judge. It is changed in place.
@@ -95,10 +102,13 @@ def _find_begin(wait: Wait, attribution: Attribution, worked_at: float) -> float
     """Return the Unix time at which a wait began, now that the wait gets its first attribution.
 
     Until now, ``wait.since`` is the time at which the wait was first seen. That time is returned if nothing better is
-    known. Otherwise:
+    known. For a step that is certainly owed, the result is also never later than ``wait.since``: a wait that was first
+    seen at 1,000 s and first failed at 1,030 s begins at 1,000 s at the latest. The first rule that applies decides:
 
     - A step that was not certain to be owed counts from its first failure, which proves that the operator tried it.
-    - A wait that is not the operator's fault counts from when the step became due, or else from its first failure.
+      Only here may the result be later than ``wait.since``.
+    - A wait that is not the operator's fault counts from when the step became due. If that time is unknown, the wait
+      counts from its first failure.
     - A wait that is the operator's fault counts from its first failure or from the operator's last work for any object
       (``worked_at``), whichever is earlier, but not from before the step became due. The operator's last work is
       ignored if the due time is unknown, or if that work came more than five minutes after the due time.

@@ -2,7 +2,7 @@
 
 After each change, the ledger asks `list_owed` which operator steps are owed to the changed *family*: a RayJob or
 RayService with its RayClusters and their Pods, or a RayCluster without an owner. A request opens with its first owed
-step, and finishes when no step is left for it. For example:
+step, and finishes when no step is left for it. Only a repair stays open for another 4 s. For example:
 
     100 s  a user creates a RayJob            the request opens, and the operator's first turn begins
     104 s  the RayCluster appears             the Pods are owed next, so the turn goes on
@@ -11,10 +11,11 @@ step, and finishes when no step is left for it. For example:
     172 s  the RayCluster's status is ready   the submission of the job is owed
     175 s  the RayJob is running              the request finishes with an operator delay of 8 + 5 = 13 s
 
-A wait whose begin the ledger has seen is charged to the operator, until evidence shows another cause. A wait that was
-*found*, because it had begun before the ledger saw the object, is charged only once there is evidence against the
-operator (see `judging`). When the operator takes the step, the wait stays charged for good. If the user deletes or
-edits the object first, the request is cancelled, and does not count as served.
+If the ledger has seen a step become due that the operator certainly owes, the wait is charged to the operator, until
+evidence shows another cause. A wait that was *found*, because it had begun before the ledger saw the object, is charged
+only once there is evidence against the operator (see `judging`). If a wait is still charged when the operator takes the
+step, it stays charged for good. If the user deletes or edits the object first, so that no step is left, the request is
+cancelled, and does not count as served.
 
 While the watches are not up to date, the ledger is *blind*. It keeps the objects current, but it judges no wait, since
 a Pod that it has not seen yet would seem to be missing.
@@ -95,8 +96,12 @@ class Ledger:
     def add_change(self, change: ObjectChange) -> None:
         """Add one change of an object, and open, advance or finish the requests that the change affects.
 
-        Only Ray objects and the Pods of RayClusters count. Any other object, such as a submitter Pod, is ignored.
-        While the ledger is paused, the change is stored, but no request opens or finishes until `resume`.
+        Only Ray objects and the Pods of RayClusters count. Any other object, such as a submitter Pod, is ignored. While
+        the ledger is paused, the change is stored, but no request opens or finishes until `resume`.
+
+        If a ledger that is not paused first sees an object in any event other than ADDED, the object was *found*. The
+        open requests of its family are then dropped without being reported, and the requests that are still owed open
+        again as found requests.
         """
         is_pod = change.kind == "Pod"
         is_relevant = is_ray_pod(change) if is_pod else change.kind in RAY_KINDS
@@ -129,7 +134,10 @@ class Ledger:
                 self._follow_change(top, change, pod_created_at if is_pod_lost else None)
 
     def add_scrape(self, scrape: Scrape) -> None:
-        """Add one scrape of the operator's metrics, and judge all open waits again with this new evidence."""
+        """Add one scrape of the operator's metrics, and judge all open waits again with this new evidence.
+
+        A paused ledger stores the scrape, but judges no wait.
+        """
         self._activity.health.add(scrape)
         self.review(scrape.time)
 
@@ -137,7 +145,8 @@ class Ledger:
         """Continue with an operator that has another release, other watched namespaces or another environment.
 
         The owed steps of all families are derived again. Open requests in a namespace that the operator no longer
-        watches are dropped, and never reported as finished. A paused ledger only stores the new behaviour.
+        watches are dropped, and never reported as finished. A paused ledger only stores the new behaviour. It drops no
+        request, so `resume` finishes the requests of such a namespace like any others.
         """
         previous = self._behaviour
         self._behaviour = behaviour
@@ -184,7 +193,10 @@ class Ledger:
         self._review_policy_outages(now)
 
     def take_finished(self) -> list[Request]:
-        """Return the requests that have finished since the last call. Each request is returned only once."""
+        """Return the requests that have finished since the last call. Each request is returned only once.
+
+        A request that was never charged any operator delay is left out. `_finish` has the details.
+        """
         finished = self._finished
         self._finished = []
         return finished
@@ -192,8 +204,9 @@ class Ledger:
     def list_open(self, now: float) -> list[Request]:
         """Return the open requests as they stand at ``now``. Call `review` first, so that their blame is current.
 
-        A request is included if it has any operator delay so far, or if it is held up for another reason, such as a
-        quota. A request that has only ever waited for its Pods to start is left out.
+        A request is included if it has any operator delay so far, or if it is held up for another reason: its wait is a
+        team's, is unexplained, or is for a certain step and still awaits its first evidence. A request that has only
+        ever waited for its Pods to start is left out.
         """
         requests = (self._freeze(request, now) for request in self._list_requests())
         return [request for request in requests if request.list_turns(0.0) or request.held_since is not None]
@@ -201,7 +214,9 @@ class Ledger:
     def list_waiting(self) -> list[tuple[float, str]]:
         """Return the begin and the object ("Kind namespace/name") of each wait that the operator may be to blame for.
 
-        Waits that are known to be a team's fault are left out. The list is empty while the ledger is paused.
+        Those are the charged waits, the unexplained waits, and the waits for a certain step that still await their
+        first evidence. Waits that are a team's fault are left out, unless they belong to the outage of an admission
+        policy. The list is empty while the ledger is paused.
         """
         if self._blind_since is not None:
             return []
@@ -215,8 +230,9 @@ class Ledger:
     def _freeze(self, request: OpenRequest, now: float) -> Request:
         """Return an open request as an immutable `Request`, with only as much operator delay as the evidence supports.
 
-        If the present wait has lasted for a while although the operator looks healthy, the wait is shown as
-        unexplained. While the ledger is blind, the present wait is not shown as continuing, since it may have ended.
+        If the present wait is charged without any failure, and has lasted at least 4 s although the operator looks
+        healthy, the wait is shown as unexplained (see `OperatorActivity.is_unproven`). While the ledger is blind, the
+        present wait is not shown as continuing, since it may have ended.
         """
         if self._activity.is_unproven(request.wait, now):
             unproven = request.freeze_unproven()
@@ -335,8 +351,8 @@ class Ledger:
             self._advance(request, owed, family, now)
             if owed is not None:
                 continue
-            # A repair stays open for a few seconds after its last step. If the new Pod fails immediately, its
-            # replacement then belongs to the same request. Otherwise one crash loop would make hundreds of requests.
+            # A repair stays open for 4 s after its last step. If the new Pod fails immediately, its replacement then
+            # belongs to the same request. Otherwise one crash loop would make hundreds of requests.
             _, _, category = slot
             closes_at = request.wait.since + SETTLE_SECONDS
             if category is Category.REPAIR and family is not None and now < closes_at:
@@ -357,7 +373,9 @@ class Ledger:
         """Move an open request on to the step that is owed now. ``owed`` is None if no step is left for the request.
 
         If the previous step is no longer owed, either the operator has taken it, or the user has deleted or edited the
-        object. Only the first case is recorded as a success of that step. In the second case the request is cancelled.
+        object. Only the first case is recorded as a success of that step. In the second case the request is cancelled,
+        but only if no step is left for it. If an edit leads to another step, the request goes on as if the operator had
+        taken the previous step.
         """
         previous = request.wait.owed
         if previous.step is not OperatorStep.WAIT:
@@ -381,7 +399,8 @@ class Ledger:
     def _select_due_steps(self, family: Family, requests: Mapping[_Slot, OpenRequest], now: float) -> dict[_Slot, Owed]:
         """Return for each request of a family the one step that it waits for now; empty if nothing is due.
 
-        A step whose deadline or TTL lies in the future is left out, and gets a timer instead. If the operator may not
+        If several steps are due for one request, `_rank_step` orders them, and `OpenRequest.choose_step` chooses. A
+        step whose deadline or TTL lies in the future is left out, and gets a timer instead. If the operator may not
         watch the family's namespace, all steps are marked as uncertain.
         """
         steps_by_slot: dict[_Slot, list[Owed]] = {}
@@ -489,8 +508,9 @@ def _is_withdrawn(owed: Owed, family: Family | None) -> bool:
 def _count_pods(owed: Owed) -> int:
     """Return the number of Pods that a request is about, as far as this step shows it.
 
-    For a step in the start of a RayCluster, that is all Pods of the RayCluster, including those that already exist.
-    For any other step, such as a scale-up, it is the number of Pods that the step has yet to create or delete.
+    For a step in the start of a RayCluster, that is all Pods of the RayCluster, including those that already exist. For
+    any other step, such as a scale-up, it is the number of Pods that the step has yet to create or delete. That is 0
+    for a step of a RayJob or RayService itself.
     """
     is_start = owed.category is Category.START and owed.kind is not RequestKind.SCALE_UP
     if is_start and owed.actor.kind == "RayCluster":

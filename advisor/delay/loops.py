@@ -3,7 +3,8 @@
 A *correction* is an operator step that puts something right, such as replacing a failed Pod. Its occurrences on one
 object form a *run*, and a run consists of *rounds*. A new round begins only if the operator has to correct the result
 of its own last round: it deletes the Pod that it has just created, or an object that it has already deleted. A run is a
-*loop* once it has more rounds than normal operation explains.
+*loop* once it reaches all the minimums of its `Correction`, such as a number of rounds. If the age of the corrected
+object is unknown, only the time separates the rounds (see `Run.add`).
 
 Suppose that a correction needs three rounds and allows pauses of 300 s. The operator deletes a failed worker Pod at
 0 s, its replacement at 40 s, and the next replacement at 80 s. That is a loop. If nothing follows, the loop ends at
@@ -27,11 +28,13 @@ _SKEW_SECONDS: Final = 2.0
 watch lags slightly."""
 _MIN_CALM_SECONDS: Final = 60.0
 """However fast a loop is, it has ended only after a minute without a repetition, unless its `Correction` sets a shorter
-longest pause."""
+longest pause or its object is deleted. See `Run.expires`."""
 _CALM_ROUNDS: Final = 3.0
-"""A slow loop has ended when this many rounds have failed to come: after 120 s, if its rounds were 40 s apart."""
+"""A slow loop has ended when this many rounds have failed to come: after 120 s, if its rounds were 40 s apart on
+average. The time is at least 60 s, and the loop's `Correction` can shorten or extend it. See `Run.expires`."""
 _MAX_KEPT_ROUNDS: Final = 24
-"""A run keeps only this many of its latest rounds, and its rates are measured over those rounds."""
+"""A run keeps only this many of its latest rounds, and its rates are measured over those rounds. `Run.count` and
+`Run.round_count` still include the earlier rounds."""
 _Evidence = TypeVar("_Evidence")
 
 
@@ -115,7 +118,8 @@ class Run(Generic[_Evidence]):
         An occurrence within `Correction.round_seconds` of the latest round's begin joins that round. For a later
         occurrence, the age of the corrected object decides. If the object was created since the latest round began, or
         if its age is unknown, a new round begins. If the object is older than the whole run, the occurrence is ignored.
-        Otherwise the occurrence joins the latest round.
+        Otherwise the occurrence joins the latest round. In both comparisons, the object counts as created 2 s later
+        than its timestamp says, because timestamps are inexact.
         """
         latest_round = self._rounds[-1]
         made_at = repeat.made_at + _SKEW_SECONDS
@@ -217,7 +221,7 @@ class LoopFinder(Generic[_Evidence]):
         """Note that an object has made progress, so that these corrections are counted from zero again.
 
         A run that is already a loop is kept. One worker group may make progress while the Pods of another group keep
-        failing, so a loop ends only when its repetitions stop.
+        failing, so a loop ends only when its repetitions stop or its object is deleted.
         """
         runs = self._runs.get(key, {})
         for correction in corrections:

@@ -4,10 +4,11 @@ A mean over all reconciles would hide a slow sweep of jobs among thousands of qu
 each *request* (a start, a repair or a clean-up that a user needs) is judged by itself. It is *late* if it has waited
 longer for the operator than the objective allows. Late waits become an incident in three stages:
 
-1. A late wait *counts* if, over five minutes, more requests of its category were late than the objective allows.
-2. Counting waits form one group until there is a *calm time*: 80 s in which no request is late.
+1. A late wait *counts* if, over five minutes, more requests of its category were late than the objective allows. The
+   five minutes may end up to 80 s after the wait became late (see `Measure.select_counting`).
+2. Counting waits form one group until there is a *calm time*: 80 s of data in which no counting request is late.
 3. A group is an *incident* if it has more than one request, and they exceed their limits by 60 s in all. It is also an
-   incident if it has at least five requests, and they span at least 60 s.
+   incident if it has at least five requests, and the last became late at least 60 s after the first began.
 
 Suppose that the objective allows 10 s for 95% of the requests, and that 100 jobs start in every five minutes. If three
 jobs wait 40 s each, nothing counts, since five may be late. If eight jobs that arrive together wait 40 s each, all
@@ -48,10 +49,14 @@ from advisor.model.worker_time import WorkerTime
 
 CALM_SECONDS: Final = 80.0
 """An incident is over when no request has been late for this long. If four requests arrive in a minute, a pause of this
-length occurs by chance in only one case of 200. And the end of an incident is still announced within two minutes."""
+length occurs by chance in only one case of 200. And the end of an incident is still announced within two minutes.
+
+A gap in the data does not count towards this time (see `Measure.has_ended`). An estimate from metrics uses two scrape
+intervals instead, if that is longer."""
 MIN_OBSERVED_SECONDS: Final = 300.0
 """The shortest observation that can show a healthy operator. KubeRay reconciles every RayCluster at least once in this
-time, so a shorter observation can miss a part of the operator's regular work."""
+time, so a shorter observation can miss a part of the operator's regular work. A shorter observation can still show an
+incident."""
 MAX_BLIND_SECONDS: Final = 6 * 3600.0
 """An incident stays open during a gap in the data, until six hours after its last late request. That is longer than the
 repair of a node, and shorter than a night."""
@@ -59,14 +64,18 @@ _RECENT_SECONDS: Final = 300.0
 """The share of late requests is measured over this much time. It is the short window of the SRE workbook's fastest
 alert (sre.google/workbook/alerting-on-slos)."""
 _MIN_INCIDENT_SECONDS: Final = 60.0
-"""The late requests of an incident exceed their limits by this much in all, or span this much time. An ordinary restart
-of the operator, which waits 15 s for its lease, does neither."""
+"""The late requests of an incident exceed their limits by at least this much in all, which takes more than one request.
+Or they span at least this much time, which takes five requests. See `_is_incident`. An ordinary restart of the
+operator, which waits 15 s for its lease, does neither."""
 _MIN_LASTING_COUNT: Final = 5
-"""This many late requests make an incident if they span a minute, even if each of them is only slightly late."""
+"""This many late requests make an incident if they span a minute, even if each of them is only slightly late. If the
+observation as a whole meets the objective, `Measure.list_late_runs` also needs this many for a run that is too mild to
+be an incident."""
 _MIN_OBSERVED_REQUESTS: Final = 5
-"""An observation with fewer requests is not enough to say that the objective is met."""
+"""An observation with fewer requests than this, in all categories together, is not enough to say that the objective is
+met. It can still show an incident."""
 _MAX_NAMED_OBJECTS: Final = 5
-"""An incident names this many objects: those that have waited longest."""
+"""An incident names at most this many different objects: those that have waited longest."""
 _MAX_SCRAPE_AGE_SECONDS: Final = 15.0
 """A watcher's latest scrape is never older than this. So a downtime that ended less than 15 s ago is still going on."""
 
@@ -74,7 +83,9 @@ _MAX_SCRAPE_AGE_SECONDS: Final = 15.0
 class LateWait(NamedTuple):
     """A wait for the operator that was longer than the objective allows; times are Unix seconds.
 
-    It is the wait of one observed request, or it stands for ``weight`` requests that are similar or only assumed.
+    It is the wait of one observed request, or it stands for ``weight`` requests that are similar or only assumed. If an
+    observed request had several turns, ``since`` and ``until`` are those of its longest turn, apart from the exceptions
+    in `_make_late_wait`.
     """
 
     since: float
@@ -146,7 +157,8 @@ class Measure:
     def sum_waiting(self, window: Window) -> float:
         """Return the seconds that all late requests together have waited within a window.
 
-        Three late requests that each spent 30 s of their wait in the window give 90.
+        Three late requests that each spent 30 s of their wait in the window give 90. Only the longest turn of each
+        request counts, and a wait that stands for several requests counts by its weight.
         """
         return sum(wait.weight * window.overlap(wait.since, wait.until) for wait in self.late)
 
@@ -175,6 +187,9 @@ class Measure:
 
         A mild run is returned as an `Incident` too. If the observation as a whole meets the objective, a mild run needs
         at least five late requests. Otherwise one late request is enough.
+
+        A mild run consists only of waits that count (see `select_counting`) and that overlap no incident. A calm time
+        separates two mild runs.
         """
         incidents = self.find_incidents()
         groups: list[list[LateWait]] = []
@@ -194,8 +209,9 @@ class Measure:
         """Divide late waits into groups, and return the groups that are incidents, in order of time.
 
         A new group begins after a calm time (`calm_seconds`, usually 80 s) without a late request. A gap in the data
-        does not count as calm, so an incident goes on across the gap. But waits that were no incident before a gap are
-        not joined to the waits after it. Otherwise one slow request would set the begin of an incident hours later.
+        does not count as calm, so an incident goes on across the gap, for up to six hours after its last late request.
+        But waits that were no incident before a gap are not joined to the waits after it. Otherwise one slow request
+        would set the begin of an incident hours later.
         """
         groups: list[list[LateWait]] = []
         late_until = -math.inf
@@ -211,7 +227,8 @@ class Measure:
         """Whether an incident is over at ``time``, if no request was seen to be late since ``last_late``.
 
         The incident is over after `calm_seconds` (usually 80 s) of observed time, so a gap in the data does not count.
-        Six hours after ``last_late``, the incident is over even without any data.
+        Six hours after ``last_late``, the incident is over even without any data. If `observed` is empty, all time
+        counts as observed.
         """
         seconds = time - last_late
         if self.observed and seconds < MAX_BLIND_SECONDS:
@@ -223,7 +240,8 @@ class Measure:
 
         A new operator process reconciles nothing at first. That idle time is the cause if more than half of the
         incident's late requests would have been in time without it. For example, a request that was allowed 10 s and
-        waited 25 s, of which 20 s were in the idle time, would have been in time. Only observed requests count.
+        waited 25 s, of which 20 s were in the idle time, would have been in time. Only observed requests count. If
+        several idle times would each be the cause, the first is returned.
         """
         observed_waits = [wait for wait in self.late if wait.request is not None]
         waits = [wait for wait in observed_waits if incident.since <= wait.late_at <= incident.last_late]
@@ -239,9 +257,10 @@ class Measure:
         """Return the late waits that count towards an incident, in the order in which they became late.
 
         The objective allows a share of the requests to be late, by default 5%. A wait counts if that share was exceeded
-        in the five minutes up to when the wait became late. It also counts if the share was exceeded less than
-        `calm_seconds` (usually 80 s) later, so that an incident includes its first late requests. Starts, repairs and
-        clean-ups are judged separately, so many quick repairs cannot hide late starts.
+        in the five minutes up to when the wait became late. The share compares the requests that became late in those
+        five minutes with the requests that began in them. A wait also counts if the share was exceeded when another
+        wait became late, less than `calm_seconds` (usually 80 s) later, so that an incident includes its first late
+        requests. Starts, repairs and clean-ups are judged separately, so many quick repairs cannot hide late starts.
         """
         counting = (wait for category in Category for wait in self._select_counting_of(category))
         return sorted(counting, key=attrgetter("late_at"))
@@ -414,7 +433,10 @@ def measure_requests(requests: Iterable[Request], start: float, now: float, obje
 
 
 def _summarise(requests: Sequence[Request], now: float, objective: Objective) -> Delay:
-    """Return how many of the requests were late, in all and by category, and the median delay of all the requests."""
+    """Return how many of the requests were late, in all and by category, and the median delay of all the requests.
+
+    For an even number of requests, the median is the longer of the two middle delays.
+    """
     counts = Counter(request.category for request in requests)
     late_counts = Counter(request.category for request in requests if objective.is_late(request, now))
     sorted_delays = sorted(request.get_delay_seconds(now) for request in requests)
@@ -447,11 +469,12 @@ def _find_next(times: Sequence[float], after: float) -> float:
 def _make_late_wait(request: Request, now: float, objective: Objective, served: _Served) -> LateWait:
     """Return the longest wait of a late request. ``served`` describes the served requests of the same kind.
 
-    The end of the returned wait decides how long an incident stays open. In two cases it differs from the real end:
+    The end of the returned wait decides how long an incident stays open. In two cases it differs from the real end, and
+    the first case takes precedence. The delay (``seconds``) is always the real sum of the request's turns.
 
-    - The request became late, and then a newer request was served in time. If this request still waits 1000 s (the
-      longest back-off) after that newer request began, it is stuck for a reason of its own. Its wait is cut off there,
-      so that one stuck object does not keep an incident open for ever.
+    - The request became late, and a request that began after that was served in time. If this request still waited
+      1000 s (the longest back-off) after the first such request began, it is stuck for a reason of its own. Its wait is
+      cut off there and no longer counts as waiting, so that one stuck object does not keep an incident open for ever.
     - The user cancelled the request while its writes were failing. That shows no recovery. So its wait goes on until
       another request has been served since it became late, but for at most 1000 s more, and not beyond ``now``.
     """

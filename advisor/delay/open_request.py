@@ -19,8 +19,9 @@ from advisor.delay.steps import OperatorStep, Owed
 from advisor.model.incident import Blame, Request
 
 _MAX_TURNS: Final = 3
-"""A request keeps only its three longest turns. An ordinary start has no more than three. Without this limit, a Pod
-that fails and is replaced within half a second, 500 times in a row, would add up to minutes of operator delay."""
+"""Of its turns that are over, a request keeps only the three longest. A turn that still goes on counts in addition. An
+ordinary start has no more than three. Without this limit, a Pod that fails and is replaced within half a second, 500
+times in a row, would add up to minutes of operator delay."""
 _MAX_QUOTE_CHARACTERS: Final = 500
 """The error message that a `Request` quotes is cut off after this many characters."""
 
@@ -36,10 +37,11 @@ class OpenRequest:
         is_found: the request was already open when the ledger first saw it.
         is_lower_bound: the begin or end of a wait was not observed, so the true operator delay may be longer.
         pod_count: the largest number of Pods that the request has been about.
-        turns: the start and end of each turn that is over.
+        turns: the start and end of the turns that are over; of more than three, only the three longest.
         turn_since: when the present turn began, if it began with an earlier wait than the present one; otherwise None.
         last_step: the last operator step before the present wait; None if there was none.
-        failure: the last failed attempt that was charged as operator delay; `NOT_TRIED` if there was none.
+        failure: the last failed attempt that was charged as operator delay and has an error to quote; `NOT_TRIED` if
+            there was none.
         has_creation: an object has been created in the request's family since the request opened.
         is_cancelled: the user deleted or edited the object before the operator took the step.
         passed_over: a step that the operator has not taken although it had its chance, for no known reason.
@@ -73,7 +75,8 @@ class OpenRequest:
 
         If the operator has passed over a step for no known reason, the first other step of the operator is returned
         instead, if there is one. Otherwise a RayService whose update is never acknowledged would hide that its
-        RayCluster also waits for a new head Pod.
+        RayCluster also waits for a new head Pod. A step whose demand has changed (see `_get_demand`) counts as another
+        step.
         """
         if self.passed_over is None or len(steps) == 1:
             return steps[0]
@@ -86,11 +89,12 @@ class OpenRequest:
     def move_on(self, owed: Owed, now: float) -> None:
         """Continue with the step that is owed now, which may be the same step as before.
 
-        Another step, or fewer Pods left to create or delete, is progress. A new wait then begins, and the time that was
-        charged so far stays charged for good.
+        Another step, the same step of another object, or fewer Pods left to create or delete, is progress. A new wait
+        then begins, and the time that was charged so far stays charged for good.
 
-        If the same step only asks for something else, for example for more Pods, earlier evidence no longer applies.
-        A wait that is charged, or that still awaits its first evidence, keeps its begin. Any other wait begins again.
+        If the same step only asks for something else, for example for more Pods, earlier evidence no longer applies. A
+        wait that is charged, or that still awaits its first evidence, keeps its begin. Any other wait begins again.
+        `_get_demand` says what a step asks for. If that is unchanged too, the wait simply goes on.
         """
         wait = self.wait
         previous = wait.owed
@@ -117,7 +121,12 @@ class OpenRequest:
         """Give the present wait a new attribution, which says who is responsible for it.
 
         If the wait was charged to the operator and is now a team's or unexplained, the whole present wait stops
-        counting as operator delay. In the opposite case, the wait is charged only from the operator's failure on.
+        counting as operator delay. In the opposite case, the wait is charged only from the operator's latest failure
+        on, or from ``now`` if that time is unknown. A wait that had no attribution keeps its begin.
+
+        A wait in the outage of an admission policy is an exception. It stays charged while the new attribution names a
+        policy or blames the operator. Otherwise it is no longer charged from ``now`` on, but its time so far stays
+        charged.
         """
         wait = self.wait
         is_operators_fault = attribution.blame is Blame.OPERATOR
@@ -158,9 +167,10 @@ class OpenRequest:
     def skip_blind_time(self, owed: Owed, blind_since: float, now: float) -> None:
         """Continue after the watches were behind from ``blind_since`` until ``now``. ``owed`` is the step that is due.
 
-        If exactly the same step is still owed and nothing was created for it, the request has waited throughout, and
-        nothing changes. Otherwise the operator has acted at an unknown time. The old wait then counts only until
-        ``blind_since``, or until the creation of the first awaited object if that is later. A new wait begins now.
+        If the same step is still owed with the same demand (see `_identify`), and nothing was created for it, the
+        request has waited throughout, and nothing changes. Otherwise the operator has acted at an unknown time. If the
+        old wait was charged, it then counts only until ``blind_since``, or until the creation of the first awaited
+        object if that is later. A new wait begins now.
         """
         previous = self.wait.owed
         if self.blind_creation_at is None and _identify(owed) == _identify(previous):
@@ -174,9 +184,13 @@ class OpenRequest:
     def freeze(self) -> Request:
         """Return the present state as an immutable `Request`.
 
-        A present wait that counts as operator delay gives `Request.waiting_since`. A wait that is a team's, is
-        unexplained or still awaits its first evidence gives `Request.held_since`. While the request only waits for
-        others, such as for its Pods to start, both are None, and blame and quote are those of its last charged failure.
+        A present wait that counts as operator delay gives `Request.waiting_since`. A wait that is a team's or is
+        unexplained gives `Request.held_since`. So does a wait for a certain step that still awaits its first evidence,
+        and its blame is UNEXPLAINED.
+
+        Both times are None while the request only waits for others, such as for its Pods to start, or for an uncertain
+        step without any evidence. Blame and quote are then those of the last charged failure, or OPERATOR and "" if
+        there was no such failure.
         """
         wait = self.wait
         owed = wait.owed
@@ -213,8 +227,9 @@ class OpenRequest:
     def freeze_blind(self, blind_since: float) -> Request:
         """Return an immutable `Request` for a time in which the watches are behind, without changing this request.
 
-        The operator may have taken the step unseen. So the result does not wait for the operator any more, and its
-        last turn ends at ``blind_since``, or at the creation of the first awaited object if that is later.
+        The operator may have taken the step unseen. So the result does not wait for the operator any more. If the
+        present wait is charged, its turn ends at ``blind_since``, or at the creation of the first awaited object if
+        that is later.
         """
         copy = replace(self)
         copy.skip_blind_time(clear_step(self.wait.owed), blind_since, now=0.0)
@@ -291,13 +306,20 @@ def clear_step(owed: Owed) -> Owed:
 
 
 def _identify(owed: Owed) -> tuple[object, ...]:
-    """Return a value that is equal for two owed steps if they are the same step, object and demand."""
+    """Return a value that is equal for two owed steps if they are the same step, object and demand.
+
+    The object is the step's actor. The *demand* is the number of Pods left to create or delete, the actor's generation
+    and state, whether the step is certain, and whether a Pod is terminating. So creating five Pods and creating three
+    Pods for the same RayCluster give different values.
+    """
     return owed.step, owed.actor.id, *_get_demand(owed)
 
 
 def _get_demand(owed: Owed) -> tuple[object, ...]:
     """Return the details of what a step asks for. When they change, earlier evidence about the wait no longer applies.
 
-    For example, a quota that refused one generation of a spec may admit the next generation.
+    For example, a quota that refused one generation of a spec may admit the next generation. The details are the number
+    of Pods left, the actor's generation and state, whether the step is certain, and whether any Pod is terminating. The
+    name of that Pod and the step's due time are not among them.
     """
     return owed.pod_count, owed.actor.generation, owed.actor.state, owed.is_certain, bool(owed.terminating_pod)

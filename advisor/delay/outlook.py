@@ -1,9 +1,10 @@
 """Says how an ongoing incident is going, and when its backlog will be gone. Both follow from its `Work`.
 
-An incident consists of *phases*, each with one cause and one set of operator settings. Only the present phase counts
-here, and of that phase at most the last five minutes. Suppose that 60 similar requests wait, the operator serves 30 a
-minute, and 10 a minute arrive. The backlog then drains, and it will be gone in 60 / (30 - 10) = 3 minutes. If serving
-and arriving differ by no more than chance, the backlog is steady, and no end is given.
+An incident consists of *phases*, each with one cause and one set of operator settings. The rate of serving is measured
+in the present phase, and in at most its last five minutes. Suppose that 60 similar requests wait, the operator serves
+30 a minute, and 10 a minute arrive. The backlog then drains, and it will be gone in 60 / (30 - 10) = 3 minutes. If
+serving and arriving differ by no more than chance, the backlog is steady, and no end is given. Nor is an end given
+while the operator is down or requests await their retries (see `_find_trend`).
 """
 
 from collections.abc import Sequence
@@ -18,18 +19,21 @@ from advisor.model.worker_time import WorkerTime
 
 _RATE_SECONDS: Final = 300.0
 """Rates are measured over up to five minutes. A shorter time would make them swing, because waves of requests that need
-their Pods and waves that need only a status pass through the queue in turn."""
+their Pods and waves that need only a status pass through the queue in turn. Observed requests are an exception for the
+rate of arriving, which is measured over at most two minutes (see `work.measure_work`)."""
 _MIN_RATE_SECONDS: Final = 30.0
 """A phase that has lasted less than this is too short to measure a rate."""
 _RECENT_ROLLOUT_SECONDS: Final = 600.0
-"""For this long after a rollout of new settings, the outlook also gives the rate from before the rollout."""
+"""For this long after a rollout of new settings, the outlook also gives the rate of serving from before the rollout, if
+there was a backlog then. `_measure_before_rollout` has the conditions."""
 
 
 def make_outlook(measure: Measure, phases: Sequence[IncidentPhase]) -> Outlook | None:
     """Return the outlook of an ongoing incident, by the last of its phases.
 
-    The result is None if no request waits. For a backlog in the work queue, it is also None during the first 30 s of
-    the phase, and if none of the waiting requests is late. An end is predicted only for a backlog that drains.
+    The result is None if no request waits. Unless the operator is down or the requests await their retries, it is also
+    None during the first 30 s of the phase, and if none of the waiting requests is late. An end is predicted only for a
+    backlog that drains.
     """
     now = measure.now
     present = phases[-1]
@@ -79,9 +83,14 @@ def _count_per_minute(workers: float, work: Work) -> float:
 def _find_trend(measure: Measure, present: IncidentPhase, work: Work) -> BacklogTrend | None:
     """Return how the backlog develops in the present phase.
 
-    It has stopped while the operator is down, and it awaits retries during and after failing writes. Otherwise the
-    rates decide whether it drains, grows or is steady. In that case the result is None if the phase is younger than
-    30 s, or if no late request is waiting.
+    The backlog has stopped if the operator has been down for at least 60 s, or if the phase is a downtime and no
+    request was served in the last minute. Otherwise it awaits retries if the phase is one of failing writes or of their
+    back-off.
+
+    In all other cases the result is None if the phase is younger than 30 s, or if no late request is waiting. Otherwise
+    the backlog drains if serving exceeds arriving by more than chance, grows if arriving exceeds serving by more than
+    chance, and is steady in between. If the regular reconciles of running objects alone fill the queue, the backlog is
+    steady instead of draining.
     """
     last_minute = Window(measure.now - MINUTE_SECONDS, measure.now)
     is_still_down = present.kind is PhaseKind.DOWN and not measure.measure_work(last_minute, None).served_count
@@ -104,7 +113,8 @@ def _measure_before_rollout(measure: Measure, phases: Sequence[IncidentPhase]) -
     """Return how many requests a minute the operator served in the five minutes before a recent rollout.
 
     The result is None unless the present phase began with a rollout within the last ten minutes. It is also None unless
-    the phase before it was a backlog in the work queue that lasted at least 30 s, and in which requests were served.
+    the phase before it was a backlog in the work queue that lasted at least 30 s, and in which requests were served. If
+    that phase was shorter than five minutes, only its own time is measured.
     """
     *earlier, present = phases
     if not earlier or not present.is_rollout:

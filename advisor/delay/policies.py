@@ -4,11 +4,12 @@ A policy that refuses one team's wrong Pod works as intended, and that wait is n
 can stop the whole platform, and that has to be an incident. The advisor cannot read policies, so it looks for two
 patterns in the refusals of one policy:
 
-- The policy refuses objects in at least two namespaces, and the refused step has succeeded for no object since. For
-  example, one team's RayCluster waits for its Pods from 10 s on, and another team's from 20 s on. If the same policy
-  refuses both, that is an outage. If a third team got a Pod at 15 s, it is not.
+- The policy refuses objects in at least two namespaces, and the refused step has succeeded for no object since those
+  waits began. For example, one team's RayCluster waits for its Pods from 10 s on, and another team's from 20 s on. If
+  the same policy refuses both, that is an outage. If a third team got a Pod at 15 s, it is not.
 - The policy refuses at least two RayClusters whose Pod templates were admitted before, one of them has waited for two
-  minutes, and no other namespace has got a Pod since. This covers a platform on which only one team is active.
+  minutes, and since their waits began, no Pod has been created from those templates or in another namespace. This
+  covers a platform on which only one team is active.
 
 All times are Unix seconds.
 """
@@ -27,12 +28,14 @@ from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup
 from advisor.model.inputs.source_data import ObjectChange
 
 _MIN_REFUSED_NAMESPACES: Final = 2
-"""A policy that refuses objects in this many namespaces, and lets nothing through, has an outage."""
+"""A policy has an outage if it refuses the same operator step in at least this many namespaces, and that step has
+succeeded for no object since those waits began."""
 _MIN_REFUSED_CLUSTERS: Final = 2
-"""Within a single namespace, an outage needs this many refused RayClusters whose Pods were admitted before."""
+"""Within a single namespace, an outage needs at least this many refused RayClusters whose Pod templates were admitted
+before. One of them also has to have waited for two minutes."""
 _MIN_ONE_TEAM_SECONDS: Final = 120.0
-"""Refusals in one namespace are weaker evidence of an outage than refusals in two, so they also have to last this
-long."""
+"""Refusals in one namespace are weaker evidence of an outage than refusals in two, so at least one of the refused
+RayClusters also has to have waited this long."""
 _MAX_TEMPLATES: Final = 4096
 """The number of admitted Pod templates that are remembered. The template that was noted longest ago is dropped."""
 _MAX_NAMESPACES: Final = 2
@@ -59,7 +62,8 @@ class PolicyOutages:
         """Remember which Pod templates of a RayCluster were admitted, given the RayCluster or one of its Pods.
 
         A group's template counts as admitted if its newest Pod was created since the last edit of the spec. An older
-        Pod may have come from another template. Nothing is noted for a Pod whose RayCluster has not been seen yet.
+        Pod may have come from another template. If the spec was never edited, any Pod counts. Nothing is noted for a
+        Pod whose RayCluster has not been seen yet.
         """
         cluster = self._families.get_cluster(change)
         latest = cluster.latest
@@ -87,9 +91,13 @@ class PolicyOutages:
     def select_stopped(self, waits: Iterable[Wait], now: float) -> set[Wait]:
         """Return the waits that are refused by an admission policy which stops the whole platform; usually none.
 
-        A policy stops the platform if it lets nothing through, and either refuses two namespaces, or has for two
-        minutes refused RayClusters whose Pods it admitted before. Each policy and each operator step is judged by
-        itself, so two teams that break two different policies are no outage.
+        A policy stops the platform in two cases. Either it refuses at least two namespaces, and the step has succeeded
+        for no object since those waits began. Or it refuses at least two RayClusters whose Pod templates were admitted
+        before, one of them for two minutes, and no Pod has been created since from those templates or in another
+        namespace. Only the waits that fulfil these conditions are returned.
+
+        Each policy and each operator step is judged by itself, so two teams that break two different policies are no
+        outage.
         """
         waits_by_refusal: dict[tuple[OperatorStep, str], list[Wait]] = {}
         for wait in waits:
@@ -108,8 +116,9 @@ class PolicyOutages:
 
         The outage is over once the same step has succeeded for any object since the wait began. But this object may
         only be waiting for its retry, and that back-off still belongs to the outage. So the answer is True only if the
-        object has failed again after that success, if the longest back-off (1000 s) has passed since its last failure,
-        or if the time of its last failure is unknown.
+        object has failed again after that success, if more than 1004 s (the longest back-off, and 4 s to see the
+        result) have passed since its last failure, or if no time of a failure is known. While the outage lasts, the
+        answer is always False.
         """
         served_at = self._served_at.get(wait.owed.step, -math.inf)
         if wait.attribution is None or served_at < wait.since:
@@ -144,7 +153,8 @@ class PolicyOutages:
         """Whether the templates of all missing Pods were admitted before a wait began, and nothing got through since.
 
         The answer is False if a Pod has been created since the wait began, either from one of those templates or in
-        another namespace. It is also False for any step other than the creation of Pods.
+        another namespace. It is also False for any step other than the creation of Pods, if no group lacks a Pod, and
+        if the data lacks the RayCluster's groups.
         """
         if wait.owed.step is not OperatorStep.CREATE_PODS:
             return False

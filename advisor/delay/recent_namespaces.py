@@ -1,7 +1,8 @@
 """A set of namespaces with a bounded size.
 
 Some platforms create a namespace for each job, so a plain set would grow for as long as the watcher runs. This set
-holds 10,000 names. When one more name is added, the set forgets the name that has gone longest without being added.
+holds at most 10,000 names. When one more name is added, the set forgets the name that has gone longest without being
+added.
 """
 
 from collections import OrderedDict

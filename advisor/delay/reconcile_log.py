@@ -57,7 +57,7 @@ class ReconcileLog:
     Attributes:
         since: when the first logged reconcile began; infinite while the log is empty.
         until: when the latest logged reconcile began; minus infinity while the log is empty.
-        namespaces: the namespaces in which the operator has reconciled any object.
+        namespaces: the namespaces in which the operator has reconciled any object; at most the 10,000 most recent.
     """
 
     def __init__(self) -> None:
@@ -97,7 +97,8 @@ class ReconcileLog:
     def list_last(self, subject: ObjectId, now: float) -> list[Reconcile]:
         """Return the last two reconciles of an object that had finished by ``now``, the later one first.
 
-        The list is shorter, or empty, if the log has fewer finished reconciles of the object.
+        The list is shorter, or empty, if the log has fewer finished reconciles of the object. A reconcile that has
+        logged neither its end nor an error counts as finished only once the object's next reconcile has begun.
         """
         log = self._get_object_log(subject)
         if log is None:
@@ -109,8 +110,9 @@ class ReconcileLog:
     def shows_no_reconcile(self, subject: ObjectId, since: float, until: float) -> bool:
         """Whether the log proves that no reconcile of an object began after ``since`` and up to ``until``.
 
-        The log proves nothing unless it had begun by ``since`` and goes on after ``since``. So the answer is False for
-        an empty log, and for a log that begins later.
+        The log proves nothing unless it had begun by ``since``, and shows that a reconcile of any object began after
+        ``since``. So the answer is False for an empty log, and for a log that begins later. The log need not reach
+        ``until``.
         """
         log = self._get_object_log(subject)
         has_reconcile = log is not None and bisect_right(log.begins, until) > bisect_right(log.begins, since)

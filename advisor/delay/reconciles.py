@@ -27,12 +27,14 @@ class LoggedReconcile:
         previous_line: the value that ``last_line`` had before the latest line was added.
         last_line: the time of the reconcile's latest line.
         is_exact: the reconcile began with the start line of a verbose log, so its begin is exact.
-        is_retry: the key's previous reconcile failed. An error that KubeRay returns on purpose does not count.
+        is_retry: the key's previous reconcile failed with an error or a write conflict. An error that KubeRay returns
+            on purpose does not count.
         is_new: the line that was added last is the reconcile's first line.
-        has_ended: a line has said that the reconcile is over, or has reported its error.
+        has_ended: a line has said that the reconcile is over, or has reported its error or write conflict. If
+            ``is_exact`` is True, the only line that says that it is over is the exact end line of the verbose log.
         seems_ended: the latest line that reported anything is one that KubeRay usually writes last.
         pods_created: the number of Pods that the reconcile has created so far.
-        requeue: the line that says whether and when the key will be reconciled again.
+        requeue: the latest line that says whether and when the key will be reconciled again.
         error: the first line that reported an error or a write conflict.
         expectation: the latest line which said that the reconcile waits for the operator's cache to catch up.
     """

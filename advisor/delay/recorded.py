@@ -51,7 +51,8 @@ class RecordedRequests:
 
         Both lists are empty if the recording cannot be measured. That is so if it has Ray objects that should have
         Pods, but not a single Pod, because every start would then seem to wait for ever. It is also so for early
-        recordings, which do not say which RayCluster belongs to a RayJob or RayService.
+        recordings, which do not say which RayCluster belongs to a RayJob or RayService. A single RayJob or RayService
+        without that information is enough. `_may_have_pods` says which objects should have Pods.
         """
         are_pods_left_out = self._should_have_pods and not self._has_pods
         if are_pods_left_out or not self._has_owner_details:
@@ -61,11 +62,17 @@ class RecordedRequests:
         return self._ledger.take_finished(), self._ledger.list_open(end)
 
     def list_downtimes(self) -> tuple[tuple[float, float], ...]:
-        """Return the start and end of each time in which the operator was down. Call `finish` first."""
+        """Return the start and end of each time in which the operator was down. Call `finish` first.
+
+        A time counts only if the scrapes failed for at least 60 s. At most the latest 100 times are returned.
+        """
         return self._ledger.downtimes.list_since(0.0)
 
     def _add_scrapes(self, until: float) -> None:
-        """Give the ledger the scrapes up to ``until`` that it has not got yet."""
+        """Give the ledger the scrapes up to ``until`` that it has not got yet.
+
+        A scrape without work queues is no evidence for judging waits. It is used only to find the downtimes.
+        """
         if self._pending_scrapes is None:
             self._pending_scrapes = list(_list_scrapes(self._store, self._failed_scrape_times))
         while self._pending_scrapes and self._pending_scrapes[-1].time <= until:

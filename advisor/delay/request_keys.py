@@ -2,7 +2,7 @@
 
 The service must count a request once, even if the watcher restarts and finds the request again. So the key is not the
 time at which the watcher saw the request. It is a timestamp in the Ray object itself: that of the write which asked for
-the request.
+the request (see `_find_asking_time`). Only if the object has no such timestamp is the watcher's own time used.
 
 For example, a RayJob is created at 100 s. A watcher that sees the creation gives the start the key "100.000", and so
 does a watcher that finds the RayJob at 190 s. Kubernetes' timestamps have only whole seconds, so two requests can have
@@ -58,9 +58,10 @@ class RequestKeys:
 def _find_asking_time(subject: ObjectChange, owed: Owed, clusters: Iterable[ObjectChange]) -> float | None:
     """Return the time of the write that asked for a request; None if the object ``subject`` does not show it.
 
-    For a first start, that is the creation of the object, however often its spec is edited during the start. For any
-    request other than a start, in an object that is being deleted, it is the deletion. Nobody asks for a repair, so a
-    repair gets the time of the object's last status. In all other cases it is the last write of the spec.
+    For a start that `_is_dated_by_creation` selects, that is the creation of the object, however often its spec is
+    edited during the start. A scale-up is never such a start. For a scale-up, a repair or a clean-up of an object that
+    is being deleted, it is the deletion. Nobody asks for a repair, so any other repair gets the time of the object's
+    last status. In all other cases it is the last write of the spec.
     """
     is_start = owed.category is Category.START and owed.kind is not RequestKind.SCALE_UP
     if is_start and _is_dated_by_creation(subject, clusters):

@@ -26,7 +26,8 @@ class PodGroup:
     """The Pods of one group of a RayCluster, by name. Updating one Pod takes the same time in a group of any size.
 
     Attributes:
-        created: every Pod that exists, in any state, with the Unix time of its creation.
+        created: every Pod that exists, in any state, with the Unix time of its creation. If the creation was observed,
+            that is the time at which it was seen. It is 0.0 if the data has no such time.
         unready: the Pods that are not ready, as an ordered set.
         ended: the Pods that have ended for good and that KubeRay has yet to delete, with the Unix time of their end if
             that is known.
@@ -139,7 +140,9 @@ class Family:
             owner has not been seen yet or is already deleted.
         clusters: the RayClusters that the top owns, by name. If the top is a RayCluster, it is the only entry.
         selected: the RayCluster that the owner's status names, if it exists. It need not be among ``clusters``: a
-            RayJob can select another object's RayCluster, and a RayCluster restored from a backup may have no owner.
+            RayJob can select another object's RayCluster, and a RayCluster restored from a backup may have no owner. It
+            is None once a RayJob has finished. For a RayJob with spec.clusterSelector, it is None unless the RayJob is
+            "Initializing".
     """
 
     top: ObjectId

@@ -25,16 +25,21 @@ POD_CONTROLLER: Final = "raycluster"
 """The controller that creates the Pods. The turns of the other controllers cost the same for any number of Pods."""
 USUAL_STATUS_SHARE: Final = 0.05
 """If the time of a status update was not measured, it is assumed to be this share of the time that creating all Pods of
-a request takes. In the lab's backlogs behind admission webhooks, the share is between 0.01 and 0.1."""
+a usual request takes. That request has the median number of Pods. In the lab's backlogs behind admission webhooks, the
+share is between 0.01 and 0.1."""
 TRIAL_SECONDS: Final = 120.0
-"""The workers have to be busy for this long before the settings are sized for a backlog, or a rollout of new settings
-is judged. One worker behind a slow webhook starts about twenty clusters in this time, so one cluster more or less
-changes the measured rate by only a twentieth."""
+"""The rates of a backlog count as measured once the operator has worked on it for this long. Settings may be sized for
+a younger backlog too, but then with extra room. A rollout of new settings is judged after this much busy time, or
+earlier if the backlog is gone or new failures appear. The arrival of requests is measured over at most this time.
+
+One worker behind a slow webhook starts about twenty clusters in this time, so one cluster more or less changes the
+measured rate by only a twentieth."""
 ACTING_SECONDS: Final = 180.0
 """People need about three minutes to act on a notice. A backlog that will be gone before that needs no action."""
 STARVED_SECONDS: Final = 90.0
-"""After a restart of the operator, an object counts as starved once newer objects have overtaken it for this long. A
-new process with spare workers serves all existing objects in less time."""
+"""After a restart of the operator, no object counts as starved for this long, because a new process with spare workers
+serves all existing objects in less time. Afterwards, `count_starved` looks back over this much time to see whether
+newer objects keep overtaking the objects from before the restart."""
 _MIN_ARRIVAL_SECONDS: Final = 30.0
 """The rate at which work arrives is measured over at least this much time, even in a younger backlog."""
 _ARRIVAL_SLICES: Final = 4
@@ -148,7 +153,10 @@ class _Prices(NamedTuple):
     usual_pod_count: int
 
     def get_first_turn_seconds(self, request: Request) -> float:
-        """Return the worker-seconds for creating a request's Pods, or deleting them in a clean-up, plus one write."""
+        """Return the worker-seconds for creating a request's Pods, or deleting them in a clean-up, plus one write.
+
+        A start or repair that shows no number of Pods gets `usual_pod_count`. A clean-up without Pods is one write.
+        """
         if request.category is Category.CLEANUP:
             return self.write_seconds * (1 + request.pod_count)
         return self.write_seconds + self.pod_seconds * (request.pod_count or self.usual_pod_count)
@@ -161,6 +169,10 @@ class _Prices(NamedTuple):
 
 def measure_work(requests: Sequence[Request], window: Window, worker_time: WorkerTime | None = None) -> Work:
     """Measure how much work was served and has arrived in a window, and how much work waits now.
+
+    A request counts as served if its first turn ended in the window, and the request was not cancelled. The rate of
+    serving leaves out the idle time at the window's start (see `_skip_idle_time`). The rate of arriving is measured
+    over at most the last two minutes before the window's end, which may reach back before the window.
 
     Args:
         requests: all observed requests. Starts, repairs and clean-ups all count, since they share the workers.
@@ -184,7 +196,7 @@ def measure_work(requests: Sequence[Request], window: Window, worker_time: Worke
     served_seconds = max(0.0, served_seconds)
 
     # Arrivals are measured over the last two minutes. For a younger backlog, those include the quiet time before it. So
-    # arrivals are also measured over the backlog's own time, and the higher rate counts.
+    # arrivals are also measured over the backlog's own time (at least 30 s), and the higher rate counts.
     spans = {TRIAL_SECONDS, min(TRIAL_SECONDS, max(_MIN_ARRIVAL_SECONDS, window.seconds))}
     arriving_workers = max(_measure_arrivals(requests, Window(window.end - span, window.end), prices) for span in spans)
 
@@ -236,7 +248,7 @@ def _find_prices(requests: Iterable[Request], worker_time: WorkerTime | None) ->
     """Return the worker-seconds of a new Pod and of any other write, from ``worker_time`` as far as it has them.
 
     Without a measured time, a Pod takes 1 s, and another write takes 5% of the time for all Pods of a usual request.
-    For a controller that creates no Pods, a Pod takes no time, and each write takes 1 s.
+    For a controller that creates no Pods, a Pod takes no time, and each write takes 1 s, whatever was measured.
     """
     # A RayJob that has no RayCluster yet does not show how many Pods it will need, so it gets the median of the others.
     pod_counts = [request.pod_count for request in requests if request.pod_count]
@@ -289,7 +301,8 @@ def _skip_idle_time(window: Window, served_times: Sequence[float]) -> Window:
     """Return the window without the idle time at its start, in which the operator was down or restarting.
 
     The result begins 15 s before the first request was served, or at the window's own start if that is later or if
-    nothing was served. The result is always at least 15 s long.
+    nothing was served. The result is always at least 15 s long, so for a shorter window it begins before the window
+    does.
     """
     first_served_at = min(served_times, default=window.start)
     start = max(window.start, first_served_at - _LEAD_SECONDS)

@@ -24,6 +24,7 @@ def list_owed(family: Family, behaviour: Behaviour) -> list[Owed]:
 
     The list may include steps whose deadline or TTL is still in the future. It is empty if nothing is left to do, or if
     the operator does not watch the namespace. An object whose spec.managedBy names another controller has no steps.
+    That is decided for each object by itself, so the RayCluster of such a RayJob can still have steps.
     """
     if behaviour.namespaces and family.top.namespace not in behaviour.namespaces:
         return []

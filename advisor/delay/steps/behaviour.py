@@ -113,7 +113,9 @@ def _find_namespaces(setup: Setup) -> frozenset[str] | None:
     """Return the namespaces that the operator watches; an empty set for all in the data, and None if that is unknown.
 
     They are unknown if the operator has a configuration file that was not read, since KubeRay then ignores the flag
-    --watch-namespace. They are also unknown if the value of that flag is a variable, or was anonymised.
+    --watch-namespace. They are also unknown if the value of that flag is a variable, or was anonymised. The set is
+    empty if the flag is missing or empty. It is also empty if a configuration file was read, whatever that file and the
+    flag say.
     """
     if setup.configuration is not None:
         # The configuration file was read, and the data was recorded only for the namespaces that the file names.

@@ -42,7 +42,8 @@ class Owed(NamedTuple):
         step: what has to happen next.
         kind: the kind of the request.
         category: whether the request is a start, a repair or a clean-up.
-        subject: the object that the request is for. For the RayCluster of a starting RayJob, that is the RayJob.
+        subject: the object that the request is for. For the RayCluster of a starting RayJob, that is the RayJob. For a
+            scale-up, a repair or a clean-up of a RayCluster's Pods, it is always the RayCluster.
         actor: the object in whose reconcile KubeRay takes the step.
         due_at: the Unix time from which the step is owed, by the objects' timestamps; None if no object shows it.
         pod_count: the number of Pods that the step has yet to create or delete.

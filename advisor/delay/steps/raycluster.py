@@ -3,7 +3,8 @@
 This follows rayClusterReconcile, reconcilePods and calculateStatus in KubeRay's raycluster_controller.go. The
 differences are divided among up to three requests, which are timed separately:
 
-- Pods that the spec has gained since the last status are a *scale-up*.
+- Pods that the spec has gained since the last status are a *scale-up*. But if the RayCluster is not ready and lacks
+  other Pods too, they belong to its start (see `_count_scale_up_pods`).
 - Other missing or failed Pods belong to the *start* while the RayCluster is not ready, and are a *repair* once it is.
 - Pods that the spec no longer wants are a *clean-up*.
 
@@ -54,9 +55,14 @@ class _Difference(NamedTuple):
 def list_cluster_steps(latest: ObjectChange, cluster: Cluster, top: ObjectId, behaviour: Behaviour) -> Iterator[Owed]:
     """Yield the next steps of a RayCluster; nothing if it is ready and has the Pods that its spec asks for.
 
-    A RayCluster that is being deleted needs the operator only if Redis has to be cleaned up. A suspended RayCluster
-    needs its remaining Pods deleted. The steps of the RayCluster's start count for the start of ``top``, which is the
-    RayJob or RayService that owns the RayCluster, or else the RayCluster itself.
+    A RayCluster that is being deleted needs the operator only if Redis has to be cleaned up: the RayCluster has
+    KubeRay's finalizer for that, and the clean-up is not known to be switched off. A suspended RayCluster needs its
+    remaining Pods deleted, even if the user has taken the suspension back while it was under way. A RayCluster that
+    `stays_suspended` gets the step WAIT, with its team's mistake. Any other RayCluster has no steps if KubeRay does not
+    scale it (see `is_scaled_by_operator`).
+
+    The steps of the RayCluster's start count for the start of ``top``, which is the RayJob or RayService that owns the
+    RayCluster, or else the RayCluster itself.
     """
     deletion = latest.deletion
     is_suspending = any(statement.about == "RayClusterSuspending" for statement in latest.statements)
@@ -88,7 +94,10 @@ def is_scaled_by_operator(latest: ObjectChange, cluster: Cluster, behaviour: Beh
 
     KubeRay looks at the head first, and goes on to the workers only if there is exactly one head Pod, or if it creates
     the missing head. It does not replace the head of a RayCluster that has been ready if an annotation forbids that.
-    Some releases also do not replace it if a RayJob owns the RayCluster.
+    KubeRay 1.5 also does not replace it if a RayJob owns the RayCluster.
+
+    A head Pod that has failed or is terminating still counts as a head. Without any head, the answer is always True if
+    the RayCluster was never ready, if its state is "suspended", or if the data lacks some of its Pods.
     """
     head_count = cluster.head_count
     if head_count:
@@ -162,6 +171,8 @@ def _compare_groups(latest: ObjectChange, cluster: Cluster) -> list[_Difference]
 
     If the data lacks the spec's groups, the group of a worker Pod, or some of the Pods, the groups cannot be compared
     separately. The list then has a single entry, which compares all Pods together with the RayCluster's total size.
+    Otherwise the list has one entry for each group of the spec, and the Pods of a group that the spec no longer has are
+    ignored.
     """
     scaling = get_details(latest).scaling
     groups = cluster.groups
@@ -216,6 +227,7 @@ def _find_terminating_pod(differences: Sequence[_Difference]) -> str:
     """Return the name of one terminating Pod if every one of these groups has such a Pod; otherwise "".
 
     KubeRay scales each group by itself. So if one group has no terminating Pod, the operator can go on with that group.
+    Without any group, the result is "" too.
     """
     # A group without a terminating Pod has the name "", which sorts before all others.
     return min((difference.terminating_pod for difference in differences), default="")
@@ -228,7 +240,10 @@ def _list_growth(
 
     The second step belongs to the start of ``top`` while the RayCluster is not ready, and to a repair once it is. It is
     the first of these that applies: delete the failed Pods, create the missing Pods, report the RayCluster as ready, or
-    wait for the Pods. Nothing is yielded for a ready RayCluster that lacks no Pod.
+    wait for the Pods.
+
+    A ready RayCluster gets the waiting step only if a terminating Pod has to go before it is replaced, and no scale-up
+    is owed. Nothing is yielded for a ready RayCluster that has no missing, failed or such terminating Pod.
     """
     is_starting = latest.state != "ready"
     missing_count = sum(group.missing_count for group in differences)
@@ -300,6 +315,10 @@ def _count_scale_up_pods(
     If the spec asks for six workers, the status says four, and three Pods are missing, the result is 2. The result is 0
     for a RayCluster that has no status yet, or that is being resumed. It is also 0 if the RayCluster is not ready and
     lacks other Pods too, because its start then simply waits for the new Pods as well.
+
+    The result is never more than ``missing_count``. Up to that limit, it is at least `Cluster.scale_up_pod_count`, even
+    if the status has the new size already. While the status has not observed the latest spec, the Pods that other
+    groups have to lose are added, since an edit may have moved workers from one group to another.
     """
     if not missing_count or not _has_status(latest) or latest.state == "suspended":
         return 0
@@ -327,7 +346,11 @@ def _list_shrinking(latest: ObjectChange, differences: Sequence[_Difference], be
 
     KubeRay always deletes the Pods that the autoscaler has named, and those of a suspended group. It deletes other
     surplus Pods only if the RayCluster has no autoscaler, or if ENABLE_RANDOM_POD_DELETE is set. If there are only such
-    surplus Pods, and it is not known whether KubeRay deletes them, the step is marked as uncertain.
+    surplus Pods, and it is not known whether KubeRay deletes them, the step is marked as uncertain. The answer is
+    unknown in two cases: the data lacks the spec's groups, or the RayCluster has an autoscaler and the value of the
+    variable is unknown.
+
+    The ``pod_count`` of the step always includes the surplus Pods, even if KubeRay deletes only the named Pods.
     """
     oversized_groups = [group for group in differences if group.unwanted_count or group.surplus_count]
     if not oversized_groups:

@@ -30,6 +30,10 @@ def list_job_steps(job: ObjectChange, family: Family, behaviour: Behaviour) -> I
 
     Nothing is yielded for a RayJob that simply runs, that stays suspended, or that is in a state which is not known
     here. A step for a deadline or a TTL is yielded even if its time has not come yet.
+
+    A RayJob that is being deleted has only the step that removes KubeRay's finalizer, and only while it has that
+    finalizer. If the spec suspends an initialising or running RayJob, the only step is SUSPEND, even if the RayJob has
+    a deadline.
     """
     details = get_details(job)
     deletion = job.deletion
@@ -58,6 +62,9 @@ def _list_start(job: ObjectChange, family: Family) -> Iterator[Owed]:
 
     The operator creates the RayCluster, unless the RayJob selects an existing one. It waits until the RayCluster is
     ready, and then submits the job. A running RayJob has no step, unless its own RayCluster has to be created again.
+
+    If the selected RayCluster does not exist, the step is WAIT. In the state "Waiting", the user submits the job. The
+    step is then SUBMIT_JOB once the spec has the job's id, and there is no step before that.
     """
     details = get_details(job)
     if job.state == "Waiting":
@@ -87,7 +94,8 @@ def _list_end(job: ObjectChange, family: Family) -> Iterator[Owed]:
     """Yield the steps by which the operator has to mark an unfinished RayJob as failed; usually there are none.
 
     A RayJob with a deadline has such a step, which is due at the deadline. A running RayJob in SidecarMode has such a
-    step once its head Pod is gone, because its submitter ran in that Pod.
+    step once its head Pod is gone, because its submitter ran in that Pod. A head Pod that has failed or is terminating
+    is not gone yet. There is no such step if the whole RayCluster is gone, or if the data lacks some of its Pods.
     """
     details = get_details(job)
     if details.plan is not None and details.plan.deadline_at is not None:
@@ -124,9 +132,14 @@ def _find_reset_step(job: ObjectChange, family: Family) -> Owed:
 def _list_deletions(job: ObjectChange, family: Family, behaviour: Behaviour) -> Iterator[Owed]:
     """Yield a step for each deletion rule of a finished RayJob that still has something to delete.
 
-    A rule deletes the RayJob itself, its RayCluster, or only the workers, and its step is due when its TTL ends. Some
-    releases ignore the rules of a RayJob that selects an existing RayCluster. Older recordings lack the rules, so there
-    the deletion of a remaining RayCluster is yielded as an uncertain step.
+    A rule deletes the RayJob itself, its RayCluster, or only the workers, and its step is due when its TTL ends. The
+    steps are DELETE_JOB, DELETE_CLUSTER and SUSPEND, respectively. spec.shutdownAfterJobFinishes deletes the
+    RayCluster, unless the operator is known to delete the RayJob itself. A RayCluster that is already being deleted
+    needs no step.
+
+    Releases before 1.8 ignore the rules of a RayJob that selects an existing RayCluster. If the release is unknown, the
+    deletion of such a RayJob itself is yielded as an uncertain step. Older recordings lack the rules, so there the
+    deletion of a remaining RayCluster is yielded as an uncertain step.
     """
     details = get_details(job)
     live_clusters = [cluster for cluster in family.list_clusters() if cluster.deletion is None]

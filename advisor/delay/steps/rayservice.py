@@ -2,7 +2,8 @@
 
 A new RayService needs two steps. First the operator writes the name of a RayCluster to the status (INITIALISE), and
 then it creates that RayCluster (CREATE_CLUSTER). Later, a spec of generation 3 beside a status that has only observed
-generation 2 means that the operator has yet to react to an edit (UPDATE).
+generation 2 means that the operator has yet to react to an edit (UPDATE). Releases before 1.3 do not acknowledge an
+edit, so they owe no such step.
 
 What follows once the RayCluster is ready, such as deploying the applications or moving the traffic, depends on the
 answers of Ray Serve. The objects do not show those answers, so these steps are not measured.
@@ -22,8 +23,8 @@ _FINALIZER: Final = "ray.io/rayservice-finalizer"
 def list_service_steps(service: ObjectChange, family: Family, behaviour: Behaviour) -> Iterator[Owed]:
     """Yield the next step of a RayService itself, if it has one. The steps of its RayClusters are not included.
 
-    A RayService that is being deleted has a step only while it has KubeRay's finalizer. A RayService whose start has
-    timed out has no step, because KubeRay has given it up.
+    A RayService that is being deleted has a step only while it has KubeRay's finalizer. Any other RayService whose
+    start has timed out has no step, because KubeRay has given it up.
     """
     deletion = service.deletion
     if deletion is not None:
@@ -66,6 +67,10 @@ def _list_suspension(service: ObjectChange, family: Family, behaviour: Behaviour
 
     The operator first acknowledges the new spec in the status (SUSPEND). Once the status names no RayCluster any more,
     the operator deletes the RayClusters (DELETE_CLUSTER).
+
+    SUSPEND is yielded only if the status has observed an older generation of the spec, and the release is known to
+    acknowledge updates. Otherwise nothing is yielded while the status names a RayCluster. Nothing is yielded for a
+    RayService without a RayCluster either.
     """
     if not _has_live_cluster(family):
         return
@@ -79,7 +84,11 @@ def _list_start(service: ObjectChange, family: Family, behaviour: Behaviour) -> 
     """Yield the step that starts or updates a RayService; nothing if its RayCluster exists and its status is current.
 
     The step is INITIALISE if the status names no RayCluster, CREATE_CLUSTER if the named RayCluster does not exist, and
-    UPDATE if the spec has been edited since the last status.
+    otherwise UPDATE if the spec has been edited since the last status.
+
+    INITIALISE is left out if the RayService already owns a RayCluster. UPDATE is left out unless the release is known
+    to acknowledge updates, or the RayService has a time at which it became ready. UPDATE is marked as uncertain if the
+    RayService is known not to be ready.
     """
     details = get_details(service)
     if not details.cluster:
