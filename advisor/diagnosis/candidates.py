@@ -28,7 +28,8 @@ REMOTE = 0.1
 """The weight of a possible cause to which no figure points, while another cause explains the figures better."""
 LONG_RECONCILE_SECONDS = 10.0
 """A reconcile that takes this long probably waits for another service, such as Ray's dashboard, because computing and
-API requests seldom take so long. The value is assumed."""
+API requests seldom take so long. Such a reconcile proves nothing: it only makes slow external calls, or workers that
+slow each other down, a possible cause. The value is assumed."""
 USUAL_CALLS = 5.0
 """How many API requests a reconcile is taken to make if no figure gives the number. The value is assumed, and meant to
 be on the high side: a RayCluster without worker Pods needs three."""
@@ -72,9 +73,12 @@ def get_support(weight: float) -> Support:
 def get_main_controller(case: Case) -> ControllerSignals | None:
     """Return the controller that most probably delays objects, so that questions to the user are about that controller.
 
-    If queue waits are long enough for a warning, it is the controller with the largest sum of waits. Otherwise it is
-    the best guess, for which a controller that reconciles is preferred to an idle one. Return None if there is no
-    controller, or only controllers whose workers have never started.
+    If the queue wait of any controller is long enough for a warning, it is the controller with the largest sum of
+    waits. Otherwise, or if no such sum is known, it is the best guess. Controllers that are known to reconcile nothing
+    are then left out, unless all are. Of the rest, the more severe wait decides, then an unknown wait before a known
+    one, and then the larger share of busy workers.
+
+    Return None if there is no controller, or only controllers whose workers have never started.
     """
     if case.longest_waiting is not None and case.harm is not Severity.INFO:
         return case.longest_waiting
@@ -108,7 +112,7 @@ def name_figures(case: Case, *names: str) -> tuple[str, ...]:
 def estimate_request_seconds(case: Case) -> float:
     """Return how long an API request would take if reconciles spent all their time on API requests; 0 if unknown.
 
-    A reconcile of 2 s with 4 API requests gives 0.5 s. If the number of API requests is unknown, 5 are assumed. Of
+    A reconcile of 2 s with 4 API requests gives 0.5 s. If the number of API requests is unknown or 0, 5 are assumed. Of
     several controllers, the highest result counts.
     """
     request_seconds = (

@@ -9,7 +9,7 @@ help. If a worker is still reconciling the same key, the key is blocked, and no 
 Suppose that an episode lasts 100 s, and a controller's only worker is busy throughout. On average 21 keys are queued,
 of which 20 are in the backlog. Then `backlog_key_seconds` is 2,000, `blocked_key_seconds` is 100, `busy_seconds` is
 100, and `operator_seconds` is their sum, 2,200. If a key waits 6 s on average, the `harm` is critical, because the
-target for a queue wait is 5 s.
+target for a queue wait is 5 s. Waits for the operator's start are an exception, which `Case.harm_of` describes.
 
 The figures come from one of two kinds of input:
 
@@ -33,16 +33,26 @@ from advisor.signals.laws import Ranges, derive_ranges
 from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0
-"""A reconcile that has run for this long is taken to hang. The value is assumed: no client is set to wait ten minutes
-for an answer."""
+"""A reconcile that has run for this long is taken to hang, if no reconcile of its controller is known to end. If some
+do end, their duration sets the limit instead (`causes.count_unfinished_workers`). In either case, a reconcile that
+keeps creating or deleting objects does not hang. The value is assumed: no client is set to wait ten minutes for an
+answer.
+
+A controller with such a long reconcile is also taken to call other services, unless the advisor knows whether that
+controller does."""
 _MAX_ROLLOUT_SECONDS = 120.0
 """After a rollout, the new operator process reconciles every existing object once, so objects queue. If that start-up
-takes no longer than this, its waits do not count as harm. The value is assumed."""
+takes no longer than this, and the operator does not restart in it, its waits do not count as harm. If it takes longer,
+it is judged like any other episode. The value is assumed."""
 MANY_RESTARTS = 3.0
-"""An operator with at least this many restarts in the observed time counts as one that keeps restarting. The alert
-KubeRayOperatorRestartsOften uses the same number. A container that keeps exiting reaches it within two minutes."""
+"""An operator with at least this many restarts in the observed time counts as one that keeps restarting. For its
+warning about restarts without a known cause, the rule ``operator-fails`` counts only the last hour of the data. The
+alert KubeRayOperatorRestartsOften uses the same number. A container that keeps exiting reaches it within two
+minutes."""
 _FEW_OBJECTS = 10.0
-"""Fewer objects than this are too few to overload the operator, whatever its settings are. The value is assumed."""
+"""Fewer objects than this, of all kinds together, are too few to overload the operator, whatever its settings are. A
+count of 0 means that the number is unknown, and so is not few. The queue of one controller can count as short only if
+it has fewer keys than this. The value is assumed."""
 
 
 @dataclass(frozen=True)
@@ -88,7 +98,7 @@ class Case:
     def is_standby(self) -> bool:
         """Whether this replica was the leader for less than half of the episode, and reconciled nothing.
 
-        False if the figures do not say whether it was the leader.
+        False if the figures do not say whether it was the leader. An unknown number of reconciles counts as none.
         """
         leading_share = self.signals.process.leader
         return leading_share.below(0.5) and self.reconciles <= 0.0
@@ -119,8 +129,8 @@ class Case:
     def count_reconciles(self, controller: ControllerSignals) -> float | None:
         """Return how many reconciles of a controller were really counted, in samples, saved scrapes or a log.
 
-        Return None if none were counted. That is so for a facts file: it states only a rate, and its number of
-        reconciles is that rate times an hour which nobody has observed.
+        A count of 0 is returned as 0. Return None if the input has no such count. That is so for a facts file: it
+        states only a rate, and its number of reconciles is that rate times an hour which nobody has observed.
         """
         if self.scrapes is None:
             return controller.counted_reconciles.value
@@ -130,6 +140,7 @@ class Case:
         """Return how many objects a controller has, or None if that is unknown.
 
         If the figures have no entry for the controller's own kind, the objects of all kinds together stand in for it.
+        The result is None if that sum is 0, or if the entry exists but its value is unknown.
         """
         objects = self.signals.demand.objects
         if controller.controller in objects:
@@ -143,7 +154,12 @@ class Case:
 
     @cached_property
     def unserved(self) -> tuple[ControllerSignals, ...]:
-        """The controllers that have queued keys, but whose workers have not started a single reconcile."""
+        """The controllers that have queued keys, but whose workers have not started a single reconcile.
+
+        At least one key must be queued on average in this episode, and the queue must not be known to be empty at its
+        end. The reconciles are looked for in the entire observation, so a controller that works in another episode is
+        not listed.
+        """
         return tuple(filter(self._is_unserved, self.signals.controllers))
 
     def _is_unserved(self, controller: ControllerSignals) -> bool:
@@ -167,7 +183,8 @@ class Case:
     def is_usual_rollout(self) -> bool:
         """Whether the episode is the start-up after a change of settings, took at most 120 s, and had no restart.
 
-        A new process reconciles every existing object once, so waits are to be expected in such an episode.
+        A new process reconciles every existing object once, so waits are to be expected in such an episode. An unknown
+        number of restarts counts as none.
         """
         episode = self.episode
         is_short_startup = episode.kind is EpisodeKind.STARTUP and episode.window.seconds <= _MAX_ROLLOUT_SECONDS
@@ -187,7 +204,9 @@ class Case:
     def backlog_key_seconds(self) -> float:
         """How long keys waited for a free worker, added up over all keys and controllers; 0 if unknown.
 
-        For example, 20 keys that wait for 100 s give 2,000.
+        For example, 20 keys that wait for 100 s give 2,000. A controller counts with at most the sum of its queue
+        waits, and with 0 if that sum or its backlog is unknown. Controllers whose workers have never started are left
+        out.
         """
         seconds = self.signals.window.seconds
         return sum(
@@ -199,7 +218,8 @@ class Case:
     def blocked_key_seconds(self) -> float:
         """How long keys waited for the end of their own running reconcile, added up over all keys and controllers.
 
-        This is all time in the queue that the backlog, the keys which wait for a free worker, does not explain.
+        This is all time in the queue that the backlog, the keys which wait for a free worker, does not explain. So if a
+        controller's backlog is unknown, all its queue waits count here.
         """
         seconds = self.signals.window.seconds
         return sum(
@@ -228,7 +248,8 @@ class Case:
 
         Those figures cover the writes of all clients. A worker has at most one API request in flight. So if 10 workers
         are busy, at least 5 writes must be in flight for the API server to hold half of them. The result is None if
-        fewer are in flight, if a write takes less than 30 ms, or if the API server's metrics were not read.
+        fewer are in flight, if a write takes less than 30 ms, or if the API server's metrics were not read. It is also
+        None if the number of writes in flight is unknown. An unknown time of a write is no obstacle.
         """
         server = self.signals.api_server
         if server is None:
@@ -359,10 +380,13 @@ class Case:
         """Return how severe the queue wait of one controller is.
 
         A mean wait of 5 s or more is critical. A mean wait of 1 s or more is a warning, and so is a single wait of 5 s.
-        A lasting backlog whose wait is unknown is a warning too. Anything else is only information.
+        A lasting backlog whose wait is unknown is a warning too. A backlog is lasting if the episode takes at least
+        5 s, and at least one key waits for a worker on average, or at the peak if the mean is unknown. Anything else is
+        only information.
 
         Waits for the operator's start are always only information, however long they are, because no setting shortens
-        them. They are the waits in the short start-up after a rollout, and the waits for workers that had not started.
+        them. They are the waits in the start-up after a rollout, if that takes at most 120 s and has no restart, and
+        the waits for workers that had not started.
         """
         is_wait_for_start = self.is_usual_rollout or controller in self.unserved or self.waited_for_start(controller)
         if is_wait_for_start:
@@ -387,7 +411,10 @@ class Case:
 
         The metrics count a key's wait only when a worker takes the key. Samples over minutes see most waits end, so
         their mean wait is trusted. A saved scrape does not: after 8 waits of 0.8 s, 100 keys may still be queued. So in
-        saved scrapes, a mean wait below 1 s is trusted only if the queue is short too.
+        saved scrapes, a mean wait below 1 s is trusted only if the queue is short too. A short queue has fewer than 10
+        keys, for which the workers need less than 5 s.
+
+        False unless the mean length of the queue, or the mean or the peak of the backlog, is known to be at least 1.
         """
         queue_lengths = (controller.depth_mean, controller.backlog_mean, controller.backlog_peak)
         if not any(length.at_least(1.0) for length in queue_lengths):
@@ -402,7 +429,8 @@ class Case:
     def _is_queue_short(self, controller: ControllerSignals) -> bool:
         """Whether fewer than 10 keys are queued, and the workers need less than 5 s for all of them.
 
-        If the number of workers is unknown, one worker is assumed. False if the duration of a reconcile is unknown.
+        The number of keys is the peak of the queue, or its mean if the peak is unknown. If the number of workers is
+        unknown, one worker is assumed. False if the duration of a reconcile is unknown.
         """
         key_count = max(controller.depth_mean.or_else(0.0), controller.depth_peak.or_else(0.0))
         workers = controller.max_concurrent_reconciles.or_else(1.0)
@@ -414,9 +442,11 @@ class Case:
         """Whether the waits in saved scrapes were for the start of the workers, and not for busy workers.
 
         Suppose that the queue is empty now, all 10 reconciles so far took 1 s together, and the mean wait was 15 s. No
-        key can have waited that long behind those reconciles, so the keys were queued before the workers started.
+        key can have waited that long behind those reconciles, so the keys were queued before the workers started. So
+        the result is True if the mean wait is longer than all reconciles together.
 
-        False if keys are still queued, or if there is no total of reconciles from saved scrapes or a log.
+        False unless the queue is known to be empty. Also False if no reconcile was counted in saved scrapes or a log,
+        or if the duration of a reconcile is unknown.
         """
         reconcile_count = controller.counted_reconciles.value
         work_seconds = controller.work_seconds_mean.value
@@ -429,7 +459,9 @@ class Case:
         """Whether a controller has so few objects that they cannot wait noticeably for each other.
 
         That is so if there is a worker for each object, or if the workers can reconcile all objects in less than 1 s.
-        For example, 2 workers need 0.4 s for 8 objects of 0.1 s each. False if the number of objects is unknown.
+        For example, 2 workers need 0.4 s for 8 objects of 0.1 s each. An unknown number of workers counts as one. If
+        the duration of a reconcile is unknown, only a worker for each object gives True. False if the number of objects
+        is unknown or 0.
         """
         stated_key_count = controller.distinct_keys.or_else(0.0) if self.scrapes is None else 0.0
         objects = self.signals.demand.objects.get(controller.controller)
@@ -449,8 +481,9 @@ class Case:
     def shows_delay(self) -> bool:
         """Whether any figure suggests that the operator delays its objects.
 
-        One of these is enough: keys wait noticeably, keys wait for a free worker, a batch of objects takes 5 s or more,
-        a controller's workers are at least 70% busy, or keys are queued for an unknown time.
+        One of these is enough: a queue wait is worth a warning (`harm`), keys wait for a free worker, a batch of
+        objects takes 5 s or more, a controller's workers are at least 70% busy, or keys are queued for an unknown time.
+        The last two do not count for a controller whose workers have never started.
         """
         has_waiting_keys = self.harm is not Severity.INFO or self.backlogged
         is_batch_slow = self.signals.demand.drain_seconds.at_least(self.thresholds.wait_target_seconds)
@@ -472,7 +505,8 @@ class Case:
     def may_be_loaded(self) -> bool:
         """Whether the operator may have much to do. That is assumed unless it seems idle or has fewer than 10 objects.
 
-        So the result is True if nothing is known about the load.
+        The objects of all kinds and those of a stated batch are counted together, and a count of 0 means unknown. The
+        result is True if nothing is known about the load.
         """
         object_count = self.all_objects + self.signals.demand.items_in_burst.or_else(0.0)
         has_few_objects = 0.0 < object_count < _FEW_OBJECTS  # 0 means unknown
@@ -487,6 +521,7 @@ class Case:
     def waiting_is_known(self) -> bool:
         """Whether, for every controller, the figures give the queue wait or show that no key can have waited long.
 
+        No key can have waited long if the controller had nothing to do, or if it has few objects and quick reconciles.
         False if the figures have no controller at all.
         """
         controllers = self.signals.controllers
@@ -538,7 +573,9 @@ class Case:
         """The controllers that call services other than the API server, such as Ray's dashboard.
 
         If the advisor's profile of the operator says whether a controller makes such calls, the profile decides. Any
-        other controller is included if the figures have a time or timeouts of such calls, or if its reconciles hang.
+        other controller is included if the figures have a time or timeouts of such calls, or if its reconciles may
+        hang. They may hang if one has run for ten minutes, or if none has ended, which is also true of a controller
+        that is merely idle.
         """
         return tuple(filter(self._makes_external_calls, self.signals.controllers))
 
@@ -604,7 +641,7 @@ class Case:
         """The number of reconciles that really failed; None if the number of errors is unknown.
 
         Two harmless kinds of error are subtracted, as far as they were counted: write conflicts, and the errors that
-        KubeRay returns only to get the object queued again.
+        KubeRay returns only to get the object queued again. The result is never below 0.
         """
         if self.errors is None:
             return None
@@ -615,7 +652,9 @@ class Case:
         """The share of the reconciles that failed, from 0 to 1; 0 if there was no reconcile, and None if unknown.
 
         If errors and reconciles can be counted, harmless errors such as write conflicts are left out (`true_errors`).
-        Otherwise the share is estimated from the error ratios of the controllers.
+        Otherwise the share is estimated from the error ratios of the controllers, which include harmless errors. It is
+        their mean, weighted by the reconciles that saved scrapes or a log have counted. Without such counts, it is the
+        highest ratio of any controller, or the share of calls that another service refused if that is higher.
         """
         controllers = self.signals.controllers
         if not controllers:
@@ -644,7 +683,9 @@ class Case:
     def failures(self) -> str:
         """A phrase for a report that says how many reconciles failed, or that this is not known.
 
-        Samples give counts, as in "3 of 200 reconciles failed". Facts give a share: "2% of the reconciles failed".
+        Samples give counts, as in "3 of 200 reconciles failed", or "no reconcile ended". The count includes harmless
+        errors, and the phrase then goes on as in ", 2 of them conflicts or requeues". Facts give a share, as in "2% of
+        the reconciles failed". If conflicts were subtracted from that share, "without a conflict" follows.
         """
         if self.scrapes is not None and self.errors is not None and self.true_errors is not None:
             return _describe_counted_failures(round(self.errors), round(self.true_errors), round(self.reconciles))
@@ -664,7 +705,8 @@ class Case:
     def conflicts_text(self) -> str:
         """A phrase for a report that says how many writes were refused with 409, or that this is not known.
 
-        Samples give a count, as in "7 conflicts". Facts give a share: "12% of the updates had a conflict".
+        Samples give a count, as in "7 conflicts". Facts give a share: "12% of the updates had a conflict". Samples that
+        lack the count give the share too. Without a share either, the phrase is "conflicts are not known".
         """
         if self.scrapes is not None and self.are_conflicts_counted:
             count = round(self.conflicts)
@@ -689,7 +731,8 @@ def _has_never_run(controller: ControllerSignals) -> bool:
     """Whether no reconcile of a controller has ended, and a measurement shows that none is running either.
 
     An estimate of the busy workers does not count. It would be 0 only because no reconcile has ended, and that is also
-    the case while the first reconcile hangs.
+    the case while the first reconcile hangs. False if the rate of reconciles is unknown, or if there is no such
+    measurement.
     """
     signs_of_work = (controller.busy_workers_mean, controller.active_workers_peak, controller.longest_running_seconds)
     known_signs = [signal for signal in signs_of_work if signal.known]

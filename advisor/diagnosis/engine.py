@@ -1,7 +1,8 @@
 """Diagnoses one episode: applies every rule to its figures, ranks the findings, and decides whether the first is sure.
 
-An episode is a stretch of time with one kind of load. Its findings are ranked by severity, and then by the waiting that
-each explains. The first finding is the claim: the cause that the diagnosis wants to name.
+An episode is a stretch of time with one kind of load. Its findings are ranked by severity, then by role (an all-clear,
+a cause, a note about the data), and then by the waiting that each explains. The first finding is the claim: the cause
+that the diagnosis wants to name.
 
 Some claims are right only if other causes are absent. "All workers are busy, so add workers" is wrong if the workers
 are busy because the CPU limit stops them. When the figures neither prove nor exclude such a rival cause, its rule
@@ -10,6 +11,7 @@ returns it as a candidate with a weight, which says how likely it is. The weight
 Suppose that the claim is ``workers-saturated``. With one rival of weight 0.2, the claim is reported, but only with
 medium confidence. With rivals of 0.2 and 0.5, the doubt is 0.7, which is above the limit of 0.45. The diagnosis then
 names no cause. It lists the claim (with the weight 0.55) and both rivals as possible, and asks for the missing figures.
+Only a claim that all is well can stand against so much doubt (`_can_keep_all_clear`).
 
 A finding can also be a refusal, which means that the episode allows no advice on settings. For example, the metrics
 were read only twice, or they come from a replica that is not the leader.
@@ -32,7 +34,8 @@ from advisor.model.signals import EpisodeKind
 
 _SERIOUS_DOUBT = 0.45
 """The first finding may have rivals: possible causes that would refute it, each with a weight for how likely it is. If
-their weights add up to this or more, the finding would be a guess, so the diagnosis names no cause."""
+their weights add up to this or more, the finding would be a guess, so the diagnosis names no cause. The exception is an
+all-clear from the operator's own metrics or log, which stands if no figure points to any of the rivals."""
 _SLIGHT_DOUBT = 0.15
 """If the weights of the possible causes that would refute the first finding add up to this or more, the finding's
 confidence is at most medium."""
@@ -45,9 +48,11 @@ class Diagnosis:
     Attributes:
         case: The figures of the episode.
         findings: The findings, the most important first. There is always at least one.
-        open_causes: If no cause is proven, the causes that remain possible, the likeliest first. Otherwise empty.
-        supported: Those of ``open_causes`` that a figure or a setting points to, or all of them if the figures show a
-            delay. A report lists only these.
+        open_causes: If no cause is proven, the causes that remain possible, the likeliest first. Empty if a cause is
+            proven, if an all-clear stands, or if the operator cannot be seen.
+        supported: Those of ``open_causes`` that a figure points to, or that a setting points to while the operator may
+            have much to do. It has all of them if the figures show a delay, or if they have put the first finding in
+            doubt. A report lists only the supported causes.
     """
 
     case: Case
@@ -69,7 +74,8 @@ class Diagnosis:
     def is_undecided(self) -> bool:
         """Whether the operator was observed well enough, but its figures prove none of the causes that are possible.
 
-        False if the reason is that there are too few scrapes, or no figures of any controller (see `is_blind`).
+        False if the reason is that there are too few scrapes, or no figures of any controller (see `is_blind`). Also
+        False if no cause remains possible, or if the first finding is not ``insufficient-data``.
         """
         return bool(self.open_causes) and self.primary.code is FindingCode.INSUFFICIENT_DATA and not self.is_blind
 
@@ -87,7 +93,11 @@ class Diagnosis:
     def questions(self) -> tuple[Question, ...]:
         """Up to three unknown figures that would decide between the possible causes; empty if a cause is proven.
 
-        Also empty if metrics were sampled but show no controller, because no single figure makes up for all metrics.
+        The questions are about the causes that something points to. If that gives no question, they are about all open
+        causes.
+
+        The result is also empty if metrics were sampled but show no controller, because no single figure makes up for
+        all metrics.
         """
         if self.case.scrapes is not None and not self.case.signals.controllers:
             return ()
@@ -104,11 +114,13 @@ def rule_for(code: str) -> Rule:
 
 
 def diagnose(case: Case) -> Diagnosis:
-    """Return the findings of an episode, ranked by severity and then by the waiting that each explains.
+    """Return the findings of an episode, ranked by severity, then by role, then by the waiting that each explains.
 
     If a finding refuses advice, as for too few scrapes, the result has only the refusals and the findings about missing
-    data. ``healthy`` is never returned beside a problem. If the rules find neither a problem nor that all is well, the
-    first finding is ``insufficient-data``, and the diagnosis lists the causes that remain possible.
+    data. But a lack of controllers is no refusal if a problem is proven without them, such as a lack of memory, and
+    there are enough scrapes. ``healthy`` is never returned beside a problem. If the rules find neither a problem nor
+    that all is well, the first finding is ``insufficient-data``, and the diagnosis lists the causes that remain
+    possible. The same happens if causes that would refute the first finding are too likely (`_weigh_claim`).
     """
     findings = _apply_rules(case)
     has_problem = any(is_cause(finding) for finding in findings.values())
@@ -150,6 +162,9 @@ def _make_refusal(case: Case, findings: Collection[Finding]) -> Diagnosis:
     It keeps the refusals, followed by the findings about missing data. Causes that other rules have found are not
     reliable then, so they are listed only as possible. No possible causes are listed if the first refusal is itself a
     cause, such as ``not-leader``, or if the operator cannot be seen at all.
+
+    If the input is facts, the first refusal is ``insufficient-data``, and something points to a possible cause, that
+    refusal is replaced by one that names the possible causes.
     """
     refusals = [finding for finding in findings if finding.refuses]
     other_findings = [finding for finding in findings if not finding.refuses]
@@ -172,7 +187,9 @@ def _weigh_claim(case: Case, claim: Finding, other_findings: Sequence[Finding]) 
     """Return the diagnosis that leads with ``claim``, unless causes that would refute the claim are too likely.
 
     The weights of those rival causes are added up. From 0.15, a high confidence of the claim becomes medium. From 0.45,
-    the diagnosis names no cause, and lists the claim and its rivals as possible causes.
+    the diagnosis names no cause, and lists the claim and its rivals as possible causes. The exception is an all-clear
+    from the operator's own metrics or log, if no figure points to any rival. That claim stands, with medium confidence
+    at most.
     """
     rule = rule_for(claim.code)
     claimed_codes = {claim.code, rule.refines}
@@ -206,8 +223,8 @@ def _can_keep_all_clear(case: Case, claim: Finding, rivals: Iterable[Candidate])
 def _add_timer_demand(case: Case, finding: Finding) -> Finding:
     """Add to a finding's summary how many workers the periodic resync needs, if the resync alone fills the workers.
 
-    A longer period means less load, which helps whatever the bottleneck is. If no period is stated, or the resync
-    leaves room, the finding is returned unchanged.
+    A longer period means less load, which helps whatever the bottleneck is. If no period is stated, or the resync needs
+    less than 90% of each controller's workers, the finding is returned unchanged.
     """
     sentence = describe_timer_demand(case)
     if not sentence:
@@ -264,7 +281,10 @@ def is_cause(finding: Finding) -> bool:
 
 
 def _list_candidates(case: Case) -> tuple[Candidate, ...]:
-    """Return the causes that the figures neither prove nor exclude, the likeliest first."""
+    """Return the causes that the figures neither prove nor exclude, the likeliest first.
+
+    Causes of equal weight are in the ``causal_order`` of their rules.
+    """
     suspected = (rule.suspect(case) for rule in RULES)
     candidates = [candidate for candidate in suspected if candidate is not None]
     return tuple(sorted(candidates, key=lambda candidate: (-candidate.weight, rule_for(candidate.code).causal_order)))
@@ -300,7 +320,10 @@ def _drop_refined(findings: Mapping[FindingCode, Finding]) -> list[Finding]:
 
 
 def _list_early_signs(findings: Iterable[Finding]) -> tuple[Candidate, ...]:
-    """Return the causes that rules found in too little data, and ``healthy``, as possible causes of the weight 1."""
+    """Return those findings from too little data that are causes or ``healthy``, as possible causes of the weight 1.
+
+    They are in the order in which findings are ranked.
+    """
     signs = (finding for finding in findings if is_cause(finding) or finding.code is FindingCode.HEALTHY)
     return tuple(
         Candidate(sign.code, 1.0, f"the few samples point to it: {sign.title}", ())
@@ -345,7 +368,8 @@ def choose_main_episode(diagnoses: Sequence[Diagnosis]) -> int:
 
     Of the episodes that lead with a warning or worse and allow advice, it is the episode in which most time was lost.
     If there is no such episode, it is the episode in which the workers were busy for longest, because a burst shows
-    more about the operator than a quiet hour. A start-up is then chosen only if all episodes are start-ups.
+    more about the operator than a quiet hour. A start-up is then chosen only if all episodes are start-ups. Of episodes
+    with equal busy time, such as none at all, the longest is chosen.
     """
 
     def weigh_episode(index: int) -> tuple[int, float, float]:

@@ -6,8 +6,9 @@ rules know nothing of this: they judge only figures such as the queue wait.
 
 Suppose that keys wait 6 s on average in an episode, so that the rules report ``workers-saturated``. If that is the
 cause of an incident, the finding comes first and is critical. If the objective was missed without an incident, it is a
-warning. If the requests were served in time, it becomes information with the title "Requests are served within the
-objective", and loses its instructions.
+warning. If the requests were served in time, it becomes information and loses its instructions. If the episode has no
+other problem, it also gets the title "Requests are served within the objective". `rate_episode` has all cases, such as
+too little data about requests.
 """
 
 from collections.abc import Sequence
@@ -40,12 +41,19 @@ def rate_episode(
 ) -> Diagnosis:
     """Return the diagnosis of an episode with its findings rated by whether requests, such as new jobs, were late.
 
-    If the episode explains an incident, the incident's cause comes first and is critical. If requests were late in the
-    episode, and the observation misses the objective without any incident, the first finding is at least a warning.
-    If the objective shows no problem in this episode, findings about queue waits are lowered to information.
+    ``measure`` has the operator delay of the whole observation. The first of these rules that applies decides:
 
-    ``measure`` has the operator delay of the whole observation. If it is None or has too little data, it cannot show
-    that the waits were harmless, so no finding is lowered to information.
+    1. The episode explains an incident: the cause comes first and is critical. Of several incidents, the last counts.
+    2. An incident reaches into the episode: the findings about queue waits become a part of that incident.
+    3. Requests were late in the episode, and the observation misses the objective without having any incident: the
+       first finding is at least a warning.
+    4. ``measure`` is None or has too little data: no finding is lowered to information, because nothing shows that the
+       waits were harmless.
+    5. The figures show a delay, but prove no cause: ``healthy`` replaces the first finding.
+    6. Otherwise the findings about queue waits are lowered to information.
+
+    So the last two rules also apply to an episode with late requests, if the observation as a whole meets the
+    objective, or has an incident at another time.
     """
     window = diagnosis.case.episode.window
     explained_here = [explained for explained in incidents if explained.diagnosis is diagnosis]
@@ -81,7 +89,8 @@ def _rate_all(diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
 def _lead_with(cause: Finding, diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
     """Return a rated diagnosis whose first finding is ``cause``, as the explanation of the late requests.
 
-    The other findings follow in their order, without those that say that all is well or that refuse advice.
+    The other findings follow in their order, without those that say that all is well or that refuse advice. A finding
+    with the same code as ``cause`` is left out too.
     """
     rated_findings = [rate(cause, replace(grounds, explains_delay=True))]
     for finding in diagnosis.findings:
@@ -115,8 +124,9 @@ def _warn_of_missed_objective(diagnosis: Diagnosis, grounds: Grounds) -> Diagnos
 def _lower_harmless_waits(diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
     """Lower the warnings about queue waits to information, for an episode whose requests were served in time.
 
-    The lowered findings lose their instructions. They follow the findings that remain problems, and precede the other
-    information. If no problem remains, the first of them gets the title "Requests are served within the objective".
+    Critical findings about queue waits are lowered too. The lowered findings lose their instructions. They follow the
+    findings that remain problems, and precede the other information. If no problem remains, the first of them gets the
+    title "Requests are served within the objective".
     """
     about_waits = [finding for finding in diagnosis.findings if is_about_waits(finding)]
     if not about_waits:

@@ -24,7 +24,8 @@ _MAX_HOLDERS: Final = 8
 """At most this many objects are named as occupying the workers. If it takes more objects, none is named."""
 _MIN_HOLDER_FACTOR: Final = 4.0
 """A group of objects is named as occupying the workers only if each of them takes at least this many times as much
-worker time as the busiest object outside of the group."""
+worker time as the busiest object outside of the group. The same factor says which RayClusters are similar to a
+scale-up: those that lack at least a quarter as many Pods."""
 _MAX_LISTED_COUNTS: Final = 3
 """For up to this many RayClusters, a sentence gives the missing Pods of each. For more, it gives only the sum."""
 
@@ -47,6 +48,9 @@ def find_holders(case: Case, controller_name: str) -> Sequence[KeyLoad]:
     The result is the smallest group of at most 8 objects that together take half of the workers' busy time, and each of
     which takes at least 4 times as long as any object outside of the group. It is empty if there is no such group, if
     no other objects wait for a worker, or if the group may merely be the first of many similar objects to be served.
+
+    The group may merely be the first if it has several RayClusters, or if the log shows no other object of the
+    controller. It is then returned only if it consists of a few large scale-ups (`_is_few_large_scale_ups`).
     """
     controller = case.signals.controller(controller_name)
     if controller is None or not do_others_queue(case, controller):
@@ -74,8 +78,10 @@ def find_holders(case: Case, controller_name: str) -> Sequence[KeyLoad]:
 def _is_few_large_scale_ups(holders: Sequence[KeyLoad], case: Case) -> bool:
     """Whether each of these RayClusters scales up by 30 Pods or more, and few other RayClusters are of a similar size.
 
-    Another RayCluster is similar if it lacks at least a quarter as many Pods as the smallest of these scale-ups has.
-    If the holders and the similar RayClusters are more than 8, the holders are just the first of a burst.
+    The size of a scale-up is the Pods that were created plus those that are still missing. Each of these RayClusters
+    must also have got more Pods than it had reconciles. Another RayCluster is similar if it lacks at least a quarter as
+    many Pods as the smallest of these scale-ups has. If the holders and the similar RayClusters are more than 8, the
+    holders are just the first of a burst.
     """
     if not all(map(is_scaling_up, holders)):
         return False
@@ -92,9 +98,11 @@ def _is_few_large_scale_ups(holders: Sequence[KeyLoad], case: Case) -> bool:
 def describe_work(holders: Sequence[KeyLoad], case: Case, *, is_over: bool) -> str:
     """Return a sentence that says what the objects that occupy the workers are doing. It follows their names.
 
-    While the incident lasts, an example is "They create Pods: 310 of 500 and 312 of 500 are left." If the incident is
-    over, or the missing Pods of any object are unknown, the sentence gives the number of Pods created instead. The
-    result is "" if there are no such objects, or if any of them is busy with something other than creating Pods.
+    While the incident lasts, an example is "They create Pods: 310 of 500 and 312 of 500 are left." For more than three
+    objects, the numbers are added up. If the incident is over, or the missing Pods of any object are unknown, the
+    sentence gives the number of Pods created for all of them instead. The result is "" if there are no such objects, or
+    if any of them is busy with something other than creating Pods. An object counts as creating Pods if it got more
+    Pods than it had reconciles.
     """
     if not holders or not all(map(is_scaling_up, holders)):
         return ""

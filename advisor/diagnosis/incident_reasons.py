@@ -3,7 +3,8 @@
 A reason is a failure that Kubernetes or the operator states in words, with the times at which it was first and last
 seen. An incident is a time in which too many requests, such as new jobs, waited too long for the operator. Being seen
 during an incident does not make a reason its cause. The reason must be able to stop the operator or its writes, and
-must hold in the middle of the incident.
+must hold in the middle of the incident. `choose_reason` has two exceptions: an operator that was down, and a loop that
+made most of the operator's work.
 
 Suppose that the operator is killed for lack of memory at 10:00, a new process starts at 10:02, and the last late
 request is served at 10:03. The kill is the cause of this incident. The operator's Pod goes on showing the kill for
@@ -41,8 +42,10 @@ def choose_reason(
     """Return the stated failure that explains an incident, or None if no stated failure does.
 
     If the operator was down, only a failure of the operator itself can be the cause, because a failed write holds
-    nothing up while nothing runs. Otherwise the cause is the first failure that stopped the operator or its writes in
-    the middle of the incident. Failing that, it is a loop that made most of the operator's work.
+    nothing up while nothing runs. It is the first such failure that held at any time during the incident, or in the
+    60 s before it. If the operator was running, the cause is the first failure that stopped the operator or its writes
+    in the middle of the incident. Failing that, it is a loop that made most of the operator's work: all loops together
+    need half of that work, and the failure with the largest share is returned.
 
     An exit from which the operator had recovered before the incident is never returned. ``wait_finding`` is the cause
     that the figures alone suggest; a loop is considered only if that finding says that there was too much work.
@@ -85,7 +88,7 @@ def _has_stopped_requests(reason: Reason, incident: Incident) -> bool:
     """Whether a stated failure held in the middle of an incident, and can have stopped the operator or its writes.
 
     It can if it is a failure of the operator itself, a failed API request that the platform has to fix, or the error
-    that most of the incident's late requests had.
+    that the incident quotes (`_is_quoted`).
     """
     if not _holds_in_middle(reason, incident):
         return False
@@ -94,12 +97,16 @@ def _has_stopped_requests(reason: Reason, incident: Incident) -> bool:
 
 
 def _is_quoted(reason: Reason, incident: Incident) -> bool:
-    """Whether a stated failure is the error that most late requests of an incident had, which the incident quotes.
+    """Whether a stated failure is the error that an incident quotes.
+
+    If more than half of its late requests had an error, an incident quotes one error: that of the request which, among
+    those, waited longest.
 
     Messages about the same fault differ, for example in the names of their objects. So if both messages are recognised,
-    they match if they blame the same party and name the same admission policies, or have a policy in common. Otherwise
-    the incident's quote must be a part of the failure's message. False if the incident quotes no error, or if the
-    failure did not hold in the middle of the incident.
+    they match if they blame the same party and name the same admission policies, or have a policy in common. Two
+    messages that name no policy match if they blame the same party. If either message is not recognised, the incident's
+    quote must be a part of the failure's message. False if the incident quotes no error, or if the failure did not hold
+    in the middle of the incident.
     """
     if not incident.quote or not _holds_in_middle(reason, incident):
         return False
@@ -120,7 +127,10 @@ def _holds_in_middle(reason: Reason, incident: Incident) -> bool:
 
 
 def give_quoted_to_platform(reasons: Iterable[Reason], incident: Incident) -> list[Reason]:
-    """Return all stated failures, with the platform as the owner of any that most late requests of an incident had.
+    """Return all stated failures, with the platform as the owner of any that match the error which an incident quotes.
+
+    An incident quotes an error only if more than half of its late requests had one. The failure must also have held in
+    the middle of the incident.
 
     A refusal by an admission policy is usually the problem of the team whose object is refused. But if the refusal has
     held up so many requests that they make an incident, those who run the cluster have to act.
@@ -167,8 +177,8 @@ def end_operator_failures(reasons: Sequence[Reason], incidents: Iterable[Inciden
     """Return the stated failures, the ongoing ones first, after ending those from which the operator has recovered.
 
     The operator's Pod and log go on showing a kill, a crash or a missing RBAC rule for minutes after it is over. So if
-    such a failure held during an incident that is over, and the operator has recovered since, the failure is marked as
-    over at the time of the incident's last late request. ``last_case`` has the figures of the last episode.
+    such a failure held in the middle of an incident that is over, and the operator has recovered since, the failure is
+    marked as over at the time of the incident's last late request. ``last_case`` has the figures of the last episode.
     """
     updated = list(reasons)
     for incident in incidents:

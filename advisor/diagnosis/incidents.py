@@ -4,9 +4,11 @@ An incident is a time in which too many requests, such as new jobs and scale-ups
 Several findings and several reasons usually hold during it. (A reason is a failure that Kubernetes or the operator
 states in words.) `explain_time` takes the first of these that applies:
 
-1. The operator seemed to be down or lost its lease, and its CPU limit starved it.
-2. The operator lost its lease, and no reason says more about that.
-3. A reason stopped the operator or its writes, or drove a loop that made most of its work (`incident_reasons`).
+1. The operator seemed to be down or lost its lease, and its CPU limit starved it. This does not apply if item 3 finds a
+   reason that too little CPU cannot explain, such as a kill for lack of memory.
+2. The operator lost its lease, and no reason says more about that (`_EXPLAINS_LOST_LEASE`).
+3. A reason stopped the operator or its writes, or drove a loop that made most of its work (`incident_reasons`). While
+   the operator was down, only a failure of the operator itself counts.
 4. The operator answered no scrapes, and nothing says why.
 5. A new operator process was idle for so long that most of the requests became late.
 6. The finding that fits what the requests waited for (`waits`). If no finding fits, the cause is left open.
@@ -43,7 +45,8 @@ from advisor.reasons.ranking import rate_reason
 
 _EXPLAINS_LOST_LEASE: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.LEASE_LOST, ReasonKind.RBAC_DENIED)
 """If the figures show that the operator lost its lease, a stated failure of one of these kinds is still preferred as
-the cause, because it says more than the figures do. A failure of any other kind yields to the lost lease."""
+the cause, because it says more than the figures do. A failure of any other kind yields to the lost lease. If the CPU
+limit starved the operator, that limit is preferred both to the lost lease and to a stated loss of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,8 +87,9 @@ def explain_incidents(
     """Return each incident with its cause, and the stated failures with updated owners.
 
     An incident that already has phases or a cause keeps them. Any other incident gets a single phase, whose cause comes
-    from the diagnosis of the episode that covers most of its time. A stated failure that most late requests of an
-    incident had becomes the platform's problem, even if it would otherwise be a team's.
+    from the diagnosis of the episode that covers most of its time. A stated failure that held in the middle of an
+    incident, and that matches the error which the incident quotes, becomes the platform's problem, even if it would
+    otherwise be a team's.
 
     An ongoing incident is ended here if nothing waits and the operator has become idle. ``recorded`` has the start
     times of the incidents that a service follows. Those are never ended here, since only the service may end them.
@@ -150,10 +154,11 @@ def _find_case_before(diagnosis: Diagnosis, diagnoses: Sequence[Diagnosis]) -> C
 def _look_up_cause(incident: Incident, diagnoses: Sequence[Diagnosis], reasons: Sequence[Reason]) -> ExplainedIncident:
     """Return an incident that already has its phases, with the finding and the stated failure for its known cause.
 
-    The cause is that of the present phase, or of the costliest phase if the incident is over. It is not judged again.
-    If the data still has the stated failure behind it, the finding is made from that failure. Otherwise it is the
-    finding that the phase has stored, or else the episode's finding with the same code. Without any of these, the
-    finding says that the cause is not proven.
+    The cause is that of the present phase, or of the costliest phase if the incident is over. That is the phase with
+    the most waiting, and a phase with a cause is preferred to one without. The cause is not judged again. If the data
+    still has the stated failure behind it, the finding is made from that failure. Otherwise it is the finding that the
+    phase has stored, or else the episode's finding with the same code. Without any of these, the finding says that the
+    cause is not proven.
     """
     phase = incident.leading_phase
     diagnosis = _choose_diagnosis(Window(phase.since, phase.until), diagnoses)
@@ -191,7 +196,8 @@ def _find_reason(phase: IncidentPhase, reasons: Sequence[Reason]) -> Reason | No
 def _can_explain_phase(reason: Reason, phase: IncidentPhase) -> bool:
     """Whether a stated failure is of the kind that a phase has as its cause.
 
-    If the failure's cause is gone and its objects only await their retry, it can explain only a phase of back-off.
+    The failure must also be listed under the phase's finding code. If the failure's cause is gone and its objects only
+    await their retry, it can explain only a phase of back-off.
     """
     if reason.kind is not phase.reason_kind or get_finding_code(reason) is not phase.cause:
         return False
@@ -217,6 +223,10 @@ def explain_time(
     An operator that is starved of CPU or has lost its lease comes first. Then follow a stated failure that stopped the
     operator or its writes, an operator that is down for no stated reason, a slow start, and last the finding that fits
     what the requests waited for.
+
+    There are two exceptions. A lost lease yields to a stated kill for memory, loss of the lease or missing RBAC rule.
+    Starvation yields to a stated failure that would be chosen without it, unless that failure is a lost lease or an
+    unreachable API server, which starvation can explain.
 
     Args:
         incident: The incident, or a copy that is narrowed to a part of its time.
@@ -257,7 +267,8 @@ def _choose_explanation(
     """Return the first explanation that applies, in the order that the docstring of this module lists.
 
     ``wait`` is the cause that the figures alone suggest. It is the result if the operator ran normally, and no stated
-    failure held it up. If ``wait`` has no finding either, the result says that the cause is not proven.
+    failure held it up. It is also the result if the whole episode is an outage that nothing else explains. If ``wait``
+    has no finding either, the result says that the cause is not proven.
     """
     case = diagnosis.case
     downtimes = () if measure is None else measure.downtimes
@@ -303,6 +314,9 @@ def _has_lost_lease(incident: Incident, case: Case, possible_causes: Sequence[Fi
     That is so if the finding ``not-leader`` is among the possible causes. It is also so if the lease was lost at a
     fitting time while the operator was down, or while its writes failed for most of the incident. The failed writes are
     then not the cause: without the lease, the operator would do nothing even if they succeeded.
+
+    If the operator was down, a fitting time is from 60 s before the incident to its last late request. If only its
+    writes failed, it is the first half of the incident.
     """
     if any(finding.code is FindingCode.NOT_LEADER for finding in possible_causes):
         return True
@@ -327,7 +341,11 @@ def _make_phase(
     possible_causes: Sequence[Finding],
     measure: Measure | None,
 ) -> IncidentPhase:
-    """Return the phase of an incident for ``window``, with the chosen cause and the codes of the other findings."""
+    """Return the phase of an incident for ``window``, with the chosen cause and the codes of the other findings.
+
+    The other findings are those in ``possible_causes``. None is listed if the cause is that the operator answered no
+    scrapes. If the cause is open, the phase has neither a cause nor a finding.
+    """
     finding = explanation.finding
     reason = explanation.reason
     wait = explanation.wait
@@ -356,8 +374,9 @@ def _make_phase(
 def _find_phase_kind(explanation: _Explanation) -> PhaseKind:
     """Return what the requests of a phase wait for: an operator that is down, failing writes, a retry, or the queue.
 
-    A stated failure of objects means failing writes while its cause lasts, and back-off once only the retry is awaited.
-    A loop is the exception: it makes other objects wait in the queue.
+    The operator counts as down if it fails or answers no scrapes, and also if it has lost its lease, is starved of CPU,
+    or states a failure of its own. A stated failure of objects means failing writes while its cause lasts, and back-off
+    once only the retry is awaited. A loop is the exception: it makes other objects wait in the queue.
     """
     reason = explanation.reason
     is_down_by_finding = explanation.finding.code in (FindingCode.OPERATOR_FAILS, FindingCode.NOT_LEADER)

@@ -36,7 +36,11 @@ def add_unrecorded(known: Sequence[KnownIncident], measured: Sequence[Incident])
 
 
 def _is_apart_from_all(measured: Incident, recorded: Sequence[Incident]) -> bool:
-    """Whether a measured incident overlaps no recorded incident. An ongoing one overlaps everything after its start."""
+    """Whether a measured incident overlaps no recorded incident. Incidents that only touch do not overlap.
+
+    The measured incident reaches to its last late request, even if it is ongoing. A recorded incident that is ongoing
+    overlaps everything after its start.
+    """
     for other in recorded:
         is_before = measured.last_late <= other.since
         is_after = other.until is not None and other.until <= measured.since

@@ -48,7 +48,9 @@ def select_reasons(
 
     A failure of the operator itself is dropped if the operator had recovered from it before the part. The incident's
     first part keeps all such failures, since they may have started the incident. Failures of objects are dropped if the
-    objects seem merely to wait in the queue by then.
+    objects seem merely to wait in the queue by then (`_can_hold_objects`), even in the first part.
+
+    A failure whose cause is gone by now is reworded as unresolved if that cause still lasted in the middle of the part.
 
     Args:
         reasons: The failures of the whole observation.
@@ -77,7 +79,8 @@ def _can_hold_objects(reason: Reason, case: Case, *, do_writes_fail: bool) -> bo
     An object goes on stating its last failure while it waits in the queue, even if the cause is long gone. So the
     failure counts only in three cases: it makes the operator repeat a step in a loop, its cause lasts and writes still
     fail, or most of its objects must be in back-off. An object in back-off, the pause before a retry, is in no queue.
-    So if 100 objects state the failure and fewer than 50 keys were ever queued together, most are in back-off.
+    So if 100 objects state the failure and fewer than 50 keys of any one controller ever waited for a worker at the
+    same time, most are in back-off. If that peak is unknown, it counts as 0.
     """
     is_mostly_in_back_off = reason.object_count > 2.0 * case.waiting_peak
     is_still_failing = do_writes_fail and reason.retry_by is None
@@ -91,7 +94,8 @@ def _has_recovered_before(reason: Reason, window: Window, case: Case) -> bool:
     counts as over if it was last seen no later than 60 s after the present process started. Any other error counts as
     over if it was last seen before the window, and the operator has reconciled in the window.
 
-    False if it is unknown when the process started.
+    A process that started up to 10 s into the window counts as having run throughout. False if it started later, or if
+    it is unknown when the process started.
     """
     started_at = get_process_start(case)
     if started_at is None:

@@ -4,13 +4,15 @@ An incident is a time in which too many jobs wait too long for the operator. Its
 `advisor.analysis.phase_finding` cuts the incident into parts, and finds the cause of each part from that part's data
 alone. This module decides which of those parts begin a new phase, and which only continue the present phase.
 
-A rollout begins a phase immediately. So does a stop, in which the operator is down or its writes fail. A new cause of
-a queue has to last for 90 s, so that the noise of a minute does not become a phase. A stop that returns within five
-minutes continues its earlier phase, so that a crash loop is one phase and not twenty.
+A rollout begins a phase immediately. So does a stop, in which the operator is down or its writes fail. A new cause of a
+queue has to last for 90 s, so that the noise of a minute does not become a phase. A stop that returns with the same
+cause within five minutes, and without a rollout, continues its earlier phase, so that a crash loop is one phase and not
+twenty.
 
 Suppose that the workers are too few from 0 s to 300 s. A part from 300 s to 360 s blames the API server, but it is too
 short, and only extends the first phase. A later analysis judges the time from 300 s to 390 s, and blames the API server
 again. Now a second phase begins, at 300 s. If the operator is killed at 400 s, a third phase begins immediately.
+`join_parts` and the functions that it calls have the exact conditions.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -25,8 +27,9 @@ from advisor.model.reason import ReasonKind
 from advisor.reasons.holds import BACKOFF_SECONDS
 
 LASTING_SECONDS: Final = 90.0
-"""A new cause of a queue begins a new phase of an incident only if at least this much data shows it. That is longer
-than the catch-up after a restart, and short enough for a new cause to be known within two minutes."""
+"""A new cause of a queue begins a new phase of an incident only if at least this much data shows it. If scrapes are
+rare, the time of four scrapes is needed instead, if that is longer. A rollout or a stop needs no such time. The value
+is longer than the catch-up after a restart, and short enough for a new cause to be known within two minutes."""
 BACKLOG_CAUSES: Final = (FindingCode.WORKERS_SATURATED, FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
 """The findings that say little more than that many objects are queued. Any other cause, such as a slow API server, also
 leaves such a backlog behind, so that other cause is the better explanation when both are found."""
@@ -66,8 +69,9 @@ def add_up(parts: Iterable[JudgedPart], lasting_seconds: float) -> Iterator[Judg
 
     Suppose that ``lasting_seconds`` is 90, and two parts from 300 s to 330 s and from 330 s to 390 s both blame the API
     server. Neither is long enough to begin a phase. The first is yielded unchanged, and the second is yielded as a part
-    from 300 s to 390 s that has lasted. The same happens if the first part has no cause. Parts do not count together
-    if their causes differ, or if a rollout lies between them.
+    from 300 s to 390 s that has lasted. The same happens if the first part has no cause. Parts do not count together if
+    their causes differ, or if a rollout lies between them. A part is also yielded unchanged if it has no cause itself,
+    if it has lasted on its own, or if it is a stop and not a queue.
     """
     cause_since = 0.0
     previous: IncidentPhase | None = None
@@ -99,6 +103,10 @@ def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> 
     ``phases`` are the phases so far, of which there must be at least one. The first part may overlap the last phase.
     Each part does one of four things: it continues the last phase, corrects the cause of that phase, resumes a stop
     that the last phase has only interrupted, or begins a new phase. The causes of earlier phases are not judged again.
+
+    A part that would begin a phase corrects the last phase instead if it begins no later than that phase. It also does
+    so if the last phase is a queue that began less than 90 s before the part, unless ``phases`` already has that queue
+    with its cause. The corrected phase keeps its start.
     """
     joined = list(phases)
     reported_causes = {(phase.since, phase.cause) for phase in phases if phase.cause is not None}
@@ -129,7 +137,9 @@ def _can_begin_phase(present: IncidentPhase, part: JudgedPart) -> bool:
     """Whether a part of an incident differs enough from the present phase to begin a new phase.
 
     A rollout always does. A stop, in which the operator is down or its writes fail, does so however short it is, unless
-    it continues the same stop. A part in which objects merely queue has to last, usually for 90 s.
+    it continues the same stop. A part in which objects merely queue has to last, usually for 90 s. After a stop, it
+    must also show that the stop is over (`_has_stop_ended`). After another queue, it must show that the cause has
+    changed (`_has_other_cause`).
     """
     new = part.phase
     if new.is_rollout:
@@ -146,7 +156,8 @@ def _can_begin_phase(present: IncidentPhase, part: JudgedPart) -> bool:
 def _is_other_stop(present: IncidentPhase, stop: IncidentPhase) -> bool:
     """Whether a stop of the operator or of its writes is something new, and does not just continue the present phase.
 
-    Writes that fail for another cause than before are new. But a downtime always continues a downtime, whatever its
+    A stop of another kind than the present phase is always new, as a back-off is after failing writes. So are writes
+    that fail, or a back-off, for another cause than before. But a downtime always continues a downtime, whatever its
     cause: at first a downtime is only a silence and gets its reason later, and one crash loop can show several reasons.
     """
     if stop.kind is not present.kind:
@@ -192,8 +203,9 @@ def _has_other_cause(present: IncidentPhase, part: JudgedPart) -> bool:
 def _continue_phase(present: IncidentPhase, part: JudgedPart) -> IncidentPhase:
     """Return the present phase, extended to the end of a part that continues it.
 
-    The phase takes over the part's newer cause and evidence, unless they say less than its own. It keeps the action
-    that was last advised in it as long as its cause stays the same.
+    The phase takes over the part's newer cause and evidence, unless they say less than its own
+    (`_has_better_evidence`). A known cause is replaced by a different cause only in a downtime. The phase keeps the
+    action that was last advised in it as long as its cause stays the same.
     """
     new = part.phase
     if not _has_better_evidence(present, part):
@@ -207,9 +219,10 @@ def _continue_phase(present: IncidentPhase, part: JudgedPart) -> IncidentPhase:
 def _has_better_evidence(present: IncidentPhase, part: JudgedPart) -> bool:
     """Whether a part that continues a phase explains that phase at least as well as the phase does itself.
 
-    The part must be of the same kind, and have a cause. In a downtime, the more specific cause wins. In any other
-    phase, the part must not name a different cause, and must not lose a detail that the phase has: a failure that was
-    stated in words, or the name of a slow webhook or priority level.
+    The part must be of the same kind, and have a cause. In a downtime, the more specific cause wins, and the part wins
+    if both are equally specific. In any other phase, the part must not name a different cause if the phase has one, and
+    must not lose a detail that the phase has: a failure that was stated in words, or the name of a slow webhook or
+    priority level.
     """
     new = part.phase
     if new.kind is not present.kind or new.cause is None:

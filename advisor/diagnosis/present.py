@@ -8,9 +8,9 @@ diagnosis, and three of the diagnoses matter here:
 - The last episode says which problems exist at the end of the data.
 - The tail, which is the last 20 minutes or so of the last episode, says which of those problems still show.
 
-An ongoing incident, in which too many jobs wait too long, leads the report. Without one, the ongoing reasons lead:
-failures that Kubernetes or the operator states in words. Then follow the findings that still hold, and last the
-findings that are over.
+An ongoing incident, in which too many jobs wait too long, leads the report. Without one, the ongoing reasons usually
+lead: failures that Kubernetes or the operator states in words. Then follow the findings that still hold, and last the
+findings that are over. `judge_present` says when a finding comes before the reasons.
 
 Suppose that 200 RayJobs filled the workers from 10:00 to 10:10, and a quota has refused the Pods of one RayCluster
 since 10:40. At 11:00, the verdict is the episode of 10:00. But the report leads with the quota, as ongoing since 10:40,
@@ -62,11 +62,14 @@ class Present:
 
     Attributes:
         findings: The findings of the report. Those that still hold come first.
-        state: Since when the first finding has held, and whether it is over. None if the input has no times.
+        state: Since when the first finding has held, and whether it is over. None if neither the input nor a stated
+            failure gives a time, and None if ``is_all_clear`` is set.
         basis: The diagnosis of the episode on which the first finding rests.
         reason: The failure that Kubernetes or the operator has stated, if the first finding reports such a failure.
         overrules: Whether the report must advise no change of settings, whatever the figures of its main episode
-            suggest. That is so if a failure matters more than the load, and no setting helps against that failure.
+            suggest. That is so if a failure matters more than the load, and no setting helps against that failure. It
+            is also so if the main episode's load was a loop. After a kill for lack of memory, a higher memory limit is
+            advised all the same.
         is_all_clear: Whether the input is a log or pasted text that shows nothing wrong. The report then asks for no
             further figures.
         incidents: The incidents, each with its cause.
@@ -249,8 +252,8 @@ def _lead_with_incident(ongoing: ExplainedIncident, rated_diagnosis: Diagnosis, 
     """Return the findings of a report during an incident.
 
     The incident's cause comes first. Then follow the other stated failures that still last, except vague ones and usual
-    waits for a node, and then the other findings of the incident's episode. If the cause is a stated failure, the
-    report advises no change of settings.
+    waits for a node, and then the other findings of the incident's episode. Each finding code appears only once. If the
+    cause is a stated failure, the result overrules the advice on settings (`Present.overrules`).
     """
     grounds = replace(grounds, incident=ongoing.incident)
     cause = rate(ongoing.finding, replace(grounds, explains_delay=True))
@@ -284,6 +287,11 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds:
 
     Stated failures that still last usually come first. Then follow the causes that the end of the data still shows, and
     then the other findings of the main episode, whose causes are marked as over.
+
+    A usual wait for a node is no failure. If a cause still holds, failures that are vague, or that a slow operator can
+    itself cause, are left out. A problem that still holds stays first if more objects queued for a worker than the
+    first failure holds up, unless the operator itself fails. Input without a course over time is judged by
+    `_judge_without_times`.
 
     Args:
         verdict: The diagnosis of the main episode, which is usually the episode that lost most time.
@@ -320,8 +328,9 @@ def _make_state(finding: Finding, finding_case: Case, main_case: Case, reasons: 
     """Return since when a report's first finding has held, and when it ended if it is over.
 
     A problem began with its incident, or else at the time that the finding gives, or else with the episode of
-    ``finding_case``. A finding that is no problem, such as ``healthy``, holds since the start of the observation. An
-    ongoing stated failure can move the start back, if the finding's rule names its kind in ``dated_by``.
+    ``finding_case``. A finding that is no problem, such as ``healthy``, holds since the start of the observation. If
+    the finding is not over, an ongoing stated failure can move the start back, if the finding's rule names its kind in
+    ``dated_by``.
     """
     is_problem = is_cause(finding) or finding.incident_since is not None
     if is_problem:
@@ -341,9 +350,10 @@ def _make_state(finding: Finding, finding_case: Case, main_case: Case, reasons: 
 def _judge_without_times(verdict: Diagnosis, grounds: Grounds) -> Present:
     """Return the findings of a report for input without a course over time, such as pasted text or a facts file.
 
-    Stated failures that still last come first. But if the figures show a cause or a delay, a failure is passed over if
-    it is vague, or if a slow operator can itself cause it. A failure that is over comes first only if the figures show
-    neither a cause nor a delay.
+    Stated failures that still last come first, unless a problem in the figures holds up more objects (`_add_reasons`).
+    If the figures show a cause or a delay, a failure is passed over if it is vague, or if a slow operator can itself
+    cause it. A failure that is over comes first only if no failure lasts, and the figures show neither a cause nor a
+    delay. Only the first such failure becomes a finding.
     """
     reasons = grounds.reasons
     has_problem_in_figures = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
@@ -382,6 +392,10 @@ def _find_lasting_causes(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -
 
     A problem holds if it has not ended with an incident, and the last minutes (``tail``) still show it. If those
     minutes have too little data or leave the cause open, the whole last episode stands for them.
+
+    There are two exceptions. A finding that lists unready RayClusters does not hold if it is known that none is stuck.
+    And if the last episode is shorter than 60 s, and no RayCluster is known to be stuck, a problem holds only if the
+    main episode (``verdict``) has it too.
     """
     latest = last if tail.refuses else tail
     codes = {finding.code for finding in latest.findings if is_cause(finding)}
@@ -407,7 +421,9 @@ def _is_unended_cause(finding: Finding) -> bool:
 def _put_lasting_first(verdict: Diagnosis, lasting_causes: Sequence[Finding], grounds: Grounds) -> tuple[Finding, ...]:
     """Return the causes that still hold, followed by the other findings of the main episode, ``verdict``.
 
-    A cause of the main episode that no longer holds is marked as over at the end of that episode.
+    A cause of the main episode that no longer holds is marked as over at the end of that episode. A cause that both
+    episodes have appears once, as the main episode's finding, unless it lists unready RayClusters. If any cause still
+    holds, all-clears and refusals of advice are dropped.
     """
     main_causes = {finding.code: finding for finding in verdict.findings if _is_unended_cause(finding)}
     lasting_by_code = {finding.code: finding for finding in lasting_causes}
@@ -452,7 +468,8 @@ def _make_stated_findings(
     """Return the rated findings for some stated failures, one for each finding code that the failures have.
 
     If several failures have the same code, the finding has the words of the first and the severity of the worst. It
-    takes its evidence from the finding with that code in ``computed_findings``, which the figures gave.
+    takes its evidence from the finding with that code in ``computed_findings``, which the figures gave, unless that
+    finding is over.
     """
     computed_by_code = {finding.code: finding for finding in computed_findings}
     reasons_by_code: dict[FindingCode, list[Reason]] = {}
@@ -477,7 +494,12 @@ def _add_reasons(
 
     A problem from the figures stays first only if it still holds, and more objects queued for a worker in the last
     episode than the first failure holds up. For example, 200 queued RayJobs come before one RayCluster with a wrong
-    image. A failure of the operator itself always comes first. ``reasons`` must not be empty.
+    image. A failure of the operator itself always comes first. ``reasons`` must not be empty. A finding from figures is
+    left out if a failure has the same code, and only the first of the others can stay first.
+
+    If a failure comes first, it overrules the advice on settings. It does not if another cause still holds, or if more
+    objects queued in the main episode than the failure holds up. But a failure of the operator itself always overrules,
+    and so does any failure if the main episode allows no advice.
     """
     first_reason = reasons[0]
     stated_findings = _make_stated_findings(reasons, computed_findings, grounds)
@@ -507,7 +529,9 @@ def _add_reasons(
 def _can_precede_reason(finding: Finding, reason: Reason, verdict: Diagnosis, last: Diagnosis) -> bool:
     """Whether a finding from figures is a lasting problem that holds up more objects than a stated failure does.
 
-    A delay whose cause is undecided counts as a problem too. False if the failure is one of the operator itself.
+    The number of objects that the finding holds up is the peak backlog of the last episode: the most keys of one
+    controller that waited for a worker at the same time. A delay whose cause is undecided counts as a problem too.
+    False if the failure is one of the operator itself.
     """
     if reason.is_operator or finding.until is not None:
         return False

@@ -7,6 +7,8 @@ Suppose that three causes have the weights 0.5, 0.2 and 0.1, so that half of the
 weight to its first unknown figure, half of it to the second, and a third to the third. If no two causes share a figure,
 the first figure of the likeliest cause scores 0.5, its second figure 0.25, and the first figures of the other causes
 0.2 and 0.1. The report asks for the three figures that are closest to 0.4: those with 0.5, 0.25 and 0.2.
+
+If the figures show no delay, the first question is always about the likeliest cause; see `best_questions`.
 """
 
 import json
@@ -28,7 +30,8 @@ _MEAN: Final = "sum(rate({0}_sum{1}[5m])) / sum(rate({0}_count{1}[5m]))"
 _RECONCILES: Final = _RATE.format("controller_runtime_reconcile_total{controller=NAME}")
 _SAVED_WORDS: Final = ("workqueue_", "active_workers", "concurrent_reconciles", "reconcile_", "rest_client_")
 """The command that saves the operator's metrics keeps the metrics whose names contain one of these words. They are the
-metrics that tell the causes of a delay apart."""
+metrics that tell the causes of a delay apart. The command also keeps the metrics whose names begin with ``process_``,
+and the header ``Date``. Saved scrapes in which one of these words is in no name are taken to have been filtered."""
 _SAVE_METRICS: Final = (
     "for pause in 60 0; do curl --silent --include http://127.0.0.1:8080/metrics; sleep $pause; done "
     f"| grep -E '^Date|^process_|{'|'.join(_SAVED_WORDS)}' > metrics.txt"
@@ -161,7 +164,8 @@ def best_questions(candidates: Sequence[Candidate], case: Case) -> tuple[Questio
 
     The best figure is the one that settles closest to half of the total weight of ``candidates``, which are ordered the
     likeliest first. If the figures show no delay, the first question is instead the one that would confirm the
-    likeliest cause. The result is empty if there are no candidates, or if all their figures are known.
+    likeliest cause: the first unknown figure of the first candidate that has any. The result is empty if there are no
+    candidates, or if all their figures are known.
     """
     settled_weights: dict[str, float] = {}
     for candidate in candidates:
@@ -182,7 +186,11 @@ def best_questions(candidates: Sequence[Candidate], case: Case) -> tuple[Questio
 
 
 def _is_known(figure: str, case: Case) -> bool:
-    """Whether a figure such as "client.conflict_ratio" is in the input, or follows closely enough from the others."""
+    """Whether a figure such as "client.conflict_ratio" is in the input, or follows closely enough from the others.
+
+    It follows closely enough if the upper end of its range is at most 1.5 times the lower end. A figure about calls to
+    other services must be in the input.
+    """
     section, _, key = figure.rpartition(".")
     if section == "external":
         return bool(getattr(case.signals.external, key).known)
@@ -195,7 +203,8 @@ def _make_question(figure: str, candidates: Sequence[Candidate], saved_metrics: 
 
     A user who has saved the operator's metrics in a file may have no Prometheus. So instead of a query, that user gets
     a command that saves two scrapes. If the operator does not expose the metrics of the query, the user gets the other
-    way to the figure, or the query after all if there is no other way.
+    way to the figure, or the query after all if there is no other way. Without saved metrics, the user gets both the
+    query and the other way. For a figure that has no query, every user gets the other way.
     """
     controller, key = _split_figure_name(figure)
     guide = _GUIDES.get(key, _FigureGuide(figure, other_way="measure it, and state it in a facts file"))
@@ -233,13 +242,17 @@ def _can_scrape_give(query: str, saved_metrics: SavedMetrics) -> bool:
     """Whether new scrapes of the operator can be expected to have all metrics that a Prometheus query uses.
 
     If the user's saved scrapes were not filtered and still lack one of those metrics, the operator does not expose it.
+    If they were filtered, the result is always True.
     """
     queried_metrics = set(_OPERATOR_METRIC.findall(query))
     return _was_filtered(saved_metrics) or queried_metrics <= set(saved_metrics.names)
 
 
 def _was_filtered(saved_metrics: SavedMetrics) -> bool:
-    """Whether saved scrapes lack a whole group of metrics, such as all of ``rest_client_*``, as after a ``grep``."""
+    """Whether saved scrapes lack a whole group of metrics, such as all of ``rest_client_*``, as after a ``grep``.
+
+    There is one group for each of `_SAVED_WORDS`, and one missing group is enough.
+    """
     for word in _SAVED_WORDS:
         if not any(word in name for name in saved_metrics.names):
             return True

@@ -7,7 +7,8 @@ The second source is the reasons: failures that Kubernetes or the operator state
 
 Suppose that keys wait 6 s on average, so that the rule ``workers-saturated`` proposes "critical". If the finding is the
 cause of an incident, it stays critical, and ends when the incident ends. If the objective was missed without an
-incident, it becomes a warning. If all requests were served within the objective of 10 s, it becomes information.
+incident, it becomes a warning. If all requests were served within the objective of 10 s, it becomes information,
+provided that there is enough data to show that.
 
 `rate` is the only function that overrules a rule. Its callers pass what they know as `Grounds`. The report's state,
 notices, pages and MCP only read the result, so they cannot disagree with each other.
@@ -68,7 +69,7 @@ class Grounds:
     def from_report(cls, report: Report) -> "Grounds":
         """Return the grounds that a finished report has about its whole observation, to rate a finding again.
 
-        The fields about a single episode or finding keep their defaults.
+        The fields about a single episode or finding keep their defaults. So does ``end``, which is infinity.
         """
         window = report.episodes[-1].episode.window if report.episodes else report.source.window
         return cls(
@@ -128,8 +129,10 @@ def _find_incident(finding: Finding, grounds: Grounds) -> Incident | None:
 def _find_end(finding: Finding, grounds: Grounds) -> float | None:
     """Return the Unix time at which a finding outside of any incident was over; None if it still holds.
 
-    A finding about late requests ends when the last of them was served. A harmless finding has no end. Any other
-    finding keeps its own end, or else ends when the figures stopped showing it.
+    A finding about late requests or queue waits ends when the last late request of its episode was served. That needs
+    at least one such request, none that still waits, and data that goes on for the allowed wait after each of them
+    (`_has_lateness_ended`). Failing that, a harmless finding has no end. Any other finding keeps its own end, or else
+    ends when the figures stopped showing it.
     """
     is_unexplained_delay = finding.code is FindingCode.INSUFFICIENT_DATA and finding.severity is not Severity.INFO
     is_about_late_requests = grounds.explains_delay or is_unexplained_delay or is_about_waits(finding)
@@ -157,7 +160,8 @@ def _find_severity(finding: Finding, grounds: Grounds) -> Severity:
     """Return the final severity of a finding.
 
     The cause of an incident is critical, and the cause of late requests without an incident is a warning. A harmless
-    finding is information. A finding that reports stated failures is as severe as the worst of them.
+    finding is information. A finding that reports stated failures is as severe as the worst of them. If several of
+    these apply, the first decides.
 
     Any other finding keeps the severity from its rule, but "critical" becomes a warning if the operator delay is known,
     because the finding has caused no incident. The exception is a finding about stuck objects when the delay is only
@@ -181,7 +185,10 @@ def _find_owner(finding: Finding, grounds: Grounds) -> Owner:
     """Return who has to fix a problem: those who run the platform, or the team that owns the Ray objects.
 
     A part of an incident is always the platform's. Any other finding is the team's if there are stated failures behind
-    it, and all of them are a team's to fix. Without such failures it is the platform's, except for ``cache-lag``.
+    it, and all of them are a team's to fix. Without such failures it is the platform's.
+
+    The exception is ``cache-lag`` without stated failures, if the operator delay of any request was measured. That
+    finding is the team's, unless an incident is still going on, or the finding ended during an incident.
     """
     if finding.incident_since is not None:
         return Owner.PLATFORM

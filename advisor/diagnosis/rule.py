@@ -71,7 +71,8 @@ class Rule:
     page: Page
     examine: Callable[[Case], Finding | None] = lambda _case: None
     """Returns the finding if the figures of an episode meet its condition, and None otherwise. A rule may omit this
-    function. Its finding then appears only when Kubernetes or the operator states a matching failure in words."""
+    function. Its finding then appears only when Kubernetes or the operator states a matching failure in words. For an
+    episode in which the operator was down throughout, only the function of ``operator-fails`` is called."""
     _: KW_ONLY
 
     # How the finding is ranked and shown.
@@ -88,7 +89,9 @@ class Rule:
     excludes: tuple[FindingCode, ...] = ()
     """The findings that are right only if this rule's cause is absent. For example, ``cpu-limited`` excludes
     ``workers-saturated``. While the figures leave it open whether the CPU limit binds, ``workers-saturated`` is in
-    doubt. Depending on how likely the open causes are, it loses its high confidence or becomes a mere possibility."""
+    doubt. That matters only if it is the episode's first finding. If the weights of all such open causes add up to
+    0.15, it loses its high confidence. From 0.45, it becomes a mere possibility. `engine` has an exception for an
+    all-clear."""
     suspect: Callable[[Case], Candidate | None] = lambda _case: None
     """Returns this cause as a candidate, that is, as a possible cause, if the figures neither prove nor exclude it."""
     causal_order: int = 100
@@ -99,13 +102,16 @@ class Rule:
     RayClusters whose image cannot be pulled, or objects whose reconciles keep failing."""
     is_about_waits: bool = False
     """Whether the only harm of the finding is that objects wait for the operator. As long as jobs are still served
-    within the objective for the operator delay, such a finding is lowered to information."""
+    within the objective for the operator delay, such a finding is lowered to information. It is not lowered if the
+    operator delay is unknown or rests on too little data, or if an incident reaches into the finding's episode."""
     lists_unready_clusters: bool = False
-    """Whether the finding names the RayClusters that still wait at the end of the data. If no RayCluster is stuck at
-    that time, such a finding counts as over."""
+    """Whether the finding names the RayClusters that still wait at the end of the data. If it is known that no
+    RayCluster is stuck at that time, such a finding counts as over. The figures never make it the cause of an
+    incident."""
     dated_by: ReasonKind | None = None
     """A kind of stated failure that can show when the problem began. If this finding leads the report and still holds,
-    and an ongoing failure of this kind was first seen earlier, the report gives that earlier time as the start."""
+    and an ongoing failure of this kind was first seen earlier, the report gives that earlier time as the start. That
+    does not apply during an incident, which has its own start, or to input without a course over time."""
 
     # What the finding means for the settings.
     fixed_by: Resource | None = None
@@ -120,10 +126,12 @@ class Rule:
     such as a webhook that always takes 0.2 s. More workers then help, because they wait at the same time."""
     is_about_capacity: bool = False
     """Whether the finding names what limits a busy operator, such as the number of workers or the API server. Every
-    busy operator has some limit, so the warning is lowered to information if other settings would gain little."""
+    busy operator has some limit, so the warning is lowered to information if other settings would gain little. That
+    happens only if the report has no critical finding, and no warning of another sort."""
     yields_to_bottleneck: bool = False
     """Whether another episode may decide the recommendation when this finding comes first. For example, if the main
-    episode shows a hot object, and another episode shows too few workers, the settings are chosen for the latter."""
+    episode shows a hot object, and another episode shows too few workers, the settings are chosen for the latter. The
+    finding does not yield if its episode allows no advice, or if a present failure overrules the figures."""
     keep_workers: str = ""
     """The reason that the report gives for keeping the number of workers. If empty, it is the finding's summary."""
     forbids_more_workers: bool = False
@@ -131,20 +139,28 @@ class Rule:
     ban does not apply to an episode for which ``is_latency`` returns True."""
     lower_workers: Callable[[Case, float | None, Policy], KnobAdvice] | None = None
     """For a finding that fewer workers may fix: a function that returns the advice on the number of workers. Its second
-    argument is the present number, or None if that is unknown."""
+    argument is the present number, or None if that is unknown. The function is called only if the finding comes first
+    in its episode."""
 
-    # What the finding means for comparisons of two reports, and for notices and alerts.
+    # What the finding means for comparisons of two reports.
     as_new_limit: str = ""
     """The note that a comparison adds if this finding comes first after a change, but did not before the change. An
-    example is "the API server is now the limit". If it is empty, there is no note."""
+    example is "the API server is now the limit". If it is empty, there is no note. There is also none if the finding is
+    only information, unless it is an all-clear or other settings would gain little. The note has no effect on a single
+    report, on notices or on alerts."""
     has_unrelated_waits: bool = False
     """Whether the waits under this finding depend neither on the number of workers nor on QPS, as with failing
-    reconciles. If only one of two reports leads with such a problem, their waits do not show what a change did."""
+    reconciles. If only one of two reports leads with such a problem, their waits do not show what a change did. A
+    headline about this finding does not say how long objects waited."""
+
+    # What the finding means for notices and alerts.
     needs_attention: bool = True
-    """Whether users are notified of the finding. It is False for a finding that names no problem to act on."""
+    """Whether the service sends notices about the finding. It is False for a finding that names no problem to act on.
+    Prometheus alerts do not depend on this field."""
     no_alert: str = ""
-    """The explanation of why no Prometheus alert fires for this finding. If it is empty, the finding's own alert
-    fires, or else the general alert ``KubeRayAdvisorFinding``."""
+    """The explanation of why no Prometheus alert fires for this finding. If it is empty, the finding's own alert fires,
+    or else the general alert ``KubeRayAdvisorFinding``. Any text here keeps that general alert from firing for the
+    finding."""
 
     def refine(self, page: Page, examine: Callable[[Case], Finding | None]) -> "Rule":
         """Return the rule for a special case of this finding, with its own page and its own condition.
@@ -239,7 +255,8 @@ def finding(
 
     ``shown`` is the evidence. If there is evidence and all of it is estimated, a high confidence becomes medium.
     ``lost_seconds`` is the waiting that the finding explains. The finding also gets that time as a share of all time
-    that was lost in the episode: 500 s of 2,000 s give a ``lost_ratio`` of 0.25. The share is never more than 1.
+    that was lost in the episode: 500 s of 2,000 s give a ``lost_ratio`` of 0.25. The share is never more than 1. It is
+    0 if no time was lost in the episode.
     """
     is_all_estimated = bool(shown) and all(figure.quality is Quality.ESTIMATED for figure in shown)
     if confidence is Confidence.HIGH and is_all_estimated:

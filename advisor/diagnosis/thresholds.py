@@ -1,7 +1,8 @@
 """The limits at which the rules report their findings. Users can override each of them.
 
-For example, ``wait_target_seconds`` is 5, so the rules call a mean queue wait of 6 s critical. The docstring of each
-field is also its description in the manual: ``scripts/generate_docs.py`` copies it to ``docs/settings.md``.
+For example, ``wait_target_seconds`` is 5, so the rules call a mean queue wait of 6 s critical, unless the objects
+waited for the operator's start. That severity is a proposal, which `rating` can change. The docstring of each field is
+also its description in the manual: ``scripts/generate_docs.py`` copies it to ``docs/settings.md``.
 """
 
 import msgspec
@@ -13,94 +14,169 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     """The limits at which findings are reported; ratios are 0..1."""
 
     wait_target_seconds: Positive = 5.0
-    """Longest acceptable queue wait, which the advice aims at: a person who creates a cluster hardly notices a shorter
-    one."""
+    """The longest acceptable queue wait, at which the recommendation aims: a person who creates a cluster hardly
+    notices a shorter wait. A controller's mean wait of this length is critical, and a single such wait is a warning,
+    unless the objects waited for the operator's start. Where the operator delay is known, the objective decides the
+    final severity. A reconcile, a batch or a single wait in the client's rate limiter also counts as long from this
+    time."""
     wait_warning_seconds: float = 1.0
-    """Mean queue wait at which waiting is worth a warning: a Pod's start takes longer than that anyway."""
+    """A controller's mean queue wait is worth a warning from this length, unless the objects waited for the operator's
+    start. A shorter wait matters little, because a Pod's start takes longer anyway. A mean wait in the client's rate
+    limiter also counts as long from this time."""
     target_utilisation: Factor = 0.7
-    """Busy share of the workers to plan for; above it waiting grows steeply with any burst (M/M/c)."""
+    """The share of the time for which a controller's workers are planned to be busy. From this share they count as
+    mostly busy, because any burst then makes the waits grow steeply (M/M/c)."""
     limiter_share: float = 0.3
-    """Share of busy worker time in the client limiter at which the limiter has to be changed."""
+    """If the workers of all controllers together spend at least this share of their busy time in the client's rate
+    limiter, the limiter is a cause. The exception is a mean wait below 0.5 ms, if hardly any API request waits
+    longer."""
     limiter_noticed_share: float = 0.1
-    """Share at which the limiter is reported if many requests wait: its bucket is then often empty."""
+    """This smaller share of the workers' busy time makes the client's rate limiter a cause if many API requests wait in
+    it, because its bucket is then often empty. If the share is not measured, it is enough that a busy operator's log
+    reports such waits for this share of the time."""
     limited_requests_share: float = 0.25
-    """Share of requests that waited more than 5 ms: a bucket that runs empty this often is at its ceiling."""
+    """If at least this share of the API requests waits more than 5 ms in the client's rate limiter, its bucket counts
+    as often empty. That alone does not make the limiter a cause: the waits must also take a part of the workers' time.
+    Below a fifth of this share, the bucket counts as rarely empty."""
     plateau_tolerance: float = 0.15
-    """How close a request rate must stay to QPS to look like the limiter's ceiling, where its histogram is absent."""
+    """If objects wait for a worker while the rate of API requests is within this fraction of QPS, the client's rate
+    limiter is taken to cap that rate. A rate further below QPS excludes the limiter. Measured waits in the limiter
+    count for more than this comparison."""
     batch_seconds: float = 60.0
-    """Duration of a batch, due to QPS alone, at which the limiter has to be changed."""
+    """If QPS alone makes a batch of objects take at least this long, the client's rate limiter is a cause. This applies
+    only if the real duration of the batch is unknown, and API requests are not known to go out clearly more slowly than
+    QPS allows."""
     batch_tolerance: float = 0.4
-    """How much longer a batch may take than a limit explains, for that limit to count as the cause."""
+    """The share of a batch's real duration that QPS may leave unexplained, and still count as the cause. With 0.4, QPS
+    must explain at least 60 s of a batch that took 100 s."""
     slow_write_seconds: float = 0.1
-    """Mean time of a write at the API server that is slow: a write usually takes 5 to 30 ms in a healthy cluster, and
-    Kubernetes' own objective bounds the 0.99 quantile, not the mean, at 1 s."""
+    """The operator's writes count as slow if they take at least this long on average. A write usually takes 5 to 30 ms
+    in a healthy cluster; Kubernetes' own objective of 1 s is for the 0.99 quantile, not the mean. Slow writes are a
+    cause only if they also take much of the workers' time. A poll of a running job counts as slow from the same
+    time."""
     usual_write_seconds: Positive = 0.03
-    """Mean time of a write that an API server of usual speed takes; what is above it counts as lost."""
+    """The mean time of a write at an API server of usual speed. If writes are slow, the time above this counts as lost.
+    An admission webhook or a queue in the API server is blamed only if it adds at least this much time."""
     queueing_share: float = 0.5
-    """Share of a write's time that only appears with many requests in flight, at which the API server is congested:
-    twice the workers would then gain less than a third."""
+    """The API server counts as congested if an API request takes longer with many in flight than with few, by at least
+    this share of the time of a write. The difference must also be at least the usual time of a write. With 0.5, twice
+    the workers would then gain less than a third."""
     api_share: float = 0.5
-    """Share of busy worker time in API calls at which a slow API server explains the wait."""
+    """Slow writes make the API server a cause only if API requests take at least this share of the workers' busy time.
+    If the share is not measured, it is assumed to be reached, unless calls to other services are shown to take the
+    time."""
     too_many_requests_ratio: float = 0.05
-    """Share of 429 responses: the server sheds load, and client-go waits as long as Retry-After demands."""
+    """If the API server answers at least this share of the operator's API requests with 429, it sheds load, and is a
+    cause however quick its writes are. The client then waits as long as Retry-After demands. A few such answers, by
+    default fewer than 5, are noise whatever their share is."""
     external_share: float = 0.5
-    """Share of the busy time of the controllers that call dashboards, spent outside the API server."""
+    """Calls to other services, such as Ray's dashboard, are a cause if they take at least this share of the busy time
+    of the controllers that make them. These controllers must not be idle. The calls are also a cause if they hang, or
+    if there are at least this many timeouts for each reconcile."""
     hot_key_share: float = 0.5
-    """Share of busy worker time at which one key, and not the load, is the cause."""
+    """One object is hot if, for some time, it takes at least this share of its controller's busy time. A few objects
+    that occupy the workers, or loops that cause an incident, need the same share together. Queued objects are taken to
+    wait for their own running reconcile if a worker was idle beside them at this share of the scrapes."""
     hot_key_per_second: float = 1.0
-    """Reconciles of one key per second; the fastest regular poll of KubeRay is one in 2 s (RayService)."""
+    """A hot object is reconciled too often from this many reconciles a second; KubeRay's fastest regular poll is one in
+    2 s, for a RayService. If the reconciles may be real work, because they make API requests, the higher limit for a
+    loop applies instead."""
     error_ratio: float = 0.2
-    """Failed reconciles, conflicts and control flow left out, at which retries are a load of their own."""
+    """If at least this share of the reconciles of all controllers together fails, the retries are a load of their own.
+    Write conflicts, and errors that only queue an object again, do not count as failures. But if another client writes
+    to the same objects, this many conflicts for each reconcile are such a load too."""
     fewest_errors: int = 5
-    """Fewer failures than this are treated as noise."""
+    """Fewer failed reconciles than this are noise, whatever their share is. They are counted for all controllers
+    together, in each period that is diagnosed. The same limit applies separately to write conflicts, and to answers
+    with 429."""
     conflict_ratio: float = 0.1
-    """Refused share of PUT and PATCH; a few per cent happen in a healthy operator that reads its own stale cache."""
+    """Write conflicts are reported if at least this share of the operator's PUT and PATCH requests is refused with 409,
+    unless there are so few that they are noise. A few per cent happen in a healthy operator that reads its own stale
+    cache."""
     passive_reconciles_per_write: float = 2.0
-    """Reconciles for each write of the operator at which most of its events come from other writers."""
+    """If the operator runs at least this many reconciles for each of its own writes, another client is taken to change
+    its objects. Before a finding about write conflicts blames another client, the polls of running jobs are
+    subtracted."""
     cpu_throttled_ratio: float = 0.25
-    """Share of CFS periods in which the operator was stopped."""
+    """If the operator is stopped in less than this share of the CPU periods (CFS), its CPU limit is not a cause. From
+    this share, the used share of the limit decides. If the use or the limit is unknown, this share alone makes the
+    limit a cause."""
     cpu_used_ratio: float = 0.8
-    """Used share of the CPU limit at which a quota binds: use within a period is bursty, so 100 % is never seen."""
+    """The CPU limit is a cause if the operator uses at least this share of it, unless the operator is known to be
+    seldom throttled. The use comes in bursts, so a mean of 100% is never seen."""
     over_provisioned_workers: float = 16.0
-    """Number of workers at which unused ones are reported: an idle worker is only a sleeping goroutine."""
+    """Unused workers are reported only if one controller has at least this many workers. Fewer do not matter, because
+    an idle worker is only a sleeping goroutine."""
     over_provisioned_ratio: float = 0.25
-    """Largest fraction of the workers ever busy, below which the setting is more risk than use."""
+    """Unused workers are reported only if no controller ever had more than this share of the largest number of workers
+    busy at the same time. So with 0.25 and 16 workers, at most 4 may have been busy. Such a setting is more risk than
+    use."""
     lowering_seconds: float = 1800.0
-    """Shortest observation from which fewer workers are advised: a shorter one seldom includes a burst."""
+    """Unused workers lead to the advice to lower their number only if the whole observation is at least this long, and
+    at least one worker was busy at its peak. A shorter observation seldom includes a burst."""
     peak_of_mean: Factor = 4.0
-    """Workers busy at a peak for each one busy on average, where no peak is known."""
+    """If the peak of a controller's busy workers is not measured, it is taken to be this many times their mean."""
     initial_list_keys: float = 10.0
-    """Keys at priority -100 at which a start-up is reported."""
+    """A start-up is reported if at least this many objects wait at priority -100 at the same time. Each controller's
+    queue is counted by itself, and the queues are not added up. A wave of reconciles after a restart or from a resync
+    also needs at least this many objects of one controller, at any priority."""
     elsewhere_seconds: float = 60.0
-    """Shortest wait of one cluster outside the operator that is reported; most phases of a start may take longer."""
+    """A RayCluster that waits for something outside the operator is reported only after this time. Its phase of the
+    start must also take longer than usual, and most phases may take longer than this. Pods that an idle operator does
+    not create are reported from the same time, added up over all RayClusters."""
     elsewhere_share: float = 0.5
-    """Share of a finished start that one phase outside the operator must have taken to be named as its cause."""
+    """A phase outside the operator is named as the cause of a finished start only if it took at least this share of
+    that start. The phase must also have been unusually slow, and by default have taken at least 60 s."""
     blocked_group_seconds: float = 30.0
-    """An unmet expectation older than this is a delete: a create counts as met after 30 s (ray-project/kuberay,
-    ray-operator/controllers/ray/expectations/scale_expectations.go)."""
+    """A worker group that an idle operator skips is reported only if one group was skipped, or one RayCluster lacked a
+    Pod, for at least this long. KubeRay waits at most 30 s for a created Pod, so a longer wait is for a deleted Pod
+    (ray-project/kuberay, ray-operator/controllers/ray/expectations/scale_expectations.go)."""
     idle_workers: float = 0.5
-    """Mean busy workers below which the operator is idle."""
+    """The operator is idle if fewer workers than this are busy on average, in all controllers together, and no object
+    waits for a worker. A single object, or the controllers that call other services, count as keeping the workers busy
+    from the same number."""
     lease_errors_per_hour: float = 1.0
-    """Lease errors at which the operator keeps restarting; a single one in days is a past outage."""
+    """An operator that loses its leader lease at least this many times an hour is reported; a single loss in days is a
+    past outage. A single loss in the log is not reported either if a process has acquired the lease since."""
     memory_used_ratio: float = 0.9
-    """Used share of the memory limit at which the next burst may kill the process, so more memory is advised."""
+    """From this used share of the memory limit, the next burst may kill the operator, so there is a warning and more
+    memory is recommended. If more workers are recommended, the memory that they will need counts for the recommendation
+    too. A kill for lack of memory is reported whatever the use is."""
     hot_key_loop_per_second: float = 5.0
-    """Reconciles of one key per second that no chain of its own writes and events explains: a loop or a busy writer."""
+    """From this many reconciles a second, one object is reconciled too often even if the reconciles make API requests.
+    No chain of the object's own writes and events explains that rate, so there is a loop or another client that keeps
+    writing."""
     slower_with_more_ratio: float = 0.1
-    """Fraction by which throughput is lower with more workers, from measured points, to be more than noise."""
+    """More workers count as slower if their measured throughput is more than this fraction below the best throughput
+    with fewer workers. A smaller difference is noise. If at most two thirds of the workers came within this fraction of
+    the present throughput, more workers count as gaining nothing."""
     late_periods_ratio: float = 0.2
-    """Fraction by which a periodic load exceeds the reconciles, at which objects are visibly late."""
+    """A controller is reported as falling behind its resync if the resync needs more reconciles a second than the
+    controller runs, by more than this fraction. This applies only if the period is stated, no object waits for a
+    worker, and the controller's workers are not mostly busy."""
     initial_list_ratio: float = 0.8
-    """Depth as part of all objects after a restart that is the initial list."""
+    """If at least this share of a controller's objects is queued together after a restart or a rollout, the queue is
+    taken for the initial list. By default, it must also hold at least 10 objects. If the rate of reconciles is unknown,
+    the same share shows a periodic resync."""
     starved_keys: float = 1.0
-    """Keys at priority -100 and at 0, on average, at which the lower priority is never processed."""
+    """Objects at priority -100 count as never being served if one controller has, on average, at least this many
+    objects waiting at that priority, and at least this many at priority 0. That is not reported during a start-up, or
+    if the controller's workers are often idle."""
     retry_bucket_tolerance: float = 0.15
-    """How close to ten a second the adds must stay to look like the classic queue's retry bucket."""
+    """The classic work queue lets each controller retry ten objects a second. That limit is a cause if objects are
+    added to the queue at this rate, give or take this fraction. The adds must be retries, and the workers must be less
+    than half busy."""
     surplus_ratio: float = 0.05
-    """Fraction by which more objects are created than requested, at which it is significant."""
+    """The operator is reported as creating objects twice if it creates more objects than a batch needs, by more than
+    this fraction. If the share of refused updates is unknown, write conflicts are a likely cause from this many
+    conflicts for each reconcile."""
     misread_quantile_factor: float = 3.0
-    """Factor between a wait's 0.99 quantile and its mean at which wide buckets may have distorted the quantile."""
+    """If the 0.99 quantile of a controller's queue wait is at least this many times the mean, the report notes that
+    wide buckets may have inflated the quantile. The quantile must also be long enough for a warning, by default 1 s."""
     fewest_scrapes: int = 4
-    """Scrapes below which rates and means are unreliable."""
+    """If the whole observation has fewer scrapes than this, rates and means are unreliable, so the figures give no
+    diagnosis and no recommendation. The limit does not apply to a facts file, saved scrapes or a log."""
     fewest_reconciles: float = 20.0
-    """Reconciles below which shares of keys and errors are unreliable."""
+    """An object counts as reconciled too often only if it has at least this many reconciles. With fewer reconciles than
+    this in all controllers together, unused workers are not reported, and a healthy operator is reported only with
+    medium confidence."""

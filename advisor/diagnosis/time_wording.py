@@ -32,7 +32,8 @@ PART_NAMES: Final = {
     "external": "external calls",
 }
 _MIN_NAMED_SHARE: Final = 0.5
-"""A sentence names a part of the workers' busy time only if that part certainly had at least this share."""
+"""A sentence names a part of the workers' busy time only if that part certainly had at least this share. Unexplained
+time, and the time for starts, repairs and clean-ups, are not named however large they are."""
 _MIN_POLLING_SHARE: Final = 0.1
 """The room for more running objects is estimated only if their polls already need this share of the workers. Fewer
 polls say too little about the number that would fill the workers."""
@@ -43,7 +44,8 @@ def describe_time(time: WorkerTime) -> str:
 
     The sentence names up to two things: what the reconciles were for ("on retries"), and where they spent their time
     ("in API requests"). It never says that the time went on starts, repairs and clean-ups, because a reader expects
-    that, and the report's headline names them.
+    that, and the report's headline names them. Nor does it name unexplained time. So the result is also "" if only
+    these took half of the time.
     """
     purpose = _find_main_share(share for share in time.purposes if share.part != "changes")
     place = _find_main_share(time.places)
@@ -98,7 +100,8 @@ def describe_room(loads: Iterable[PollLoad]) -> str:
     """Say for each controller how many more objects can run before the polls of their state fill its workers.
 
     Suppose that the polls of 100 running RayJobs need 2 of 10 workers, and other work needs 1. Then 7 workers are free,
-    which is room for about 350 more RayJobs. A controller is left out if its polls need less than a tenth of its
+    which is room for about 350 more RayJobs. The number is rounded to two significant digits. If not one more object
+    fits, the sentence says that there is no room. A controller is left out if its polls need less than a tenth of its
     workers. If all are left out, the result is "".
     """
     sentences = []

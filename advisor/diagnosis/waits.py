@@ -3,7 +3,8 @@
 A request is something that a user waits for, such as a new RayJob. It waits either for writes that fail, or in the
 queue of a controller. Findings describe the whole operator, and several of them hold at the same time. But each
 controller has its own workers. So a finding is the cause only if it fits the worker time of the late controller, which
-is the controller in which the late requests spent most time.
+is the controller in which the late requests spent most time. `explain_wait` says what happens if that worker time is
+unknown.
 
 That worker time (`WorkerTime`) is divided in two ways: by purpose, such as retries or polls of running jobs, and by
 place, such as the API server or Ray's dashboard. Each share is known only as a range from ``low`` to ``high``.
@@ -32,20 +33,24 @@ from advisor.model.worker_time import WorkerTime
 from advisor.signals.work.account import account_for
 
 CIRCUMSTANCES: Final = (FindingCode.RESYNC_LOAD, FindingCode.SETTING_NOT_APPLIED, FindingCode.PRIORITY_STARVATION)
-"""Findings that accompany many incidents without causing them, so any other finding is preferred as the cause. The
-first two come with any rollout. The starvation of objects at low priority follows from any long backlog, and it holds
-up a request only if the request was made while the operator was down."""
+"""Findings that accompany many incidents without causing them, so any other finding is preferred as the cause, provided
+that the worker time allows it. The exception is ``resync-load``, which can win if resyncs certainly took half of the
+late controller's busy time. A resync and a setting that is not applied come with any rollout. The starvation of objects
+at low priority follows from any long backlog, and it holds up a request only if the request was made while the operator
+was down."""
 _MIN_SLOWDOWN_FACTOR: Final = 1.5
-"""The API server counts as having become slower only if writes take more than this many times as long as before.
-Without this limit, writes of unchanged speed would count as slowed whenever the load has fallen."""
+"""The API server counts as having become slower only if writes take more than this many times as long as the same mix
+of HTTP verbs took before. The factor must also be larger than the factor by which the load has grown. Without this
+limit, writes of unchanged speed would count as slowed whenever the load has fallen."""
 _MOST: Final = 0.5
-"""The share from which a part counts as most of a time."""
+"""The share from which a part counts as most of a time. Exactly half is enough, except in `covers_most`."""
 _MIN_QUEUE_SHARE: Final = 0.25
 """A controller's queue can be the cause of an incident only if its longest waits add up to at least this share of the
-delay that the requests had. The limit is lower than a half, because scrapes miss the peaks of those waits."""
+delay that the requests had. The sum has the longest queue wait and the longest reconcile, once for each reconcile that
+a new object needs. The limit is lower than a half, because scrapes miss the peaks of those waits."""
 _RECONCILES_PER_START: Final = {"raycluster": 2, "rayjob": 3, "rayservice": 3}
-"""How many reconciles of each controller it takes to start a new object. The object queues before each of them.
-`advisor.signals.requests.estimate` uses the same numbers."""
+"""How many reconciles of each controller it takes to start a new object. The object queues before each of them. Any
+other controller is taken to need one. `advisor.signals.requests.estimate` uses the same numbers."""
 _CONTROLLERS_BY_REQUEST: Final = {
     RequestKind.RAYCLUSTER: ("raycluster",),
     RequestKind.SCALE_UP: ("raycluster",),
@@ -69,7 +74,8 @@ class WaitCause(NamedTuple):
     Attributes:
         finding: The finding that explains the wait; None if no finding does.
         account: Where the time went, in sentences for the report; "" if nothing is certain.
-        worker_time: The worker time of the controller in whose queue the requests waited; None if they did not queue.
+        worker_time: The worker time of the controller in whose queue the requests waited; None if they did not queue,
+            or if that time is unknown.
         is_for_failing_writes: Whether the requests waited for writes that failed, and not in a queue.
     """
 
@@ -88,10 +94,12 @@ def covers_most(parts: Sequence[Window], whole: Window) -> bool:
 def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, causes: Sequence[Finding]) -> WaitCause:
     """Return why the requests of an incident, such as new jobs, waited although the operator was running.
 
-    If writes failed for most of the incident, they are usually the cause. Otherwise the cause is the finding that fits
-    the worker time of the controller in which the requests spent most time. If that worker time is unknown, it is the
-    first of ``causes``. If that controller's waits are too short to explain a quarter of the delay, it is the first of
-    ``causes`` that is not about busy workers. The finding in the result is None if nothing fits.
+    If writes failed for most of the incident, they are the cause, unless the queue explains half of the delay and
+    ``error-retries`` is not the first of ``causes``. Otherwise the cause is the finding that fits the worker time of
+    the controller in which the requests spent most time. If that worker time is unknown, or the operator was down for
+    the whole episode, it is the first of ``causes``. If that controller's waits are too short to explain a quarter of
+    the delay, it is the first of ``causes`` that is not about busy workers. The finding in the result is None if
+    nothing fits.
 
     Args:
         incident: The incident, or a part of it.
@@ -150,7 +158,8 @@ def _find_late_controller(incident: Incident, case: Case) -> ControllerSignals |
 
     Only the controllers that the commonest kind of late request passes are considered. For a scale-up, for example,
     that is only the RayCluster controller. If the kinds are unknown, KubeRay's three main controllers are considered.
-    For an operator other than KubeRay, all controllers are.
+    For an operator other than KubeRay, all controllers are. Controllers whose workers have never started are always
+    left out. The time in each controller is an estimate (`_estimate_usual_seconds`).
     """
     controllers = list(case.served)
     if case.signals.profile.is_kuberay:
@@ -162,7 +171,8 @@ def _find_late_controller(incident: Incident, case: Case) -> ControllerSignals |
 def _estimate_usual_seconds(controller: ControllerSignals) -> float:
     """Return how long a new object usually spends in one controller, queued or being reconciled.
 
-    A new RayJob needs three reconciles. If each has a queue wait of 4 s and takes 1 s, the result is 15 s.
+    A new RayJob needs three reconciles. If each has a queue wait of 4 s and takes 1 s, the result is 15 s. A RayService
+    needs three too, a RayCluster two, and an object of any other controller one.
 
     The means of the metrics cover only waits and reconciles that have ended, so they are too low while a backlog grows.
     So the time of one reconcile with its wait is also calculated by Little's law, as all time that keys spent in the
@@ -199,6 +209,9 @@ def _find_cause_of_queue(
 ) -> Finding | None:
     """Return the finding that explains why requests queued for one controller, or None if no finding does.
 
+    `_choose_by_worker_time` chooses among ``causes``. If a few large reconciles occupy all workers, a slow API server
+    is moved to the end of ``causes`` first.
+
     The finding ``workers-saturated`` describes a single controller. If it is chosen but describes another controller,
     the result is a new finding about this controller, or None if this controller had no backlog.
     """
@@ -220,6 +233,10 @@ def _describe_queue(cause: Finding | None, time: WorkerTime, case: Case, *, is_o
 
     They say what the few objects that occupy the workers are doing, what took most of the time, and which webhook or
     priority level held up the API requests. Each of the three is left out if the figures do not show it.
+
+    The objects are described only if ``cause`` is about queue waits. The webhook or priority level is named only if API
+    requests can have taken half of the time. If polls fill the workers and ``cause`` is not the slow API server, the
+    second of the three says how many workers the polls needed instead.
     """
     is_server_slow = cause is not None and cause.code is FindingCode.API_SERVER_SLOW
     if time.polls is not None and _is_filled_by_polls(time, case) and not is_server_slow:
@@ -256,10 +273,12 @@ def _choose_by_worker_time(
 
     A finding about a sort of reconcile, such as retries, wins if that sort certainly took half of the time. Otherwise
     the first of ``causes`` that the time bears out is chosen, or else the first that it at least allows. Findings that
-    merely accompany many incidents come last.
+    merely accompany many incidents come last, even if the time bears them out.
 
     If that choice is "too few workers", but the workers became busy because writes got slower, the result is the slow
-    API server instead.
+    API server instead. That does not apply if polls fill the workers, or if a hot object certainly took half of the
+    time. With such a hot object and too few workers, the slow API server is not chosen at all, unless it sheds load
+    with 429.
     """
     case = during.case
     for finding in causes:
@@ -320,6 +339,12 @@ def _is_borne_out(finding: Finding, time: WorkerTime, case: Case) -> bool:
 
     Three sorts of finding are tested: a slow API server, slow external calls, and the findings that blame one sort of
     reconcile, such as retries. For any other finding, such as "too few workers", the result is True.
+
+    - A slow API server is not borne out if external calls can have taken half of the time. Nor is it if polls fill the
+      workers, unless API requests certainly took half of the time.
+    - Slow external calls are borne out unless polls fill the workers, take less than 0.1 s on average, and do not hang.
+    - A sort of reconcile is not borne out if the finding is about another controller. Otherwise that sort must be able
+      to have taken half of the time, which is assumed if the purposes of the reconciles are unknown.
     """
     if finding.code is FindingCode.API_SERVER_SLOW:
         if time.get("external").high >= _MOST:
@@ -367,7 +392,11 @@ def _has_server_slowed(controller_name: str, during: Case, before: Case) -> bool
 
     The answer is yes if the time of a write rose by a larger factor than the load did, and by more than 1.5. Suppose
     that a write took 20 ms before, and takes 100 ms now, which is a factor of 5. With twice as many writes as before,
-    the API server is the cause. With ten times as many, the load is. False if a time or a rate of writes is unknown.
+    the API server is the cause. With ten times as many, the load is. False if a time or a rate of writes is unknown, or
+    if there were no writes before.
+
+    A shift to slower HTTP verbs, such as more creations, counts as load and not as a slower server. If the controller's
+    running objects grew by a larger factor than the writes did, that factor is the growth of the load.
     """
     seconds_before = write_seconds(before)
     seconds_now = write_seconds(during)

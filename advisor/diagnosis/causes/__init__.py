@@ -1,11 +1,12 @@
 """Tests the figures of an episode for one cause at a time. Both the findings and the advice use these conditions.
 
 A condition that returns ``bool | None`` is True if the figures prove the cause, False if they exclude it, and None if
-they leave it open. For example, `is_cpu_bound` is True for an operator that uses 0.48 cores of a limit of 0.5, False
-for an operator without a limit, and None for an operator that uses 0.48 cores of an unknown limit.
+they leave it open. For example, if nothing is known about throttling, `is_cpu_bound` is True for an operator that uses
+0.48 cores of a limit of 0.5, False for an operator without a limit, and None for an operator that uses 0.48 cores of an
+unknown limit.
 
-Each condition looks at the most direct evidence first, which is a measured share of the workers' time. Only if that is
-missing does it draw conclusions from other figures.
+A condition prefers direct evidence, such as a measured share of the workers' time, to conclusions from other figures.
+The docstring of each condition says which evidence counts, and in which order.
 
 The conditions are shared because the causes refute each other. A finding that recommends more workers is refuted by any
 cause that more workers would not fix (docs/report.md).

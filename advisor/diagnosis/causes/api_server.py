@@ -8,6 +8,9 @@ Suppose that a write takes 0.4 s on average, and API requests take 90% of the wo
 True, since the limits are 0.1 s and 50%. If a request takes 0.3 s longer while many are in flight than while few are,
 more than half of its time is queueing, and `is_congested` is True. If the difference is only 0.05 s, `is_latency` is
 True instead.
+
+The example assumes that the server refuses no requests with 429, that several workers are busy, and that neither the
+operator's CPU limit nor its rate limiter distorts the times. The three functions describe those cases.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,11 +26,14 @@ from advisor.model.signal import Unit
 from advisor.model.signals import ApiServerSignals, Webhook
 
 _FEW_WORKERS = 2.0
-"""This many workers have too few API requests in flight to show a queue at the API server, or to make much of one."""
+"""This many workers have too few API requests in flight to show a queue at the API server, or to make much of one. So
+if the figures leave it open whether requests queue there, slow answers count as latency at exactly this concurrency,
+provided that sampled metrics time the writes. A queue that the figures prove counts all the same."""
 _MIN_PART_SHARE = 0.4
 """A webhook or a priority level is named only if it takes at least this share of the time of the operator's API
-requests. The limit is below a half because the share is an estimate. If API requests take half of the workers' time,
-the named part thus takes at least a fifth of that time."""
+requests, and at least 30 ms. Several webhooks count together. The limit is below a half because the share is an
+estimate. If API requests take half of the workers' time, the named part thus takes at least a fifth of that time. A
+part that an incident has named remains a suspect while it takes at least this share of the time of a write."""
 _MAX_NAMED_WEBHOOKS = 6
 SHOW_WEBHOOK_RULES = (
     "kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations "
@@ -44,7 +50,8 @@ class SlowPart(NamedTuple):
         sentence: A sentence for the report that says how slow the part is.
         next_steps: The instructions for making the part faster.
         is_webhook: True for admission webhooks, and False for a priority level.
-        seconds: The mean time that the part adds to one API request which passes through it.
+        seconds: The mean time that the part adds to one API request which passes through it. For several webhooks, it
+            is the sum of their mean times.
     """
 
     share: float
@@ -58,8 +65,10 @@ class SlowPart(NamedTuple):
 def find_slow_part(case: Case) -> SlowPart | None:
     """Return the admission webhooks or the priority level in which the operator's API requests spend most time.
 
-    The part must take at least 30 ms, and at least 40% of the time of those requests. Return None if no part does, or
-    if the API server's metrics were not read.
+    The part must take at least 30 ms, and at least 40% of the time of those requests. Several webhooks count together
+    as one part. Return None if no part takes that much, or if the API server's metrics were not read. If the operator
+    does not time its writes, the result is also None unless the API server's writes can be what its workers wait for
+    (`Case.holding_server`).
     """
     # If the operator does not time its own writes, the shares are those of the writes of all clients. They describe the
     # operator only if those writes are what its workers wait for, which `holding_server` checks.
@@ -76,7 +85,9 @@ def list_suspect_parts(case: Case) -> frozenset[str] | None:
     """Return the names of the admission webhooks and priority levels that may be what makes API requests slow.
 
     A part of the API server is cleared, and left out, if it takes less than 30 ms, or less than 40% of the time of a
-    write. So an empty set means that all parts are cleared. None means that no part was measured, and none is cleared.
+    write. If the time of a write is unknown, only the 30 ms count. An empty set means that all parts are cleared. None
+    means that no part was measured, and none is cleared. Each name is a `SlowPart.subject`, such as "the priority level
+    workload-low", and several webhooks are one part with one name.
 
     This test is weaker than that of `find_slow_part`, which estimates a part's share of the operator's own requests.
     That estimate drops when other clients call the same webhook, although the webhook is as slow as before. An incident
@@ -119,7 +130,8 @@ def _describe_several_webhooks(webhooks: Sequence[Webhook], share: float) -> Slo
     """Return one slow part for several admission webhooks whose calls all fit the times of the operator's API requests.
 
     The API server's metrics do not say which of the webhooks see the operator's objects. And the gain from speeding up
-    one webhook depends on the others. So the text names them together, and gives ``share`` only for all of them.
+    one webhook depends on the others. So the text names them together, and gives ``share`` only for all of them. Of
+    more than six webhooks, only the first six are named.
     """
     subject = f"the admission webhooks {format_names([webhook.name for webhook in webhooks], _MAX_NAMED_WEBHOOKS)}"
     timed_names = [f"{webhook.name} ({format_value(webhook.seconds_mean, Unit.SECONDS)})" for webhook in webhooks]
@@ -160,9 +172,16 @@ def _describe_priority_level(server: ApiServerSignals) -> SlowPart:
 def is_api_slow(case: Case) -> bool | None:
     """Whether the API server holds the operator back; None if the figures leave that open.
 
-    True if the server answers 5% or more of the API requests with 429. Also True if a write takes 0.1 s or more, and
-    API requests take at least half of the workers' busy time. False if the operator's CPU limit binds, or if its rate
-    limiter binds and that wait is not measured separately, because either makes every API request look slow.
+    The first of these rules that applies decides:
+
+    1. The server answers 5% or more of the API requests with 429, and these are not fewer than 5 answers: True.
+    2. The operator's CPU limit binds, or its rate limiter binds and that wait is not measured separately: False,
+       because either makes every API request look slow.
+    3. Writes are slow, but the figures cannot tell the server from the rate limiter (`cause_hidden`): None.
+    4. The time of a write is unknown: True if other figures show that an API request takes at least 0.1 s, False if
+       they show that it takes less, and otherwise None.
+    5. Otherwise, the answer is whether a write takes 0.1 s or more, and API requests take at least half of the workers'
+       busy time. An unmeasured share counts as enough, unless calls to other services are shown to take the time.
     """
     if server_sheds_load(case):
         return True
@@ -196,8 +215,9 @@ def cause_hidden(case: Case) -> bool:
     """Whether writes are slow, and the figures cannot tell the API server from the operator's own rate limiter.
 
     This happens with releases that do not time their API requests, where only the workers' busy time shows the slow
-    writes. The result is False if the API server's own metrics or the CPU limit explain the slow writes, or if other
-    figures prove or exclude the rate limiter.
+    writes, of 0.1 s or more each. So the result is always False for an operator that times its writes. It is also False
+    if the API server's own metrics or the CPU limit explain the slow writes, or if other figures prove or exclude the
+    rate limiter.
     """
     if not case.has_slow_untimed_writes:
         return False
@@ -222,7 +242,8 @@ def excess_share(case: Case) -> float:
     """Return the share of the workers' busy time that would be saved if a write took the usual 30 ms.
 
     If API requests take 80% of the busy time and a write takes 120 ms, three quarters of their time would be saved, so
-    the result is 0.6. It is 0 if writes take 30 ms or less, or if their time is unknown.
+    the result is 0.6. It is 0 if writes take 30 ms or less, or if their time is unknown. If the share of API requests
+    is not measured, all busy time that is not known to be computing counts for them.
     """
     seconds = write_seconds(case)
     usual_seconds = case.thresholds.usual_write_seconds
@@ -235,7 +256,11 @@ def excess_share(case: Case) -> float:
 
 
 def server_sheds_load(case: Case) -> bool:
-    """Whether the API server answers at least 5% of the operator's API requests with 429, and more than a few."""
+    """Whether the API server answers at least 5% of the operator's API requests with 429.
+
+    Fewer than 5 such answers in the episode are noise, and give False. If the rate of requests is unknown, the share
+    alone decides. False if the share is unknown.
+    """
     return requests_refused(case, case.thresholds.too_many_requests_ratio)
 
 
@@ -259,7 +284,8 @@ def has_single_worker(case: Case) -> bool:
     """Whether no controller whose keys wait for a worker is known to have more than one worker.
 
     A single worker sends one API request after the other. So if its answers are slow, the operator's own load is not
-    the reason. False if no controller has waiting keys, or if the API server sheds load with 429.
+    the reason. An unknown number of workers counts as a single worker. False if no controller was measured to have keys
+    that wait for a worker, or if the API server sheds load with 429.
     """
     worker_counts = [
         controller.max_concurrent_reconciles.or_else(0.0)
@@ -272,10 +298,15 @@ def has_single_worker(case: Case) -> bool:
 def is_congested(case: Case) -> bool | None:
     """Whether API requests queue at the API server, so that more workers would make each of them slower.
 
-    True if the server's metrics show a wait in the queues of API Priority and Fairness. Also True if a request takes
-    clearly longer while many are in flight: by half of the time of a write, and by at least 30 ms. False if the
-    difference is smaller, if updates are quick, or if sampled metrics show that a single worker does the work. None if
-    the figures do not say, and also if the operator's CPU limit or rate limiter distorts the times.
+    The first of these rules that applies decides:
+
+    1. The server's metrics show a mean wait of 30 ms or more in the queues of API Priority and Fairness: True.
+    2. The operator's CPU limit or its rate limiter binds, and so distorts the times: None.
+    3. Sampled metrics show that a single worker does the work (`has_single_worker`): False.
+    4. It is known how much longer a request takes while many are in flight: True if that is at least half of the time
+       of a write and at least 30 ms, and otherwise False.
+    5. An update takes less than half of the time of a write, or less than 30 ms: False.
+    6. Otherwise the figures do not say: None.
     """
     if case.has_fairness_queue:
         return True
@@ -301,9 +332,10 @@ def is_congested(case: Case) -> bool | None:
 def is_latency(case: Case) -> bool:
     """Whether the API server's answers would be just as slow under less load, so that more workers can help.
 
-    False if the server sheds load with 429, or if API requests are shown to queue there. If the figures leave that
-    open, the result is True only for an operator with too few workers to make such a queue: a single worker, or two
-    workers whose writes are timed in sampled metrics.
+    False if the server sheds load with 429, or if API requests are shown to queue there. Otherwise True if they are
+    shown not to queue, even if the answers are not slow at all. If the figures leave it open whether requests queue,
+    the result is True only for an operator with too few workers to make such a queue: a single worker, or two workers
+    whose writes are timed in sampled metrics.
     """
     if server_sheds_load(case):
         return False

@@ -5,7 +5,8 @@ whole process is stopped until the next period, and that period counts as thrott
 
 Throttled periods alone prove little, because short peaks also throttle a process that is mostly idle. Suppose that the
 limit is 0.5 cores, and 40% of the periods are throttled. If the operator uses 0.45 cores, which is more than 80% of the
-limit, the limit holds it back. If it uses 0.1 cores, the limit does not.
+limit, the limit holds it back. If it uses 0.1 cores, the limit does not. If fewer than 25% of the periods are
+throttled, the limit does not hold the operator back whatever the use is. `is_cpu_bound` also covers unknown figures.
 """
 
 from advisor.diagnosis.case import Case
@@ -20,7 +21,9 @@ KubeRay's chart."""
 _STARVED_TIME_SHARE = 0.5
 """An operator counts as starved of CPU if it is throttled for more than this share of the time."""
 _STARVED_LIMIT_SHARE = 0.5
-"""An operator counts as starved of CPU if its limit was just cut to less than this share of what it used before."""
+"""An operator counts as starved of CPU if its limit was just cut to less than this share of what it used before. This
+applies only if the throttled time is unknown, as it is without the kubelet's metrics. A limit that was removed is no
+cut."""
 
 
 def is_cpu_bound(case: Case) -> bool | None:
@@ -28,7 +31,8 @@ def is_cpu_bound(case: Case) -> bool | None:
 
     False if there is no limit, or if fewer than 25% of the CPU periods are throttled. Otherwise, if both the use and
     the limit are known, the answer is whether the operator uses at least 80% of its limit. If either is unknown, 25% or
-    more throttled periods give True, and a use below 0.08 cores gives False, because any realistic limit allows that.
+    more throttled periods give True, however low the use is. If the throttled periods are unknown too, a use below 0.08
+    cores gives False, because any realistic limit allows that, and anything else gives None.
     """
     process = case.signals.process
     thresholds = case.thresholds

@@ -6,7 +6,9 @@ KubeRay, they are the controllers of RayJobs and RayServices.
 
 Suppose that the callers are busy for 400 s in an episode. The operator makes 500 writes whose time is not measured, and
 uses 20 s of CPU. Even at a slow 0.1 s for each write, writes and CPU explain only 70 s. That is less than half of the
-400 s, so the callers must have spent most of their time in external calls.
+400 s, so the callers must have spent most of their time in external calls. That conclusion is not drawn if the CPU
+limit or the rate limiter may explain the time. `is_external_bound` has the details, and also covers calls that hang or
+time out.
 """
 
 from advisor.diagnosis.case import Case
@@ -60,7 +62,8 @@ def calls_never_end(case: Case) -> bool:
     """Whether calls to services other than the API server hang or mostly time out.
 
     They hang if a controller that makes such calls has a worker whose reconcile neither ends nor makes progress. They
-    mostly time out if there is at least one timeout for every two reconciles of those controllers.
+    mostly time out if there is at least one timeout for every two reconciles of those controllers. Timeouts do not
+    count if no reconcile of those controllers is known to end.
     """
     callers = case.external_controllers
     if any(count_stuck_workers(case, controller) >= 1.0 for controller in callers):
@@ -89,7 +92,8 @@ def _is_callers_time_unexplained(case: Case) -> bool:
     """Whether writes and CPU explain less than half of the busy time of the controllers that call other services.
 
     To be safe, all of the operator's writes and all its CPU time are counted for these controllers, and each write is
-    taken to need at least 0.1 s. False if the number of writes is unknown.
+    taken to need 0.1 s, or longer if other figures show slower writes. An unknown CPU time counts as 0. False if the
+    number of writes is unknown.
     """
     client = case.signals.client
     writes_per_second = client.write_requests_per_second.value

@@ -16,16 +16,20 @@ MAX_CONFLICT_RATIO = 0.5
 """The largest share of all reconciles that can fail because of write conflicts alone. The retry after a conflict reads
 the new object and usually succeeds, so at most every second reconcile fails."""
 _MIN_FAILING_WRITES_RATIO = 0.25
-"""If at least this share of the API requests fails, the operator is mostly retrying writes that fail. The limit is so
-low because each failed creation of a Pod is followed by an Event and a status update, which succeed. So even if all
-creations fail, only a third of the API requests do."""
+"""If at least this share of the API requests is refused or gets a server error, both counted together, the operator is
+mostly retrying writes that fail. The limit is so low because each failed creation of a Pod is followed by an Event and
+a status update, which succeed. So even if all creations fail, only a third of the API requests do."""
 
 
 def errors_dominate(case: Case) -> bool | None:
     """Whether at least 20% of the reconciles fail, not counting write conflicts and errors that only requeue an object.
 
     None if the share is unknown, or if it is below a half and may consist of conflicts that could not be subtracted.
-    False if fewer than 5 reconciles failed, or if objects wait for a controller that the failures do not concern.
+    That is so if at least 10% of the updates have a conflict, but the rate of conflicts is unknown.
+
+    Otherwise the result is False, whatever the share is, if fewer than 5 reconciles are known to have failed, or if
+    objects wait for a controller that the failures do not concern. If the number of failures is unknown, they are not
+    taken for noise. The share and the number are those of all controllers together.
     """
     failed_ratio = case.failed_ratio
     if failed_ratio is None:
@@ -50,6 +54,8 @@ def _is_wait_unrelated_to_failures(case: Case) -> bool:
     that does not make RayClusters queue. Failing writes do concern all controllers. So the result is True only if
     sampled metrics show three shares below 20%: the waiting controller's failed reconciles, the refused API requests,
     and the API requests with a server error. False if any of the three is unknown.
+
+    The waiting controller is the one with the largest sum of queue waits. False if its wait is not worth a warning.
     """
     waiting_controller = case.longest_waiting
     if waiting_controller is None or case.scrapes is None or case.harm_of(waiting_controller) is Severity.INFO:
@@ -77,7 +83,8 @@ def writes_mostly_fail(case: Case) -> bool:
     """Whether the operator's API requests are mostly attempts at writes that keep failing.
 
     If the response codes are known, at least 25% of the API requests must be refused or get a server error. Otherwise
-    more than half of the reconciles must fail. False if neither is known.
+    more than half of the reconciles must fail, and `errors_dominate` must be True, which it is not for fewer than 5
+    failures. False if neither is known.
     """
     client = case.signals.client
     if client.refused_ratio.known and client.server_error_ratio.known:
@@ -90,8 +97,8 @@ def has_foreign_writer(case: Case) -> bool:
     """Whether another client seems to change the operator's objects: there are at least 2 reconciles for each write.
 
     An operator that only conflicts with its own stale cache writes several times in each reconcile. If it reconciles
-    far more often than it writes, somebody else's writes must trigger those reconciles. False if the writes are
-    unknown.
+    far more often than it writes, somebody else's writes must trigger those reconciles. An episode without writes
+    counts as having one, so it needs 2 reconciles. False if the writes are unknown.
     """
     writes_per_second = case.signals.client.write_requests_per_second.value
     if writes_per_second is None:

@@ -15,18 +15,23 @@ from advisor.model.finding import Severity
 from advisor.model.signals import ControllerSignals, KeyLoad
 
 MIN_LOOP_SECONDS = 60.0
-"""Frequent reconciles of one object count as a loop only if they go on for at least this long. The value is assumed:
-the reconciles that follow a single change end within seconds."""
+"""The time for which the load of one object has to go on to count as lasting. The reconciles of a shorter load are
+spread over this time, or over the episode if that is shorter, before their rate is judged. So 30 reconciles in 3 s
+count as 0.5 a second, and are no loop. A hot object whose load ended more than this long ago counts as over. The value
+is assumed: the reconciles that follow a single change end within seconds."""
 _MAX_RECONCILES_PER_POD = 20
 """A new Pod explains up to this many reconciles of its RayCluster, because each change of the Pod, from its creation to
-its deletion, can trigger a reconcile. The value is assumed, and generous."""
+its deletion, can trigger a reconcile. If new Pods explain all reconciles of an object, its rate of reconciles is the
+mean over the whole episode, and not over the time in which it was hot. The value is assumed, and generous."""
 
 
 def one_key_decides(case: Case) -> bool:
     """Whether a single object is the operator's problem, so that more workers would not help.
 
-    With the operator's log, an object must take at least half of the time, and other objects must not wait noticeably
-    for a worker. Without the log, the metrics must show one long reconcile whose own key waits while workers are idle.
+    If there are figures by object, from the operator's log or a facts file, an object must be hot (`find_hot_key`),
+    usually by taking at least half of the time. And other objects must not wait for a worker for long enough to be
+    worth a warning. Without such figures, the metrics must show one long reconcile whose own key waits while workers
+    are idle.
     """
     if not case.signals.keys:
         return any(_is_blocked_by_one_key(controller, case.thresholds) for controller in case.signals.controllers)
@@ -41,7 +46,8 @@ def find_hot_key(case: Case) -> KeyLoad | None:
     with the most reconciles in that time is returned.
 
     Some input has only totals, such as a facts file or a piece of a log. There the busiest object is hot if it has half
-    of the total load, or is reconciled at least 5 times a second.
+    of the total load, or is reconciled at least 5 times a second. This second rule does not apply to a log beside
+    sampled metrics, because its objects were followed over time.
     """
     thresholds = case.thresholds
     hot_keys = [key for key in case.signals.keys if _was_hot(key, thresholds)]
@@ -80,7 +86,8 @@ def _is_blocked_by_one_key(controller: ControllerSignals, thresholds: Thresholds
     """Whether a controller's metrics, which name no object, show one long reconcile with its own key queued behind it.
 
     At half of the scrapes or more, a key must have been queued although a worker was idle. At most 1.5 workers may be
-    busy on average, and a reconcile must have run for at least 5 s.
+    busy on average, and a reconcile must have run for at least 5 s. If the busy workers are unknown, the other two
+    conditions decide.
     """
     is_mostly_blocked = controller.blocked_ratio.at_least(thresholds.hot_key_share)
     is_one_worker_busy = controller.busy_workers_mean.or_else(0.0) <= 1.0 + thresholds.idle_workers
@@ -91,7 +98,8 @@ def _is_blocked_by_one_key(controller: ControllerSignals, thresholds: Thresholds
 def others_wait(case: Case) -> bool:
     """Whether objects wait for a free worker for long enough to be worth a warning.
 
-    False if the keys of the controller with the most waiting are mostly queued while a worker is idle. Such keys wait
+    Some controller must have a backlog, and some controller's queue wait must be worth a warning. False if, at half of
+    the scrapes or more, the controller with the most waiting had keys queued while a worker was idle. Such keys wait
     for their own running reconcile, and not for a worker.
     """
     controller = case.longest_waiting
@@ -107,7 +115,8 @@ def get_key_rate(case: Case, key: KeyLoad) -> float:
     succession do not look like a loop.
 
     The result is the mean over the whole episode if it is unknown when the object was hot, or if its new Pods explain
-    its reconciles. New Pods trigger many reconciles in a short time too, but they are no lasting load.
+    its reconciles, at up to 20 reconciles for each Pod. New Pods trigger many reconciles in a short time too, but they
+    are no lasting load.
     """
     window = case.signals.window
     is_due_to_new_pods = key.reconciles <= _MAX_RECONCILES_PER_POD * key.pods_created

@@ -5,11 +5,14 @@ takes a token, and waits if the bucket is empty. KubeRay has one such bucket for
 
 Not every release measures that wait, so the evidence is tried from the most direct to the least direct:
 
-1. The share of the workers' busy time that they spend in the limiter. From 30%, the limiter is the cause.
+1. The share of the workers' busy time that they spend in the limiter. From 30%, the limiter is the cause. A share of
+   10% is enough if a quarter of the API requests have to wait.
 2. How long API requests wait in the limiter. Suppose that QPS is 20, the mean wait is 0.2 s, and 10 workers are busy.
    Then 20 x 0.2 = 4 requests wait at any moment, which is 40% of the busy workers.
 3. The rate of API requests. If objects queue while Pods are created at 19 a second, and QPS is 20, the limiter is what
    caps that rate. At 10 a second it is not.
+
+`is_limiter_bound` has all rules and their exceptions, such as waits that are too short to matter.
 """
 
 import math
@@ -20,11 +23,14 @@ from advisor.knowledge.logs import THROTTLE_LINE_INTERVAL_SECONDS
 from advisor.model.signals import ControllerSignals
 
 _NEGLIGIBLE_WAIT_SECONDS = 0.0005
-"""A mean wait in the rate limiter below this is too short to matter. The value is assumed: it is a tenth of the 5 ms
-that a quick write takes."""
+"""A mean wait in the rate limiter below this is too short to matter, and excludes the limiter as a cause. The limiter
+is not excluded in this way if 2% or more of the API requests wait, if some waits are long, or if the mean is exactly 0.
+The value is assumed: it is a tenth of the 5 ms that a quick write takes."""
 _NEGLIGIBLE_SHARE = 0.02
 """If less than this share of the API requests, or of the busy workers, waits in the rate limiter, that is as good as
-none. The value is assumed."""
+none. For the busy workers, such an estimate excludes the limiter, unless its share of their time is measured or some
+waits are long. For the API requests, this limit is used only together with a mean wait below 0.5 ms. The value is
+assumed."""
 _RARELY_EMPTY_FACTOR = 0.2
 """The rate limiter's bucket counts as often empty if 25% of the API requests wait (``limited_requests_share``). It
 counts as rarely empty below this factor times that share, which is 5%. The value is assumed."""
@@ -33,9 +39,16 @@ counts as rarely empty below this factor times that share, which is 5%. The valu
 def is_limiter_bound(case: Case) -> bool | None:
     """Whether the operator's own rate limiter (QPS and Burst) holds it back; None if the figures leave that open.
 
-    False if the limiter is switched off. If the share of the workers' time in the limiter is measured, that share
-    decides. Otherwise long waits in the limiter prove the cause, and rare waits exclude it. Without such figures, a
-    rate of API requests that stays at QPS while objects queue proves it, and a rate clearly below QPS excludes it.
+    The first of these rules that applies decides:
+
+    1. The limiter is switched off, or its mean wait is above 0 but below 0.5 ms and hardly any request waits: False.
+    2. The limiter's share of the workers' busy time is measured: True from 30%, or from less with further signs
+       (`_is_measured_share_large`), and otherwise False.
+    3. API requests wait long in the limiter, such as 1 s on average, and the workers are not idle: True.
+    4. Fewer than 5% of the API requests wait, or by an estimate less than 2% of the busy workers do: False.
+    5. By that estimate, at least 30% of the busy workers wait, and the workers are not idle: True.
+    6. QPS explains a slow batch, or the rate of API requests stays at QPS while objects wait for a worker: True.
+    7. The rate of API requests in the busiest bucket is less than 85% of QPS: False. Otherwise: None.
     """
     if case.signals.settings.limiter_off or _is_wait_negligible(case):
         return False
@@ -62,7 +75,8 @@ def _is_wait_negligible(case: Case) -> bool:
     """Whether API requests pass the rate limiter in less than 0.5 ms on average, and hardly any of them waits longer.
 
     Such a wait can still be a large share of the busy time if the workers have almost nothing else to do, but it holds
-    nothing back. False if the mean wait is unknown or exactly 0; other figures decide then.
+    nothing back. "Hardly any" means that no figure shows that 2% or more of the requests wait, or that some wait long.
+    False if the mean wait is unknown or exactly 0; other figures decide then.
     """
     client = case.signals.client
     is_mean_short = 0.0 < client.limiter_wait_seconds_mean.or_else(0.0) < _NEGLIGIBLE_WAIT_SECONDS
@@ -74,7 +88,8 @@ def _is_measured_share_large(case: Case) -> bool:
     """Whether the workers spend enough of their busy time in the rate limiter for the limiter to be the cause.
 
     A share of 30% is enough. So is 10%, if at least a quarter of the API requests had to wait. A share that may reach
-    30% at the upper end of its range is enough if the rate of API requests also stays at QPS.
+    30% at the upper end of its range is enough if the rate of API requests also stays at QPS while objects wait for a
+    worker.
     """
     share = case.signals.budget.client_limiter
     thresholds = case.thresholds
@@ -92,8 +107,9 @@ def _is_measured_share_large(case: Case) -> bool:
 def _has_long_waits(case: Case) -> bool:
     """Whether API requests wait long in the rate limiter. Always False if the workers are idle.
 
-    The waits are long if their mean is 1 s or more, if their 0.99 quantile is 5 s or more, or if the log often reports
-    them. A single log line with a wait of 5 s is enough only if nothing says how long objects wait in the queue.
+    The waits are long if their mean is 1 s or more, if their 0.99 quantile is 5 s or more, or if the log reports them
+    for a tenth of the episode (`throttled_in_log`). A single log line with a wait of 5 s is enough only if, for some
+    controller, nothing says how long objects wait in the queue.
     """
     if case.idle:
         return False
@@ -135,8 +151,8 @@ def _estimate_waiting_share(case: Case) -> float | None:
     """Return the share of the busy workers that wait in the rate limiter, estimated from the mean wait.
 
     An empty bucket passes QPS requests a second. So by Little's law, a wait of 0.2 s at a QPS of 20 means that 4
-    requests are waiting. With 10 busy workers, the result is 0.4. Return None if the wait, QPS or the busy workers are
-    unknown.
+    requests are waiting. With 10 busy workers, the result is 0.4. The result can be above 1. Return None if the wait is
+    unknown, or if QPS or the busy workers are unknown or 0.
     """
     wait_seconds = case.signals.client.limiter_wait_seconds_mean.value
     qps = case.signals.settings.qps.value
@@ -148,11 +164,13 @@ def _estimate_waiting_share(case: Case) -> float | None:
 def batch_seconds_at_qps(case: Case) -> float | None:
     """Return how long a batch of objects takes because of QPS alone, if that explains why the batch is slow.
 
-    For example, 500 objects with 4 API requests each, at a QPS of 20 and a Burst of 200, need (2,000 - 200) / 20 = 90
-    s. That explains the batch if it is at least 60% of the time that the batch really took. If that time is unknown,
-    the result must be at least 60 s, and the API requests must not be known to go out more slowly than QPS allows.
+    For example, 500 objects with 4 API requests each, at a QPS of 20 and a Burst of 200, need (2,000 - 200) / 20 =
+    90 s. That explains the batch if it is at least 60% of the time that the batch really took. If that time is unknown,
+    the result must be at least 60 s, and the API requests must not be known to go out at less than 85% of QPS. An
+    unknown Burst counts as 0.
 
-    Return None if QPS does not explain the batch, if the result is below 5 s, or if the figures describe no batch.
+    Return None if QPS does not explain the batch, if the result is below 5 s, or if the figures describe no batch. Also
+    return None if QPS is unknown, or is not a positive number.
     """
     demand = case.signals.demand
     settings = case.signals.settings
@@ -181,7 +199,12 @@ def batch_seconds_at_qps(case: Case) -> float | None:
 def _is_rate_capped_at_qps(case: Case) -> bool:
     """Whether objects wait for a worker while API requests go out at the rate that QPS allows, give or take 15%.
 
-    Any other bottleneck would give just that rate only by chance. False if no objects wait, or if QPS is unknown.
+    Any other bottleneck would give just that rate only by chance. False if no objects wait, or if QPS is unknown or not
+    positive.
+
+    The rate is that of new Pods. If that rate is unknown, the result is False if the other figures show a rate below
+    85% of QPS. Failing that, it is True if the operator has slow writes that it does not time. As a last resort, the
+    rate of all API requests is compared with QPS, but not for KubeRay, which has several buckets.
     """
     signals = case.signals
     qps = signals.settings.qps.value

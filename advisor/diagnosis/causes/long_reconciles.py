@@ -18,9 +18,11 @@ from advisor.model.signals import ControllerSignals, KeyLoad
 
 MANY_WRITES: Final = 30
 """A reconcile counts as a large one from this many writes. A reconcile with fewer writes is long only if each write is
-slow, and then all other reconciles are long too. The value is assumed."""
+slow, and then all other reconciles are long too. The writes of a reconcile are not counted directly: it must have run
+for as long as this many API requests take, or its RayCluster must scale up by this many Pods. The value is assumed."""
 _MOST: Final = 0.5
-"""The share from which a part counts as most of a time."""
+"""The share from which a part counts as most of a time. Exactly half is enough for a reconcile's part of the longest
+queue wait, but writes must keep more than half of the workers busy."""
 
 
 def count_stuck_workers(case: Case, controller: ControllerSignals) -> float:
@@ -77,7 +79,8 @@ def _is_mostly_writing(case: Case, controller: ControllerSignals, workers: float
     """Whether creations and deletions keep more than half of the given number of a controller's workers busy.
 
     Either of two sources can show that: the time that the log gives for objects which scale up, or the number of
-    creations and deletions in flight according to the metrics.
+    creations and deletions in flight according to the metrics. The two are not added up. The metrics count only for a
+    controller that is known to call nothing but the API server.
     """
     signals = case.signals
     controller_keys = (key for key in signals.keys if key.controller == controller.controller)
@@ -109,6 +112,9 @@ def _count_writes_in_flight(case: Case) -> float:
 
 
 def _get_request_seconds(case: Case) -> float:
-    """Return the mean time for which an API request occupies its worker, including the rate limiter; 0 if unknown."""
+    """Return the mean time for which an API request occupies its worker, including the rate limiter; 0 if unknown.
+
+    If the operator does not time its requests, it is the time of a write that the workers' busy time implies.
+    """
     client = case.signals.client
     return client.request_seconds_mean.or_else(client.inferred_write_seconds_mean.or_else(0.0))

@@ -32,7 +32,8 @@ from. A loop can be the real cause behind each of them."""
 def add_loop_to_hot_key(finding: Finding, reasons: Sequence[Reason]) -> Finding:
     """Return the finding ``hot-key`` with the summary and the fix of the stated failure that makes its object loop.
 
-    The finding is returned unchanged if it has another code, or if none of ``reasons`` has a loop of its object.
+    The finding is returned unchanged if it has another code, or if none of ``reasons`` has a loop of its object. If
+    several have such a loop, the first is used.
     """
     if finding.code is not FindingCode.HOT_KEY:
         return finding
@@ -49,9 +50,10 @@ def find_delaying_loop(
     """Return the stated failure whose loops made most of the work that caused an incident, or None.
 
     In a loop, the operator repeats a step on one object without progress. ``cause`` is the cause that the figures give
-    for the incident, and must say that there was too much work, as "all workers are busy" does. The loops of all
-    ``reasons`` together must have had at least the share ``min_share`` of the operator's work. The failure with the
-    largest share is then returned.
+    for the incident, and must say that there was too much work: it must be ``workers-saturated``, ``client-throttled``,
+    ``cpu-limited`` or ``queue-limiter-bound``. The loops of all ``reasons`` together must have had at least the share
+    ``min_share`` of the operator's work in the middle of the incident. The failure with the largest share is then
+    returned.
     """
     if cause is None or cause.code not in _FINDINGS_OF_OVERLOAD or not reasons:
         return None
@@ -64,8 +66,9 @@ def find_delaying_loop(
 def _sum_loop_shares(reason: Reason, incident: Incident) -> float:
     """Return the share of the operator's work that the loops of a stated failure had in the middle of an incident.
 
-    The share of a loop is that of the reconcile time, or else that of the API requests, or else 0. If an object has
-    several loops, only the last of them counts.
+    The share of a loop is that of the reconcile time, or else that of the API requests, or else 0. While both the
+    failure and the incident last, every loop counts, whether or not its times include the middle. If several loops of
+    one object would count, only the last of them does.
     """
     middle = (incident.since + incident.last_late) / 2.0
     # The watcher keeps only the latest repetitions of a loop, so a loop may have begun earlier than its data says.

@@ -21,20 +21,25 @@ from advisor.model.formatting import format_value
 from advisor.model.signals import ControllerSignals
 
 _MIN_RESYNC_SHARE = 0.6
-"""The periodic resync counts as the operator's load if it explains at least this share of the reconciles. The value is
-assumed, as one that is clearly above a half."""
+"""The periodic resync counts as the operator's load if it explains at least this share of a controller's reconciles.
+Where two rates are compared, the measured rate must in turn be at least this share of the resync's rate. Writes may
+take at most the rest, 40%, of the workers' busy time. The value is assumed, as one that is clearly above a half."""
 _MAX_DRAINING_UTILISATION = 0.9
 """If the workers are busy for less than this share of the time, the backlog of one resync is gone before the next
-resync comes. The value is assumed, as one that is just below 100%."""
+resync comes. From this share, the resync counts as filling the workers of its controller. The value is assumed, as one
+that is just below 100%."""
 _MAX_WRITES_PER_RECONCILE = 0.2
-"""With at most this many writes for each reconcile, the reconciles are taken to change nothing. A real change makes
-about one write for each reconcile, or more, and a resync makes none. The value is assumed, as one between the two."""
+"""With at most this many writes for each reconcile, the reconciles are taken to change nothing, unless these writes
+take more than 40% of the workers' busy time. Renewals of the leader lease are not counted. A real change makes about
+one write for each reconcile, or more, and a resync makes none. The value is assumed, as one between the two."""
 _MIN_WAVE_SHARE = 0.5
-"""A resync counts as a wave if at least this share of all objects is queued together. The value is assumed. It is well
-below 1, because a wave spreads out from one period to the next."""
+"""A resync counts as a wave if at least this share of a controller's objects is queued together at the peak. In sampled
+metrics, dense reconciles or a long mean wait can show a wave too. The value is assumed. It is well below 1, because a
+wave spreads out from one period to the next."""
 _MIN_WAVE_RATE_FACTOR = 1.3
 """Reconciles count as a wave if they are at least this many times as frequent as those of a resync that is spread
-evenly over its period. The value is assumed."""
+evenly over its period. The keys that were reconciled or are still queued must also number at least half of the
+controller's objects. The value is assumed."""
 _MAX_START_SECONDS = 60.0
 """A new operator process usually begins to reconcile all existing objects within this time. The value is assumed: the
 process waits 15 s for the lease, and then fills its caches."""
@@ -43,9 +48,15 @@ process waits 15 s for the lease, and then fills its caches."""
 def is_periodic_backlog(case: Case, controller: ControllerSignals) -> bool | None:
     """Whether a controller's objects wait only for a wave of reconciles that change nothing, and that drains by itself.
 
-    True if sampled metrics show such a wave. Also True if the periodic resync explains most reconciles, and the workers
-    are less than 90% busy. False if objects do not wait noticeably, or if the workers are too busy for the queue to
-    drain. None if the input is a facts file that fits a resync, but lacks a figure to prove it.
+    True if sampled metrics show such a wave (`is_wave_without_writes`). Otherwise the result is False if no objects
+    wait for a worker, if their wait is not worth a warning, or if the workers are at least 90% busy.
+
+    If the user has stated the period of the resync, the result is True if that resync explains most reconciles, and the
+    workers are shown to be less than 90% busy. Without a stated period, only a facts file can give True, and it must
+    also show that the queue fills in waves (`_has_waves`).
+
+    None if the input is a facts file that fits a resync, but lacks a figure to prove it. If that file describes a batch
+    of new objects or a growing queue, the result is False instead, as it is for any other input that lacks a figure.
     """
     if is_wave_without_writes(case, controller):
         return True
@@ -79,8 +90,9 @@ def is_periodic_backlog(case: Case, controller: ControllerSignals) -> bool | Non
 def get_period_seconds(case: Case, controller: ControllerSignals) -> float | None:
     """Return after how many seconds a controller reconciles an unchanged object again.
 
-    No metric shows this period. If the user has not stated it, the result is KubeRay's default of 300 s for the
-    RayCluster controller, and None for any other controller.
+    No metric shows this period. A period that the user has stated applies to every controller. If the user has stated
+    none, or 0, the result is KubeRay's default of 300 s for the RayCluster controller, and None for any other
+    controller.
     """
     stated_seconds = case.signals.demand.resync_seconds.value
     if stated_seconds:
@@ -108,7 +120,8 @@ def describe_timer_demand(case: Case) -> str:
 
     For example, 4,000 objects that take 0.6 s each, every 120 s, need 20 workers. That holds whatever makes a reconcile
     slow. The sentences are about the first controller whose resync needs at least 90% of its workers; an unknown number
-    of workers counts as one. The result is "" if there is no such controller, or if the user has stated no period.
+    of workers counts as one. A controller is passed over if the number of its own objects or the duration of its
+    reconciles is unknown. The result is "" if there is no such controller, or if the user has stated no period.
     """
     period_seconds = case.signals.demand.resync_seconds.value
     if not period_seconds:
@@ -134,10 +147,14 @@ def describe_timer_demand(case: Case) -> str:
 
 
 def _is_resync_most_of_load(case: Case, controller: ControllerSignals) -> bool | None:
-    """Whether the periodic resync explains most reconciles of a controller; None if a figure is missing.
+    """Whether the periodic resync explains most reconciles of a controller; None if the figures do not say.
 
     A resync of 3,000 objects every 300 s makes 10 reconciles a second. That explains a measured rate from 6 to about
     16.7 a second: the smaller of the two rates must be at least 60% of the larger.
+
+    If one of the two rates is missing, the peak of the queue can still give True, but never False. Without the measured
+    rate, the peak must be at least 80% of the objects. Without the number of objects, it must be at least 60% of the
+    reconciles of one period, and the user must have stated that period. Without any period, the result is None.
     """
     period_seconds = get_period_seconds(case, controller)
     if not period_seconds:
@@ -162,9 +179,13 @@ def _is_resync_most_of_load(case: Case, controller: ControllerSignals) -> bool |
 def _has_waves(case: Case, controller: ControllerSignals) -> bool | None:
     """Whether a controller's queue fills in waves, as from a resync, according to a facts file that states no period.
 
-    True if KubeRay's default period explains most reconciles, and at least half of all objects were queued together.
-    False if a figure contradicts a resync, as writes or a queue of fewer than 10 keys do. None if the figures fit a
-    resync without proving it.
+    True if KubeRay's default period explains most reconciles, and at least half of all objects were queued together. So
+    only the RayCluster controller, which has such a default, can give True.
+
+    False if a figure contradicts a resync: a queue of fewer than 10 keys, a peak below half of the objects, or a rate
+    of reconciles that does not fit the period. Writes contradict it only for the RayCluster controller. If the peak
+    cannot be compared with a number of objects, the result is False unless the queue is often empty or the workers are
+    less than 90% busy. None if the figures fit a resync without proving it.
     """
     period_seconds = get_period_seconds(case, controller)
     reconciles_per_second = controller.reconciles_per_second.value
@@ -223,10 +244,13 @@ def is_wave_without_writes(case: Case, controller: ControllerSignals) -> bool:
     """Whether sampled metrics show that objects waited in a wave of reconciles that hardly wrote, as in a resync.
 
     The waits must be worth a warning, and the wave must have at least 10 keys. If the number of objects and the period
-    of the resync are known, the resync must explain most of those keys, must leave the workers some idle time, and must
-    have come as a wave. If either is unknown, the episode must be short and come at the time of a start or a resync.
+    of the resync are known, the resync must explain at least 60% of those keys, must need less than 90% of the workers'
+    time, and must have come as a wave. Dense reconciles, a peak of half of the objects, or a long mean wait each show
+    that. If the number of objects or the period is unknown, the episode must be shorter than the period, or than 300 s
+    without one, and come at the time of a start or a resync.
 
-    False for single figures such as those of a facts file, and for a controller that polls other services.
+    False for single figures such as those of a facts file, for a controller that polls other services, and if the
+    operator's writes are unknown.
     """
     if case.scrapes is None or case.harm_of(controller) is Severity.INFO or not _has_few_writes(case):
         return False
@@ -264,9 +288,10 @@ def is_wave_without_writes(case: Case, controller: ControllerSignals) -> bool:
 def _is_time_for_a_wave(case: Case, period_seconds: float | None) -> bool:
     """Whether an episode is shorter than the period of the resync, and lies where a wave of reconciles is expected.
 
-    The first wave follows the start of the process, and the others come whole periods later. With a period of 300 s, an
-    episode of 40 s fits if it ends 650 s after the start, but not if it ends 800 s after the start. If the period is
-    unknown, the episode must be shorter than 300 s, and only the first wave counts.
+    The first wave follows the start of the process, and the others come whole periods later. The episode fits if such a
+    time lies in it, or less than 60 s before it. With a period of 300 s, an episode of 40 s fits if it ends 650 s after
+    the start, but not if it ends 800 s after the start. If the period is unknown, the episode must be shorter than
+    300 s, and only the first wave counts. False if it is unknown when the process started.
     """
     episode_seconds = case.signals.window.seconds
     if episode_seconds >= (period_seconds or DEFAULT_RESYNC_SECONDS):

@@ -14,18 +14,24 @@ from advisor.model.signals import ControllerSignals
 
 _MAX_IDLE_UTILISATION = 0.5
 """If the workers are busy for less than this share of the time, they are idle often enough that no key has to wait for
-a worker. The value is assumed."""
+a worker. Only then, or if the share is unknown, can the limit on retries be a cause. A measured backlog of one key or
+more on average excludes that cause whatever the share is. The value is assumed."""
 _CLOSE_RATE_TOLERANCE = 0.05
 """If a rate is within this fraction of the retry limit, such as 9.5 to 10.5 a second for a limit of 10, it is unlikely
-to be that close by chance. The value is assumed."""
+to be that close by chance. For a controller that the advisor does not know, such a rate makes the limit a possible
+cause, but never a proven one. The value is assumed."""
 
 
 def is_retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | None:
     """Whether the work queue's limit on retries, by default 10 a second, holds a controller back.
 
-    True if keys are added to the queue at that rate, give or take 15%, these adds are shown to be retries, and the
-    workers are less than half busy. None if the adds of a controller that the advisor does not know are within 5% of
-    that rate, and may be retries. False in any other case, and always with the priority queue, which has no such limit.
+    Always False with the priority queue, which has no such limit. Also False if the workers are known to be at least
+    half busy, or if at least one key waits for a worker on average.
+
+    Otherwise True if keys are added to the queue at that rate, give or take 15%, and retries are shown to make up at
+    least 85% of the limit, that is, 8.5 a second. If the rate of adds is unknown, the rate of reconciles stands in for
+    it. None if the adds of a controller that the advisor does not know are within 5% of the limit, and may be retries.
+    False in any other case.
     """
     has_bucket = case.signals.queue != "priority"
     are_workers_busy = controller.backlog_mean.at_least(1.0) or controller.utilisation.at_least(_MAX_IDLE_UTILISATION)

@@ -22,14 +22,16 @@ _MIN_WORKER_FACTOR = 1.5
 """Two measurements can show that more workers gain nothing only if one had at least this many times the workers of the
 other. With a smaller difference, a gain could be lost in the noise. The value is assumed."""
 _MAX_ROUNDING_SHARE = 0.25
-"""People round the figures that they state. So the reconciles that ended may leave up to this share of the busy workers
-unexplained, without any worker being taken for stuck. The value is assumed."""
+"""People round the figures that they state. So the reconciles that ended may leave less than this share of the busy
+workers unexplained, without any worker being taken for stuck. This applies only if the time of the longest running
+reconcile is unknown; otherwise that time decides. The value is assumed."""
 
 
 def more_workers_are_slower(case: Case) -> bool:
     """Whether any controller was measured to get clearly more done with fewer workers than it has now.
 
-    False without measurements at several numbers of workers.
+    The present throughput must be more than 10% below the best. False without measurements at several numbers of
+    workers.
     """
     return any(best_workers(controller, case.thresholds) is not None for controller in case.signals.controllers)
 
@@ -39,6 +41,9 @@ def best_workers(controller: ControllerSignals, thresholds: Thresholds) -> float
 
     Return None if the present throughput is within 10% of the highest, or if there are no measurements. Measurements
     with more workers than there are now are ignored. Of two equally good numbers, the smaller is returned.
+
+    The present throughput is that of the remaining measurement with the most workers, even if those are fewer than
+    there are now. The result is None if the present number of workers is unknown.
     """
     points = _list_measured_points(controller)
     if not points:
@@ -52,8 +57,10 @@ def best_workers(controller: ControllerSignals, thresholds: Thresholds) -> float
 def levelled_off(controller: ControllerSignals, thresholds: Thresholds) -> bool:
     """Whether a rise in a controller's workers, by a factor of 1.5 or more, is known to have gained nothing.
 
-    Either the user has stated that such a change did not help, or a measurement with that many fewer workers reached at
-    least 90% of the present throughput. False if there is neither a statement nor a measurement.
+    Either the user has stated that such a change did not help, or a measurement with at most two thirds of the present
+    workers reached at least 90% of the present throughput. False if there is neither a statement nor a measurement.
+
+    The measurement with the most workers, up to the present number, stands for the present throughput and workers.
     """
     change = controller.concurrency_change
     if change is not None:
@@ -96,7 +103,8 @@ def does_flag_reach(signals: Release, controller: str) -> bool:
     """Whether the operator's concurrency setting, such as ``--reconcile-concurrency``, sets this controller's workers.
 
     False if the controller has a fixed number of workers, or if the running KubeRay release is known not to pass the
-    setting to it. If the release or the controller is unknown, the setting is assumed to work.
+    setting to it. If the number is not fixed, and the release or the controller is unknown, the setting is assumed to
+    work.
     """
     if controller in signals.profile.fixed_workers:
         return False
@@ -130,8 +138,12 @@ def count_unfinished_workers(controller: ControllerSignals) -> float:
     at least 10 times the mean, and 0 if it has not. If that time is unknown, the unexplained workers count if they are
     at least a quarter of the busy workers.
 
-    If no reconcile ends at all, all busy workers count. If the rate or the duration of reconciles is unknown, the
-    result is 1 if the longest running reconcile is extremely long, and 0 otherwise.
+    If no reconcile ends at all, all busy workers count, and at least 1 if a reconcile has run for ten minutes. If the
+    rate of reconciles is unknown, the result is 1 if a reconcile has run for ten minutes, and 0 otherwise.
+
+    If reconciles end, but the busy workers are unknown or 0, the result is 0. If only the mean duration is unknown, it
+    is at most the busy workers divided by the rate. The result is then 1 if a reconcile has run for 10 times that long,
+    and 0 otherwise.
     """
     busy_workers = controller.busy_workers_mean.or_else(0.0)
     reconciles_per_second = controller.reconciles_per_second.value
