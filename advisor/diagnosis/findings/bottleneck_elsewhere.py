@@ -6,13 +6,17 @@ not ready, and may blame the operator. This finding tells them what the cluster 
 The start of a RayCluster is divided into phases, such as scheduling and the image pull, and each phase has a usual
 duration (`advisor.model.start`). The finding is made if the reconcile workers are idle, and a RayCluster is stuck in a
 phase for longer than usual. It is also made for a finished start of which one unusually slow phase took at least half.
+In both cases the wait must be at least 60 s, and there is no finding if many reconciles fail (`_examine_timeline`). A
+wait for quota or for a node is never unusually long.
 
 Suppose that the image of a RayCluster cannot be pulled, and that the cluster has waited for 300 s. A failed pull counts
 as stuck after 60 s, so the finding is a warning that names the cluster and tells the user to check the image's name.
-Five such clusters have waited 1,500 s together, which makes the finding critical.
+Five such clusters have waited 1,500 s together, which makes the finding critical. Each cluster counts for at most
+300 s, so fewer than five clusters never make it critical.
 
 A facts file, in which a user has written down figures, has no phases. There the finding is made if Pods or clusters
-have been pending for at least 60 s, and nothing suggests that they wait for the operator.
+have been pending for at least 60 s, and nothing suggests that they wait for the operator. For pending clusters, the
+queue wait must also be known (`_examine_facts`).
 """
 
 import shlex
@@ -63,7 +67,9 @@ _GENERAL_INSTRUCTIONS = (
     "kubectl get pods --all-namespaces --field-selector=status.phase=Pending",
     "read the events of a pending Pod, and check node capacity and the node autoscaler",
 )
-"""What the user should do if Pods are slow to start, and the data does not show a more specific reason."""
+"""What the user should do if Pods are slow to start, and the data does not show a more specific reason. That is so for
+a facts file, and for a finished start whose slow phase has no instructions of its own. These instructions are not given
+if RayClusters are observed to be still stuck."""
 _INSTRUCTIONS_BY_PHASE = {
     StartPhase.SCHEDULING: (
         "read the scheduler's reason in a Pod's events; if it has none, check that its scheduler runs",
@@ -82,10 +88,13 @@ _INSTRUCTIONS_BY_PHASE = {
     StartPhase.CONTAINER_START: ("look at the log of the Ray containers and at their readiness probes",),
     StartPhase.CONTAINER_RESTARTS: ("read why the container ended: its last state, and kubectl logs --previous",),
 }
-"""What the user should do if a RayCluster spends too long in a phase of its start. Not every phase has an entry."""
+"""What the user should do if a RayCluster spends too long in a phase of its start. Not every phase has an entry.
+Without an entry, a finished start gets the general instructions, and a cluster that is still stuck adds no
+instruction."""
 _MAX_NAMED_GROUPS = 4
-"""RayClusters that wait for the same thing form a group. The finding names the clusters of this many groups, and only
-counts the clusters of further groups."""
+"""RayClusters that wait for the same thing form a group. The finding describes at most this many groups, the stuck ones
+first, and names the few clusters of each that have waited longest. It only counts the clusters of further groups.
+Suspended clusters are left out."""
 
 
 class _Explanation(NamedTuple):
@@ -104,9 +113,12 @@ def _examine(case: Case) -> Finding | None:
 def _examine_facts(case: Case) -> Finding | None:
     """Return the finding if a facts file says that Pods or clusters have been pending for at least 60 s; else None.
 
-    A pending Pod already exists, so the operator has done its part. For pending Pods it is therefore enough that no
-    figure shows a delay in the operator. A pending cluster may still wait for the operator to create its Pods. So for
-    pending clusters, the wait in the operator's work queue must be known, and short.
+    A pending Pod already exists, so the operator has done its part. For pending Pods it is therefore enough that the
+    queue wait is known to be short, or that no figure shows a delay in the operator. A pending cluster may still wait
+    for the operator to create its Pods. So for pending clusters, the wait in the operator's work queue must be known,
+    and short.
+
+    The finding is always a warning with medium confidence. If both Pods and clusters qualify, it is about the Pods.
     """
     demand = case.signals.demand
     if not demand.pending_seconds.at_least(case.thresholds.elsewhere_seconds):
@@ -140,7 +152,11 @@ def _examine_timeline(case: Case) -> Finding | None:
 
     If there are both stuck clusters and slow starts that have finished, the text describes the stuck clusters. The
     result is None if there are neither. It is also None if the operator may be to blame: half a reconcile worker or
-    more is busy on average, many reconciles fail, or there is no figure of any controller.
+    more is busy on average in all controllers together, at least 20% of the reconciles fail (`causes.errors_dominate`),
+    or there is no figure of any controller.
+
+    The finding is critical if the number of stuck clusters times the longest of their waits is at least 1,500 s, where
+    that wait counts for at most 300 s. Otherwise it is a warning, as it always is for finished starts alone.
     """
     demand = case.signals.demand
     window = case.signals.window
@@ -179,9 +195,9 @@ def _examine_timeline(case: Case) -> Finding | None:
 def _is_stuck_elsewhere(case: Case, group: UnreadyGroup) -> bool:
     """Whether a group of RayClusters that wait for the same thing is stuck for a reason outside the operator.
 
-    The clusters must have been in their present phase of the start for longer than usual, and not ready for at least
-    60 s. They must also wait for a Pod that exists, or have no Pod at all although the operator is idle. Clusters whose
-    status says that the operator failed to create a Pod never count.
+    The clusters must have been in their present phase of the start for longer than usual, and at least one of them must
+    have been not ready for 60 s or more. They must also wait for a Pod that exists, or have no Pod at all although the
+    operator is idle. Clusters whose status says that the operator failed to create a Pod never count.
     """
     if not group.is_stuck or group.is_refused:
         return False
@@ -212,7 +228,8 @@ def _explain_unready_clusters(case: Case) -> _Explanation:
     """Say which RayClusters are not ready, and what they wait for. At least one of them is stuck.
 
     Clusters that are not ready but not stuck yet are listed too. Suspended clusters are left out, because they wait on
-    purpose.
+    purpose. Clusters that wait for the same thing form a group. Only the first four groups are described, the stuck
+    ones first, and the clusters of further groups are only counted.
     """
     demand = case.signals.demand
     groups = [group for group in demand.unready.groups if not group.is_suspended]
@@ -285,7 +302,8 @@ def _explain_slow_starts(starts: list[ClusterStart]) -> _Explanation:
 def _check_queue_wait(case: Case) -> Check:
     """Return the check that objects do not wait in the operator's work queue instead.
 
-    The check never refutes the finding. It is left unanswered for a facts file that does not give the queue wait.
+    The check never refutes the finding. With samples of the metrics it always passes. For any other input, such as a
+    facts file, it passes if the queue wait is known, and is left unanswered otherwise.
     """
     question = "Do objects wait for the operator?"
     has_samples = case.scrapes is not None
@@ -302,7 +320,8 @@ def _check_failures(case: Case) -> Check:
 
     The check never refutes the finding. It is left unanswered if the share of failed reconciles is unknown. It is also
     left unanswered if some reconciles fail and a RayCluster has no Pod at all, because those few failures may be the
-    refusals of that cluster's Pods.
+    refusals of that cluster's Pods. Conflicts, and errors that only ask for another reconcile, are no failures here. In
+    all other cases the check passes.
     """
     has_cluster_without_pods = any(not group.has_pods for group in case.signals.demand.unready.groups)
     may_pods_be_refused = bool(case.true_errors) and has_cluster_without_pods
@@ -318,8 +337,9 @@ def _check_failures(case: Case) -> Check:
 def _suspect(case: Case) -> Candidate | None:
     """Return a bottleneck outside the operator as a likely cause if Pods or clusters are pending; otherwise None.
 
-    The result is also None if objects are known to wait long in the operator's work queue. And it is None if both that
-    wait and the time for which objects have been pending are known, because `_examine` can then decide.
+    The result is also None if objects are known to wait in the operator's work queue long enough for a warning, such as
+    1 s on average. And it is None if both that wait and the time for which objects have been pending are known, because
+    `_examine` can then decide.
     """
     demand = case.signals.demand
     pending_count = max(demand.clusters_pending.or_else(0.0), demand.pods_pending.or_else(0.0))

@@ -9,6 +9,9 @@ their waits in the queue take 10 s in all. Five other clusters are created, and 
 leaves 300 - 10 - 5 x 2 = 280 s without an explanation, and 60 s are enough for the finding. The confidence is high if
 the operator's log shows a group that was skipped for 30 s or more, and medium otherwise.
 
+That total counts only if a single cluster lacked a Pod for at least 30 s, and if reconciles do not fail often. If the
+Pods were not observed, a skip of 30 s in the log is enough by itself. `_find_skipped_groups` has the details.
+
 An operator that does not wait for its cache has the opposite problem. It does not see an object that it has just
 created, and creates the object again. `_find_surplus_creations` finds that case.
 """
@@ -62,9 +65,12 @@ def _examine(case: Case) -> Finding | None:
 def _find_skipped_groups(case: Case) -> Finding | None:
     """Return the finding if an idle operator leaves RayClusters without their Pods; otherwise None.
 
-    If half a reconcile worker or more is busy on average, the result is None, because the operator may simply not have
-    reached the clusters yet. If the RayClusters and their Pods were observed, they decide, even against the log. If
-    they were not observed, the log decides: it must show a worker group that was skipped for at least 30 s.
+    If half a reconcile worker or more is busy on average in all controllers together, the result is None, because the
+    operator may simply not have reached the clusters yet. If the RayClusters and their Pods were observed, they decide,
+    even against the log (`_do_missing_pods_show_skips`). If they were not observed, the log decides: it must show a
+    worker group that was skipped for at least 30 s, and that is enough even if many reconciles fail.
+
+    The finding is always a warning. Its confidence is high if the log shows such a skip, and medium otherwise.
     """
     demand = case.signals.demand
     are_workers_busy = case.busy_workers >= case.thresholds.idle_workers
@@ -112,7 +118,8 @@ def _do_missing_pods_show_skips(case: Case, unexplained_seconds: float) -> bool:
 
     The time without an explanation must add up to at least 60 s. But every start and every scale-up lacks Pods for a
     moment, and on a busy platform these moments add up too. So the answer is False if no single cluster lacked a Pod
-    for 30 s. It is also False if many reconciles fail, or if there is no figure of any controller.
+    for 30 s; if the longest lack is unknown, the total is enough. The answer is also False if at least 20% of the
+    reconciles fail (`causes.errors_dominate`), or if there is no figure of any controller.
     """
     thresholds = case.thresholds
     is_total_long = unexplained_seconds >= thresholds.elsewhere_seconds
@@ -128,8 +135,9 @@ def _estimate_unexplained_seconds(case: Case, *, is_skip_logged: bool) -> float:
     """Return the total time for which RayClusters lacked Pods, less the time that has another explanation; at least 0.
 
     Three things are subtracted: the time of all reconciles and of their waits in the queue, 2 s for each new cluster,
-    and the waits of clusters that have no Pod at all or whose Pods a quota refuses. If the log shows a skipped worker
-    group (`is_skip_logged`), the cache is known to be a cause, and the waits of those clusters are not subtracted.
+    and the waits of clusters that have no Pod at all or whose Pods a quota refuses. If the log shows a worker group
+    that was skipped for at least 30 s (`is_skip_logged`), the cache is known to be a cause, and the waits of those
+    clusters are not subtracted. The other two things are subtracted in any case.
     """
     demand = case.signals.demand
     lacking_seconds = demand.missing_pod_cluster_seconds.or_else(0.0)
@@ -145,8 +153,8 @@ def _lacks_pods_for_another_reason(group: UnreadyGroup) -> bool:
     """Whether a group of RayClusters lacks Pods for a reason other than the operator's cache.
 
     That is True if a quota refuses their Pods. It is also True if they have no Pod at all, because there is then no Pod
-    that the cache could be missing. It is False for clusters that are suspended or wait for a pending Pod, because such
-    clusters are not counted as lacking Pods in the first place.
+    that the cache could be missing. It is False for clusters that are suspended or wait for a pending Pod, even if one
+    of these reasons applies too, because such clusters are not counted as lacking Pods in the first place.
     """
     is_counted_as_lacking = not group.is_suspended and not group.pod_seconds
     if not is_counted_as_lacking:
@@ -179,9 +187,9 @@ def _find_surplus_creations(case: Case) -> Finding | None:
     Suppose that a batch of 100 items needs one creation for each item, and is done after 20 s. If the API server
     answered "201 Created" ten times a second, then 200 objects were created, where 100 were needed.
 
-    The result is None if any of these four figures is unknown. In particular, one creation for each item is not
-    assumed, because an operator also creates Events. The result is None as well if objects waited for a reconcile
-    worker.
+    The result is None if any of these four figures is unknown or 0: the items, the creations for each item, the
+    duration of the batch, and the rate of 201 answers. In particular, one creation for each item is not assumed,
+    because an operator also creates Events. The result is None as well if objects waited for a reconcile worker.
     """
     demand = case.signals.demand
     item_count = demand.items_in_burst.value

@@ -6,10 +6,13 @@ looks as if it had too few workers. But more workers would only share the same t
 
 Suppose that 100 new RayClusters need 500 Pods, and that QPS and Burst are both 20. The Pods then take at least
 (500 - 20) / 20 = 24 s, with any number of workers. If the workers spend 96% of their busy time in the limiter, the
-finding explains 96% of the time in which workers were busy or objects waited for a worker. A share of 30% is enough.
+finding explains 96% of the time in which workers were busy or objects waited for a worker. A share of 30% is enough,
+and so is 10% if a quarter of the API requests wait. But there is no finding while many writes fail, because their
+retries use up any QPS (`_examine`).
 
-KubeRay exposes the wait in the limiter only from 1.7 on. For earlier releases, `causes.is_limiter_bound` uses the log,
-or a rate of Pods that equals QPS. The summary, the evidence and the confidence follow whichever sign was available.
+KubeRay exposes the wait in the limiter only from 1.7 on. For earlier releases, `causes.is_limiter_bound` uses indirect
+signs, such as the log, or a rate of Pods within 15% of QPS while objects wait for a worker. The summary, the evidence
+and the confidence follow whichever sign was available.
 """
 
 from msgspec.structs import replace
@@ -86,8 +89,12 @@ def _examine(case: Case) -> Finding | None:
     """Return the finding if the figures prove that the operator's rate limiter takes the workers' time; else None.
 
     There are two exceptions, which also give None. If many writes fail, their retries use up any QPS. The limiter then
-    protects the API server, and must not be raised. And if nothing is delayed, the waits in the limiter are reported
-    only if they cannot all belong to other callers than the workers, such as the recorder of Events.
+    protects the API server, and must not be raised. Many writes fail if at least 25% of the API requests are refused
+    (403, 422) or get a server error. Without response codes, more than half of the reconciles must fail.
+
+    The second exception is a finding that would only be information, if the lower bound of the limiter's share of the
+    workers' time is 0. The waits in the limiter may then all belong to other callers than the workers, such as the
+    recorder of Events.
     """
     if not causes.is_limiter_bound(case) or causes.writes_mostly_fail(case):
         return None
@@ -122,9 +129,12 @@ def _examine(case: Case) -> Finding | None:
 def _rate_severity(case: Case, limiter_share: float) -> Severity:
     """Return the severity of a rate limiter that takes `limiter_share` of the reconcile workers' busy time.
 
-    If objects wait in the work queue, or may wait unseen, that wait decides. Without such a wait, the result is still a
-    warning if half a worker or more is busy on average, or if the limiter adds at least 1 s to the longest reconcile.
-    For example, a share of 40% adds 2 s to a reconcile of 5 s. Otherwise the result is information.
+    If objects wait noticeably in the work queue, that wait decides: a mean of 1 s is a warning, and a mean of 5 s is
+    critical. If the wait is unknown and the operator is not idle, the result is a warning (`Case.effect`).
+
+    Without such a wait, the result is still a warning if half a worker or more is busy on average, or if the limiter
+    adds at least 1 s to the longest reconcile, or to the 0.99 quantile if that is longer. For example, a share of 40%
+    adds 2 s to a reconcile of 5 s. Otherwise the result is information.
     """
     if case.effect is not Severity.INFO:
         return case.effect
@@ -150,9 +160,10 @@ def _is_limiter_wait_measured(case: Case) -> bool:
 def _rate_confidence(case: Case) -> Confidence:
     """Return how certain it is that the rate limiter is the cause. The first of these rules that applies decides.
 
-    1. The wait in the limiter is measured, or a batch needs more API requests than QPS allows: high.
-    2. The log has many lines about throttling: high. But without a figure of any controller, the confidence is low,
-       because a piece of a log shows neither how long the throttling lasted nor whether reconciles waited.
+    1. The wait in the limiter is measured, or QPS explains why a batch is slow (`causes.batch_seconds_at_qps`): high.
+    2. The log has at least one line about throttling, and one for each 100 s of the episode: high. But without a figure
+       of any controller, the confidence is low, because a piece of a log shows neither how long the throttling lasted
+       nor whether reconciles waited.
     3. The rate at which Pods are created is known, and so can be compared with QPS: medium.
     4. There are only weaker signs, such as slow writes: low.
     """
@@ -168,7 +179,9 @@ def _rate_confidence(case: Case) -> Confidence:
 def _list_evidence(case: Case) -> tuple[Evidence, ...]:
     """Return the measured waits in the limiter or, if they are not measured, the indirect signs of such waits.
 
-    If QPS explains the duration of a batch, that calculation comes first. The settings QPS and Burst always come last.
+    The waits count as measured if their mean or their share of the workers' time is known; a 0.99 quantile alone is an
+    indirect sign. If QPS explains the duration of a batch, that calculation comes first. The settings QPS and Burst
+    always come last.
     """
     signals = case.signals
     figures = []
@@ -207,7 +220,8 @@ def _describe_throttling_lines(case: Case) -> Evidence:
 
     If the log was read along with samples of the metrics, the result is the count in the episode. If a log was read
     without such samples, it is the count in that log, with the time that the log covers. A facts file states a number
-    of lines per hour, so the result is then per hour too.
+    of lines per hour, so the result is then per hour too. If the number of lines is unknown, the line of evidence says
+    so.
     """
     lines = case.signals.log.throttle_lines
     if case.scrapes or lines.value is None:
@@ -236,7 +250,9 @@ def _describe_strongest_sign(case: Case) -> str:
     """Say what points to the rate limiter, if the mean wait in the limiter is unknown.
 
     Only the first available sign is named. The order is: the 0.99 quantile of the wait, the longest wait in the log,
-    any throttling line in the log, a rate of Pods or of API requests within 15% of QPS, and finally slow writes.
+    any throttling line in the log, a rate of Pods or of API requests within 15% of QPS, and finally slow writes. A
+    figure that is 0 is no sign. Slow writes are named whenever no earlier sign is available; their time is not checked
+    here.
     """
     signals = case.signals
     quantile_seconds = signals.client.limiter_wait_seconds_p99.value
@@ -266,7 +282,10 @@ def _describe_strongest_sign(case: Case) -> str:
 
 
 def _choose_instruction(case: Case) -> AdvisedInstruction:
-    """Return the instruction to raise QPS, or to upgrade if this release of KubeRay has no flag for QPS."""
+    """Return the instruction to raise QPS, or to upgrade if this release of KubeRay has no flag for QPS.
+
+    KubeRay has that flag from 1.5 on. For an unknown release or another operator, the instruction is to raise QPS.
+    """
     settings = case.signals.settings
     needs_upgrade = settings.is_kuberay and find_qps_upgrade(settings.version) is not None
     return AdvisedInstruction.UPGRADE_FOR_QPS if needs_upgrade else AdvisedInstruction.RAISE_QPS
@@ -275,9 +294,10 @@ def _choose_instruction(case: Case) -> AdvisedInstruction:
 def _suspect(case: Case) -> Candidate | None:
     """Return the rate limiter as a possible cause; None if the figures already prove it or rule it out.
 
-    If QPS is known, the weight grows with the rate of API requests that the workers could send. If QPS is unknown, the
-    weight is SLIGHT where reconciles take less than 0.1 s for each API request, and EVEN where they take longer or
-    their time is unknown.
+    If QPS is known, the weight grows with the rate of API requests that the workers could send. If QPS is unknown or 0,
+    the weight is SLIGHT where reconciles take less than 0.1 s for each API request, and EVEN where they take 0.1 s or
+    more, or their time is unknown. The slowest controller counts, and an unknown number of API requests in a reconcile
+    counts as five.
     """
     if causes.is_limiter_bound(case) is not None:
         return None
@@ -312,6 +332,9 @@ def _weigh_rate_against_qps(case: Case, qps: float) -> tuple[float, str]:
     A worker sends one API request after the other, and a usual write takes 0.03 s. So three workers can send 100 API
     requests a second. If the operator is measured to send more than that, the measured rate is used instead. The weight
     is 0.9 x rate / (rate + QPS), which is 0.45 for these three workers at QPS 100, and 0.75 at QPS 20.
+
+    The workers of all controllers are added up. A controller whose number of workers is unknown counts with one worker,
+    and at least one worker is assumed in all.
     """
     workers = sum(controller.max_concurrent_reconciles.or_else(1.0) for controller in case.signals.controllers)
     possible_per_second = max(1.0, workers) / case.thresholds.usual_write_seconds

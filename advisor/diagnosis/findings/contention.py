@@ -5,8 +5,9 @@ setting cannot show that. So this finding needs a facts file in which the user s
 with different numbers of workers.
 
 Suppose that 4 workers finished 0.3 objects a second, and that the present 20 workers finish 0.1. The present throughput
-is more than 10% below the best one, so the finding is made, and the recommendation is to go back to 4 workers. With
-0.28 objects a second there would be no finding: the throughput has then only stopped growing.
+is more than 10% below the best one, so the finding is made, and the rule proposes to go back to 4 workers. With 0.28
+objects a second there would be no finding: the throughput has then only stopped growing. Measurements with more workers
+than there are now are ignored (`causes.best_workers`).
 """
 
 from advisor.diagnosis import causes
@@ -40,7 +41,11 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return the finding for the first controller that got more done with fewer workers; None if there is none."""
+    """Return the finding for the first controller that got more done with fewer workers; None if there is none.
+
+    The present throughput must be more than 10% below the best one. The finding is at least a warning, even if no
+    object waits.
+    """
     contended = _list_contended_controllers(case)
     if not contended:
         return None
@@ -67,7 +72,9 @@ def _examine(case: Case) -> Finding | None:
 def _list_contended_controllers(case: Case) -> list[tuple[ControllerSignals, float]]:
     """Return each controller that got more done with fewer reconcile workers than it has now; empty if there is none.
 
-    Each controller is paired with the number of workers that gave its highest measured throughput.
+    The present throughput must be more than 10% below the highest measured throughput. Each controller is paired with
+    the number of workers that gave that highest throughput, or with the smaller of two equally good numbers.
+    Measurements with more workers than there are now are ignored.
     """
     contended = []
     for controller in case.signals.controllers:
@@ -80,9 +87,11 @@ def _list_contended_controllers(case: Case) -> list[tuple[ControllerSignals, flo
 def _suspect(case: Case) -> Candidate | None:
     """Return contention as a slightly possible cause if a controller has several workers and reconciles take 10 s.
 
-    Otherwise the result is None. It is also None if the time of calls to other services is known, since such calls can
-    explain long reconciles. A controller whose throughput was measured with different numbers of workers is passed
-    over, because those measurements already prove contention or rule it out.
+    That controller's reconciles must take at least 10 s on average, and an unknown number of workers counts as one. The
+    first such controller is named. Without such a controller, the result is None. It is also None if the time of calls
+    to other services is known, since such calls can explain long reconciles. A controller whose throughput was measured
+    with different numbers of workers is passed over, because those measurements already prove contention or rule it
+    out.
     """
     if case.signals.external.call_seconds_mean.known:
         return None
@@ -98,7 +107,11 @@ def _suspect(case: Case) -> Candidate | None:
 
 
 def _lower_workers(case: Case, current_workers: float | None, _policy: Policy) -> KnobAdvice:
-    """Recommend the number of workers with the highest measured throughput. Call this only if the finding was made."""
+    """Recommend the number of workers with the highest measured throughput. Call this only if the finding was made.
+
+    If several controllers got more done with fewer workers, the number is that of the first of them. Measurements with
+    more workers than that controller has now are ignored.
+    """
     _controller, best_workers = _list_contended_controllers(case)[0]
     reason = f"{best_workers:g} reconcile workers got more done than the present number"
     return KnobAdvice(direction=Direction.LOWER, current=current_workers, value=best_workers, reason=reason)

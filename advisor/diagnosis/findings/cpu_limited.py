@@ -5,9 +5,10 @@ period, all its threads stop until the next period. So every reconcile and every
 reconcile workers would only share the same CPU time.
 
 Suppose that the limit is 0.1 cores, as in KubeRay's chart. The operator uses 0.095 cores, and is throttled in 60% of
-the periods. The finding needs a use of 80% of the limit and, if throttling is measured, 25% of throttled periods. Both
-are reached, so the finding is made. With a use of 0.05 cores it would not be made, because short peaks can throttle a
-process that has enough CPU. `causes.is_cpu_bound` has the whole condition.
+the periods. If use and limit are known, the finding needs a use of 80% of the limit and, if throttling is measured, 25%
+of throttled periods. Both are reached, so the finding is made. With a use of 0.05 cores it would not be made, because
+short peaks can throttle a process that has enough CPU. If the use or the limit is unknown, 25% of throttled periods are
+enough by themselves. `causes.is_cpu_bound` has the whole condition.
 """
 
 from advisor.diagnosis import causes
@@ -55,22 +56,28 @@ _PAGE = Page(
 )
 
 _WEAK_SIGN_WEIGHT = 0.4
-"""The weight of CPU throttling as a possible cause if there is only a weak sign, such as slow reconciles of an
-operator whose CPU limit is unknown.
+"""The weight of CPU throttling as a possible cause if there is only a weak sign, such as slow reconciles without a
+backlog in an operator whose CPU limit is unknown (`_weigh_suspicion`).
 
 It is above SLIGHT (0.2), so the report can name the cause and ask for the CPU figures. It is below the 0.45 at which
 open causes make the engine withhold a finding such as `workers-saturated`, so it cannot have that effect by itself.
 """
 _MAX_SMALL_LIMIT_CORES = 0.2
 """A CPU limit up to this size is so small that any burst of new objects reaches it. Assumed: it is twice the limit in
-KubeRay's chart, which 100 new RayClusters exhaust."""
+KubeRay's chart, which 100 new RayClusters exhaust.
+
+If no figure points to CPU throttling, such a limit gives that possible cause the weight SLIGHT instead of REMOTE. The
+limit alone never makes the finding.
+"""
 
 
 def _examine(case: Case) -> Finding | None:
     """Return the finding if the figures prove that the CPU limit throttles the operator; otherwise None.
 
-    The finding is only information if the reconcile workers are idle. Otherwise it is at least a warning, even if no
-    object waits.
+    The finding is only information if the reconcile workers are known to be idle: less than half a worker is busy on
+    average, and no object waits for a worker. Otherwise it is at least a warning, even if no object waits, and critical
+    from a mean queue wait of 5 s. The confidence is high if the share of throttled periods is known, and medium
+    otherwise.
     """
     if not causes.is_cpu_bound(case):
         return None
@@ -98,10 +105,10 @@ def _examine(case: Case) -> Finding | None:
 
 
 def describe_starvation(case: Case) -> Finding:
-    """Return the finding for an operator that seems to be down, because its CPU limit hardly lets it run.
+    """Return the warning for an operator that seems to be down, because its CPU limit hardly lets it run.
 
-    The caller has already decided that this is the cause, so nothing is checked here. If the limit was just changed,
-    the summary also says how much CPU the operator used before the change.
+    The caller has already decided that this is the cause, so nothing is checked here. If the limit was just changed and
+    the earlier use is known, the summary also says how much CPU the operator used before the change.
     """
     process = case.signals.process
     summary = "The operator gets too little CPU to answer scrapes or to renew its lease in time."
@@ -137,15 +144,17 @@ def _suspect(case: Case) -> Candidate | None:
 def _weigh_suspicion(case: Case, limit_cores: float | None) -> float:
     """Return how likely CPU throttling is, from 0 to 1, if it is not measured. `limit_cores` is None if unknown.
 
-    The first of these rules that applies decides.
+    Reconciles are slow if they take at least 0.1 s for each of their API requests. Their time is unexplained if they
+    take at least 0.5 s, and API requests explain less than half of that. The first of these rules that applies decides.
 
-    1. The API server seems to answer slowly, and does not refuse API requests with 429: EVEN (0.5). A throttled process
-       reads its answers late, so it measures the same slow API requests.
-    2. The CPU limit is known, the workers are not idle, and reconciles are slow without a known call to another
-       service: EVEN.
-    3. The workers are not idle. Either API requests leave most of the time of long reconciles unexplained, or
-       reconciles are slow although no object waits for a worker: 0.4. This is less than EVEN because there may be no
-       limit at all. Slow reconciles with a backlog do not count here, because too few workers are the commoner cause.
+    1. The API server seems to answer slowly (`causes.is_api_slow`), and does not shed load with 429: EVEN (0.5). A
+       throttled process reads its answers late, so it measures the same slow API requests.
+    2. The CPU limit is known, the workers are not idle, and no time of calls to other services is known. Reconciles are
+       slow, or their time is unexplained: EVEN.
+    3. The workers are not idle. Either the time of reconciles is unexplained and no time of calls to other services is
+       known, or reconciles are slow although no object waits for a worker: 0.4. This is less than EVEN because there
+       may be no limit at all. Slow reconciles with a backlog do not count here, because too few workers are the
+       commoner cause.
     4. Otherwise: SLIGHT (0.2) for a limit of at most 0.2 cores, and REMOTE (0.1) for a larger or unknown limit.
     """
     if causes.is_api_slow(case) and not causes.server_sheds_load(case):

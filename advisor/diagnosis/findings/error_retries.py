@@ -7,9 +7,11 @@ although nothing moves.
 Not every error is a real failure. A conflict (409) usually succeeds at the next try. KubeRay also returns some errors
 only to be called again; these are "control flow", and only the log can tell them from failures. Both kinds are
 subtracted, and the finding is made if at least 20% of the reconciles still fail, in one controller or in all together.
+Fewer than five failures are usually taken for chance (`_is_failing`).
 
 Suppose that 100 of a controller's 200 reconciles return an error. The log shows that 10 of the errors are control flow
-and 30 are conflicts. That leaves 60 failures, or 30%, so the finding is a warning. From 50% on it would be critical.
+and 30 are conflicts. That leaves 60 failures, or 30%, so the finding is a warning. From 50% on it would be critical,
+unless objects wait in a work queue and the failures are rare in the operator as a whole (`_examine`).
 """
 
 from advisor.diagnosis import causes
@@ -49,11 +51,13 @@ _PAGE = Page(
 )
 
 _MIN_CRITICAL_RATIO = 0.5
-"""From this share of failed reconciles, the finding can be critical. A retry then fails at least as often as it
-succeeds, so the pauses between the retries keep growing."""
+"""From this share of failed reconciles, the finding has high confidence even without a log, and can be critical
+(`_examine` has the exception). A retry then fails at least as often as it succeeds, so the pauses between the retries
+keep growing."""
 _MIN_ALL_FAIL_RATIO = 0.95
-"""From this share of failed reconciles, all reconciles are taken to fail. Assumed: rates and rounded figures can show
-slightly less than 100% even then."""
+"""From this share of failed reconciles, all reconciles of a controller are taken to fail. Fewer than five failures are
+then enough for the finding, and conflicts are charged to the other controllers first. Assumed: rates and rounded
+figures can show slightly less than 100% even then."""
 _MAX_NAMED_CONTROLLERS = 3
 ERROR_LABEL = "most frequent error: "
 """The start of a line of evidence, which an error message from the operator's log follows. That message is untrusted
@@ -64,9 +68,15 @@ FAILING_WRITES = "The API server answered many of the operator's writes with 5xx
 def _examine(case: Case) -> Finding | None:
     """Return the finding if many reconciles fail, in one controller or in all controllers together; otherwise None.
 
-    The finding is about the failing controller with the most errors, and is critical if at least half of its reconciles
-    fail. But suppose that only a small controller fails, while objects wait in a work queue. The finding is then only a
-    warning, so that it does not outrank the cause of that wait.
+    Many means at least 20%; `_is_failing` and `causes.errors_dominate` have the details. The finding is about the
+    failing controller with the most errors per second. If only the sum over several controllers has too many failures,
+    the texts give the share of all reconciles, and title and summary name no controller.
+
+    The finding is critical if at least half of that controller's reconciles fail, and otherwise a warning. If no single
+    controller has too many failures, the share of all reconciles decides instead. But suppose that only a small
+    controller fails, so that `causes.errors_dominate` does not hold for the whole operator, while objects wait
+    noticeably in any work queue. The finding is then only a warning, so that it does not outrank the cause of that
+    wait.
     """
     signals = case.signals
     are_failures_widespread = bool(causes.errors_dominate(case))
@@ -118,8 +128,11 @@ def _is_failing(case: Case, controller: ControllerSignals) -> bool:
     Five failures are enough, and so is an unknown number. If at least 95% of the reconciles fail, even one failure is
     enough: the pauses between retries keep growing, so an object that always fails is seldom reconciled.
 
-    If many updates end in a conflict and the conflicts cannot be counted, 50% of the reconciles must fail instead of
-    20%. Conflicts alone can explain up to that share.
+    If at least 10% of the updates end in a conflict and the conflicts cannot be counted, 50% of the reconciles must
+    fail instead of 20%. Conflicts alone can explain up to that share.
+
+    The share of failures is that of `_estimate_failed_ratio`, which leaves out harmless errors such as counted
+    conflicts. If the controller's errors are unknown, the answer is False.
     """
     failed_ratio = _estimate_failed_ratio(case, controller)
     min_ratio = causes.MAX_CONFLICT_RATIO if case.has_uncounted_conflicts else case.thresholds.error_ratio
@@ -139,13 +152,14 @@ def _is_failing(case: Case, controller: ControllerSignals) -> bool:
 def _estimate_failed_ratio(case: Case, controller: ControllerSignals) -> float:
     """Return the share of a controller's reconciles that really failed; 0 if its errors are unknown.
 
-    Errors that only ask for another reconcile are left out, and so are conflicts (409). Conflicts are counted only for
-    the whole operator, so all of them are subtracted from this controller's errors. For example, 100 errors in 200
-    reconciles with 30 conflicts give 35%. If the number of reconciles is unknown, no conflict is subtracted.
+    Errors that only ask for another reconcile are left out if the log shows them. Conflicts (409) are left out too.
+    Conflicts are counted only for the whole operator, so all of them are subtracted from this controller's errors. For
+    example, 100 errors in 200 reconciles with 30 conflicts give 35%. If the number of reconciles is unknown or 0, no
+    conflict is subtracted. The result is never below 0.
 
-    A retry after a conflict usually succeeds. So if at least 95% of this controller's reconciles fail, the conflicts
-    probably belong to other controllers. Only the conflicts that exceed the other controllers' errors are subtracted
-    then.
+    A retry after a conflict usually succeeds. So if at least 95% of this controller's reconciles fail before conflicts
+    are subtracted, the conflicts probably belong to other controllers. Only the conflicts that exceed the other
+    controllers' errors are subtracted then.
     """
     error_ratio = controller.error_ratio_net.or_else(controller.error_ratio.or_else(0.0))
     reconcile_count = controller.reconciles.value
@@ -164,8 +178,9 @@ def _estimate_failed_ratio(case: Case, controller: ControllerSignals) -> float:
 def _measure_errors(case: Case, controller: ControllerSignals) -> tuple[float, float]:
     """Return a sort key that is largest for the controller with the most errors.
 
-    The errors per second decide. If they are equal or unknown, as in a single saved scrape, the number of errors
-    decides. If the number of reconciles is unknown too, the share of errors takes the place of their number.
+    The errors per second decide, and an unknown rate counts as 0. If the rates are equal, as in a single saved scrape,
+    the number of errors decides. If the number of reconciles is unknown too, the share of errors takes the place of
+    their number.
     """
     reconcile_count = case.count_reconciles(controller) or 1.0
     error_count = controller.error_ratio.or_else(0.0) * reconcile_count
@@ -217,7 +232,7 @@ def describe_failing_writes(case: Case) -> Finding:
     """Return the finding for a time in which jobs or clusters were late because the operator's writes failed.
 
     The caller has already decided that this is the cause. So the finding is returned even if most reconciles succeeded,
-    and the usual limit of 20% failed reconciles is not reached.
+    and the usual limit of 20% failed reconciles is not reached. It is always a warning with medium confidence.
     """
     signals = case.signals
     error_rates = [
@@ -241,9 +256,11 @@ def describe_failing_writes(case: Case) -> Finding:
 def _suspect(case: Case) -> Candidate | None:
     """Return failing reconciles as a possible cause; None if the figures already prove it or rule it out.
 
-    The weight is LIKELY if another figure shows many failures, and EVEN if calls to other services time out. Without
-    such a sign, the weight is SLIGHT, or only REMOTE if objects wait for a worker. A failed object waits for its retry
-    outside the work queue, so a backlog speaks against failures.
+    Only the failures of all controllers together can decide that (`causes.errors_dominate`). The weight is LIKELY if
+    the share of failed reconciles is unknown and another figure shows many failures (`_describe_sign_of_failures`).
+    Otherwise it is EVEN if calls to other services time out. Without such a sign, the weight is SLIGHT, or only REMOTE
+    if objects wait for a worker. A failed object waits for its retry outside the work queue, so a backlog speaks
+    against failures.
     """
     if causes.errors_dominate(case) is not None:
         return None
@@ -264,7 +281,8 @@ def _describe_sign_of_failures(case: Case) -> str:
     """Say what suggests that many reconciles fail, although their share is unknown.
 
     The signs are at least five errors in a saved scrape that lacks the total of reconciles, or at least 20% of API
-    requests that were refused or failed. The result is "" without such a sign, and also if the share is known.
+    requests that were refused (403, 422) or failed (5xx), both added up. If both signs are there, only the first is
+    named. The result is "" without such a sign, and also if the share is known.
     """
     if case.failed_ratio is not None:
         return ""

@@ -5,7 +5,11 @@ while causes that it depends on are too likely.
 
 Suppose that RayClusters wait 0.01 s in the queue on average, and that no object has waited for 5 s. The mean is below
 the 1 s from which a wait is a warning, so the finding is made. Its confidence is high if at least 20 reconciles were
-seen, and medium otherwise. If the queue wait is unknown, there is no all-clear, however idle the workers are.
+seen in all controllers together, and medium otherwise. Longer waits do not prevent the finding if they were only for
+the operator's start, as in a short rollout.
+
+If the queue wait of any controller is unknown, idle workers are not enough for the all-clear. Other figures must then
+show that no object can have waited long, for example because none was queued (`Case.waiting_is_known`).
 
 The text claims no more than was seen. For example, a saved scrape with only the queue metrics of RayClusters gets the
 title "No queue holds raycluster back" instead of "Nothing holds the operator back".
@@ -40,10 +44,15 @@ _PAGE = Page(
 _KUBERAY_CONTROLLERS = ("raycluster", "rayjob", "rayservice")
 _MAX_SELDOM_PER_SECOND = 0.05
 """Below this rate of reconciles, a controller is probably not overloaded, even if the time of a reconcile is unknown.
-Each reconcile would have to take 20 s to keep one worker busy, which is assumed to be rare."""
+Each reconcile would have to take 20 s to keep one worker busy, which is assumed to be rare.
+
+Such a rate only makes a healthy operator a possibility, and never gives the all-clear. A rate of exactly 0 does not
+count, and neither does any rate if the time of a reconcile is known (`_describe_sign_of_health`).
+"""
 _MIN_MENTIONED_ERROR_RATIO = 0.01
-"""From this share of reconciles with an error, the all-clear has a sentence that says why the errors do no harm. A
-reader would otherwise wonder about them. The limit has no effect on whether the all-clear is given."""
+"""If at least this share of one controller's reconciles return an error, the all-clear has a sentence that says why the
+errors do no harm. Only the controller with the highest share gets that sentence. A reader would otherwise wonder about
+the errors. The limit has no effect on whether the all-clear is given."""
 _UNKNOWN_RANK = -1.0
 """Stands for an unknown wait or error ratio where the controller with the highest value is chosen. It is below 0, so a
 controller whose value is known to be 0 is chosen before a controller whose value is unknown."""
@@ -52,7 +61,11 @@ controller whose value is known to be 0 is chosen before a controller whose valu
 def _examine(case: Case) -> Finding | None:
     """Return the all-clear if objects are known to wait only briefly in every work queue; otherwise None.
 
-    Each figure in the evidence is that of the controller for which the figure is worst.
+    Waits for the operator's start do not count, however long they are (`Case.harm_of`). Failing reconciles do not
+    prevent the result either; the engine drops the all-clear if another rule reports them.
+
+    The evidence shows the longest mean queue wait and the highest share of errors of any controller. The share of busy
+    workers and the time of a reconcile are those of the controller whose workers were busy for longest in total.
     """
     if not case.waiting_is_short:
         return None
@@ -84,8 +97,8 @@ def _examine(case: Case) -> Finding | None:
 def _measure_work(case: Case, controller: ControllerSignals) -> tuple[float, float]:
     """Return a sort key that is largest for the busiest controller.
 
-    The busy seconds of the workers decide. If they are equal or unknown, as in a single saved scrape, the number of
-    reconciles times their mean duration decides.
+    The busy seconds of the workers decide, and unknown seconds count as 0. If they are equal, as in a single saved
+    scrape, the number of reconciles times their mean duration decides.
     """
     reconcile_count = case.count_reconciles(controller) or 0.0
     reconciling_seconds = reconcile_count * controller.work_seconds_mean.or_else(0.0)
@@ -103,8 +116,9 @@ def _make_title_and_summary(case: Case, slowest: ControllerSignals, most_failing
     """Return the title and the summary of the all-clear, which claim no more than was seen.
 
     The usual title is "Nothing holds the operator back". If it is unknown whether reconciles fail, the title begins
-    with "No queue" instead. If the input lacks some of KubeRay's controllers, the title names the controllers that were
-    seen, as in "Nothing holds raycluster back". The summary explains figures that look alarming but do no harm.
+    with "No queue" instead, unless a saved scrape or a log counts no reconcile at all. If a saved scrape or a log lacks
+    any of KubeRay's controllers raycluster, rayjob and rayservice, the title names the controllers that were seen, as
+    in "Nothing holds raycluster back". The summary explains figures that look alarming but do no harm.
     """
     unseen_names = _list_unseen_controllers(case)
     obstacle = "Nothing"
@@ -147,8 +161,8 @@ def _list_unseen_controllers(case: Case) -> list[str]:
 def _explain_errors(case: Case, controller: ControllerSignals) -> str:
     """Say why a controller's errors do not prevent the all-clear.
 
-    If more than half of all errors are conflicts or only ask for another reconcile, the sentence says so. Otherwise it
-    says that the errors are too few to matter.
+    If more than half of the errors of all controllers together are conflicts or only ask for another reconcile, the
+    sentence says so. Otherwise, and if the errors cannot be counted, it says that the errors are too few to matter.
     """
     error_count = case.errors or 0.0
     failure_count = case.true_errors or 0.0
@@ -162,7 +176,9 @@ def _suspect(case: Case) -> Candidate | None:
     """Return a healthy operator as a possibility, if the queue wait is unknown but another figure suggests health.
 
     The result is None if the queue wait is known, because `_examine` then decides. It is also None if objects are seen
-    in a queue and nothing says how long they wait, or if no figure suggests health.
+    in a queue and nothing says how long they wait, or if no figure suggests health. Only the figures of the controller
+    that most probably delays objects can suggest that, so the result is None without such a controller. The weight is
+    always EVEN.
     """
     main_controller = get_main_controller(case)
     if main_controller is None or case.waiting_is_known:
@@ -180,7 +196,7 @@ def _describe_sign_of_health(case: Case, controller: ControllerSignals) -> str:
 
     Workers that are less than 70% busy are always such a sign. Two weaker signs count only if no figure shows a delay
     and the operator has not restarted: too few objects to form a queue, or less than one reconcile in 20 s while the
-    time of a reconcile is unknown.
+    time of a reconcile is unknown. A rate of exactly 0 is no such sign. Only the first sign that applies is named.
     """
     if controller.utilisation.below(case.thresholds.target_utilisation):
         return f"reconcile workers of {controller.controller} are idle for much of the time"

@@ -7,11 +7,13 @@ because it is a large RayCluster whose Pods are created one after the other.
 Suppose that a client writes to the RayCluster team/big all the time. The log shows 2,000 reconciles of this object in
 100 s, which take 90% of the controller's busy time. Half of the busy time makes an object hot. Its 20 reconciles a
 second are also far more than the one a second that timers can explain, so the finding is a warning that names team/big.
-If other objects waited noticeably for a worker, there would be no such finding: the workers would then be too few.
+If other objects waited noticeably for a worker, there would be no such finding: the workers would then be too few. A
+hot object that does no harm is only information, or is not reported at all (`_rate_severity`).
 
 Metrics name no object, but they can show two similar situations. In the first, a key stays in the queue although
 workers are idle, so it waits for its own long reconcile. In the second, a controller's rate of reconciles is too high
-for the number of its objects, such as 30 reconciles a second for 10 objects.
+for the number of its objects, such as 30 reconciles a second for 10 objects. `_is_looping` has the limits and the
+exceptions.
 """
 
 import math
@@ -72,14 +74,19 @@ _RECONCILES_PER_TIMER = 2.0
 """The number of reconciles that one timer can explain. The timer causes the first reconcile. If that reconcile writes
 to the object, the write causes a second one."""
 _MIN_PODS_OF_LARGE_OBJECT = 10.0
-"""If objects have this many Pods each, the events of the Pods alone can cause a reconcile of each object every second.
-Such objects need a higher rate of reconciles to count as hot. The number is assumed."""
+"""If objects have at least this many Pods each on average, the events of the Pods alone can cause a reconcile of each
+object every second. Their controller then counts as looping only from five reconciles a second for each object, instead
+of two. If reconciles are known to make less than one API request each, the Pods are ignored and the limit is one a
+second. The test for a single hot object does not use this number. The number is assumed."""
 _MIN_SUSPICIOUS_CORES = 2.0
-"""An operator mostly waits for the API server, so it is assumed to use fewer CPU cores than this. If it uses this many
-without any sign of a load, an object is probably reconciled in a loop."""
+"""An operator mostly waits for the API server, so it is assumed to use fewer CPU cores than this. If it uses at least
+this many, although no figure shows a delay and no objects are counted, an object is probably reconciled in a loop. That
+only makes a hot object a likely cause, and only if the load of single objects is unknown. It never makes the
+finding."""
 _MIN_CREATIONS_PER_RECONCILE = 0.1
-"""If the operator sends this many POST requests for each reconcile, it is creating objects. Frequent reconciles are
-then real work, and are not reported as a loop. The number is assumed."""
+"""If the operator sends at least this many POST requests for each reconcile of a controller, it is creating objects.
+The POST requests of all controllers count. Frequent reconciles of that controller are then real work, and are not
+reported as a loop. A single hot object can still be reported. The number is assumed."""
 _MAX_NAMED_OBJECTS = 2
 _SHOW_WRITERS_FLAGS = ("--output=yaml", "--show-managed-fields")
 _ADD_LOG = "add the operator's log (--log), which names the object"
@@ -91,6 +98,9 @@ def _examine(case: Case) -> Finding | None:
 
 def _find_one_hot_object(case: Case) -> Finding | None:
     """Return the finding if a single object keeps the operator busy; None if no object does, or if it is harmless.
+
+    The result is also None if other objects wait noticeably for a worker, or if there is no figure of any controller.
+    `_rate_severity` decides whether a hot object is harmless.
 
     The finding names the object if the log shows which object it is. If only metrics show that some object waits for
     its own reconcile, the finding names no object and has medium confidence. If the object's load ended more than 60 s
@@ -142,10 +152,12 @@ def _describe_unidentified_object(case: Case) -> Finding:
 def _rate_severity(case: Case, key: KeyLoad) -> Severity | None:
     """Return the severity of a hot object; None if it is not worth a finding. The first rule that applies decides.
 
-    1. The object waits noticeably for its own running reconcile: a warning. No other object waits for it, so this can
-       be critical only if the object is scaling up, and its own Pods are therefore late.
-    2. The object was reconciled at least 20 times, and more often than timers explain: a warning.
-    3. Its load lasted for at least 60 s, or kept half a worker busy on average: information.
+    1. Queue waits are long enough for a warning, and some of that time is spent waiting for an object's own running
+       reconcile: a warning. No other object waits for the hot object, so this is critical only if the mean wait is at
+       least 5 s and the object got more Pods than reconciles. It is then scaling up, and its own Pods are late.
+    2. The object was reconciled at least 20 times, and at least once a second: a warning. The rate must be five a
+       second in the two cases that `_choose_min_hot_rate` names.
+    3. Its load lasted for at least 60 s of the episode, or kept half a worker busy on average: information.
     4. Otherwise: None.
     """
     is_waiting_for_itself = case.blocked_key_seconds > 0 and case.harm is not Severity.INFO
@@ -174,6 +186,9 @@ def _choose_min_hot_rate(case: Case, key: KeyLoad) -> float:
     The usual limit is one a second, which is more than any timer of KubeRay causes. In two cases the limit is five a
     second. The controller's reconciles make at least one API request each, so they may be real work. Or the input
     neither names the object nor states its share of the load, so some of the reconciles may belong to other objects.
+
+    An unknown number of API requests does not raise the limit. If there are no figures of the object's controller, the
+    limit is always one a second.
     """
     controller = case.signals.controller(key.controller)
     if controller is None:
@@ -205,8 +220,9 @@ def _describe_load(case: Case, key: KeyLoad) -> Evidence:
     """Return one line of evidence about the load of an object.
 
     An object without a name comes from a facts file, and the line gives only its share of the busy time. For an object
-    from the log, the line gives the number of its reconciles. If that object is hot, the line also gives its share of
-    its controller's busy time and, for KubeRay, the number of Pods that were created for it.
+    from the log, the line gives the number of its reconciles. If that object has a period in which it was hot
+    (`hot_share`), the line also gives its share of its controller's busy time in that period and, for KubeRay, the
+    number of Pods that were created for it.
     """
     name = _name_object(key)
     if not key.name:
@@ -301,19 +317,26 @@ def _find_looping_controller(case: Case) -> Finding | None:
 
 
 def _count_objects(case: Case, controller: ControllerSignals) -> float | None:
-    """Return how many different objects a controller reconciled, or else how many exist; None if both are unknown."""
+    """Return how many different objects a controller reconciled, or else how many exist; None if both are unknown.
+
+    A count of 0 reconciled objects is treated as unknown. If the existing objects of the controller's own kind are not
+    counted, the objects of all kinds together stand in for them.
+    """
     return controller.distinct_keys.value or case.count_objects(controller)
 
 
 def _is_looping(case: Case, controller: ControllerSignals) -> bool:
     """Whether a controller's objects are reconciled more often on average than their timers explain.
 
-    Timers usually explain up to two reconciles a second for each object. So 30 reconciles a second are a loop for 10
-    objects, but not for 100 objects.
+    A loop usually begins at two reconciles a second for each object; `_estimate_usual_rate` has the cases with one and
+    five. So 30 reconciles a second are a loop for 10 objects, but not for 100 objects. A resync period below 1 s can
+    raise the limit, to two reconciles for each period.
 
-    The answer is False if the number of objects is unknown, or if the episode is shorter than 60 s. It is also False if
-    something else explains frequent reconciles: objects wait for a worker, the operator is creating objects, or at
-    least 20% of the reconciles fail and are retried.
+    The answer is False if the number of objects is unknown or 0, or if the episode is shorter than 60 s. It is also
+    False if something else explains frequent reconciles: objects wait for a worker of this controller, the operator is
+    creating objects, or at least 20% of this controller's reconciles return an error. The operator is creating objects
+    if it created any Pod, if a batch is stated, or if it sends at least one POST request for every ten reconciles of
+    this controller.
     """
     demand = case.signals.demand
     object_count = _count_objects(case, controller)
@@ -336,11 +359,12 @@ def _is_looping(case: Case, controller: ControllerSignals) -> bool:
 
 
 def _estimate_usual_rate(case: Case, controller: ControllerSignals, object_count: float) -> float:
-    """Return the most reconciles per second that one object gets without a loop.
+    """Return the reconciles per second for each object from which a controller counts as looping.
 
     That is one a second if reconciles are known to make less than one API request each, because only timers then cause
-    reconciles. Otherwise it is five a second if the objects have at least ten Pods each, because every Pod has events
-    of its own. In all other cases it is two a second: one for a timer, and one for the write that follows the timer.
+    reconciles. Otherwise it is five a second if the objects have at least ten Pods each on average, because every Pod
+    has events of its own. In all other cases it is two a second: one for a timer, and one for the write that follows
+    the timer.
     """
     timer_rate = case.thresholds.hot_key_per_second
     if controller.api_calls_per_reconcile.below(1.0):
@@ -355,8 +379,9 @@ def _suspect(case: Case) -> Candidate | None:
     """Return a hot object as a possible cause; None if objects wait for a worker, or no controller has any figure.
 
     If the load of the busiest object is known, `_suspect_busiest_object` decides. Otherwise the weight is LIKELY if
-    there are many reconciles that neither timers nor the operator's own writes explain, or if the operator uses two CPU
-    cores without any sign of a load. Without such a sign, the weight is REMOTE.
+    events cause many reconciles (`_has_many_events`), and there are at least two reconciles for each write of the
+    operator. It is also LIKELY if the operator uses at least two CPU cores, although no figure shows a delay and no
+    objects are counted. In all other cases, the weight is REMOTE.
     """
     if case.backlogged or not case.signals.controllers:
         return None
@@ -381,7 +406,9 @@ def _suspect(case: Case) -> Candidate | None:
 def _has_many_events(case: Case) -> bool:
     """Whether so many reconciles are caused by events, and not by known timers, that an object may be hot.
 
-    That takes one such reconcile a second for each object, or five a second in all if the number of objects is unknown.
+    That takes one such reconcile a second for each object, or five a second in all if the number of objects is unknown
+    or 0. The reconciles of all controllers and the objects of all kinds are added up. Timers are subtracted only for
+    KubeRay's controllers, and only if their share is known.
     """
     known_controllers = [controller for controller in case.signals.controllers if case.is_known_controller(controller)]
     timer_reconciles = sum(
@@ -399,8 +426,9 @@ def _has_many_events(case: Case) -> bool:
 def _suspect_busiest_object(case: Case, key: KeyLoad) -> Candidate | None:
     """Return the busiest object as a likely cause if it takes half of the busy time and keeps half a worker busy.
 
-    Otherwise the result is None. Only the rate of reconciles can tell whether such an object is in a loop, or has one
-    long piece of work. So the result is also None if that rate is known, because `_examine` can then decide.
+    Otherwise the result is None, as it is without figures of the object's controller. Only that controller's rate of
+    reconciles can tell whether such an object is in a loop, or has one long piece of work. So the result is also None
+    if that rate is known, because `_examine` can then decide.
     """
     controller = case.signals.controller(key.controller)
     if controller is None or controller.reconciles_per_second.known:

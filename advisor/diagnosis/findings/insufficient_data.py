@@ -49,7 +49,11 @@ def _examine(case: Case) -> Finding | None:
     """Return the finding if too little was observed for any diagnosis; otherwise None.
 
     That is so if the operator itself cannot be seen, if there is no figure of any controller, or if there are fewer
-    than four scrapes. A standby replica has no controllers by design, so their absence does not count for a standby.
+    than four scrapes in the whole observation. The finding gives the first of these reasons that applies. The number of
+    scrapes counts only for samples of the metrics, and not for a facts file, saved scrapes or a log.
+
+    A standby replica has no controllers by design, so their absence does not count for a standby, but too few scrapes
+    do. The finding is always information, and refuses any recommendation.
     """
     if case.is_operator_hidden:
         return _describe_hidden_operator(case)
@@ -100,11 +104,16 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
     """Return the finding for figures that prove no cause. It asks the user for the figures that would decide.
 
     `possible` holds all causes that are not ruled out, the likeliest first. `supported` holds those of them that a
-    figure, a setting or a delay points to. Only causes from `supported` are named.
+    figure, a setting or a delay points to. Only the first three causes from `supported` can be named, and the summary
+    names at most two.
 
-    If a figure shows a delay or points to a problem, the finding names the likeliest causes, and can be a warning.
-    Otherwise it is information with the title "No figure shows a problem", and names only causes that the operator's
-    settings point to.
+    If a figure shows a delay or points to a problem, the finding names the likeliest causes, and is at least a warning
+    if the problem may do harm (`_may_problem_do_harm`). The title is "More than one cause is possible" if `supported`
+    has several causes, and otherwise "The cause is not proven". But if a figure points to unexplained restarts and none
+    shows a delay, the title is about the restarts.
+
+    If no figure shows a delay or points to a problem, the finding is information with the title "No figure shows a
+    problem", and names only causes that the operator's settings point to.
     """
     signs_of_problems = [candidate for candidate in supported if _is_problem_with_figure(candidate)]
     may_have_problem = case.shows_delay or bool(signs_of_problems)
@@ -143,8 +152,9 @@ def describe_unexplained_delay(case: Case, supported: Sequence[Candidate], possi
     """Return the finding for a time in which jobs or clusters were late, but the figures prove no cause.
 
     The arguments are those of `undecided`. The delay is a fact here, so the title is "The cause is not proven" even if
-    no figure of the operator shows a problem, and the summary never offers "healthy" as an explanation. If the operator
-    itself cannot be seen, the finding says that instead.
+    no figure of the operator shows a problem, and the summary never offers "healthy" as an explanation. The summary
+    names the first two causes of `supported`; if "healthy" is one of them, the third cause does not take its place. If
+    the operator itself cannot be seen, the finding says that instead.
     """
     if case.is_operator_hidden:
         return _describe_hidden_operator(case)
@@ -164,8 +174,8 @@ def _may_problem_do_harm(case: Case, signs_of_problems: Sequence[Candidate]) -> 
     """Whether a problem whose cause is not proven deserves a warning.
 
     The answer is True unless samples of the metrics show that objects wait only briefly: a moment of backlog then does
-    no harm. But even with short waits, the answer is True if the operator keeps restarting or if a figure points to
-    failing reconciles, because the queue wait shows neither of these.
+    no harm. But even with short waits, the answer is True if the operator restarted at least three times in the whole
+    observation, or if a figure points to failing reconciles, because the queue wait shows neither of these.
     """
     do_samples_show_short_waits = case.scrapes is not None and case.waiting_is_short
     if not do_samples_show_short_waits:

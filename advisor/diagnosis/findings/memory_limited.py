@@ -54,7 +54,11 @@ _KEEP_WORKERS = "each busy reconcile worker needs memory of its own; raise the m
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return a critical finding after a kill for memory, a warning from 90% of the memory limit, and otherwise None."""
+    """Return a critical finding after a kill for memory, a warning from 90% of the memory limit, and otherwise None.
+
+    The figures are those of the whole observation, not only of this episode. A kill counts whatever the use is. There
+    is no warning if the container has no limit, or if the limit or the use is unknown.
+    """
     process = case.whole.process
     was_killed = process.oom_kills.at_least(1.0)
     limit_bytes = process.memory_limit_bytes.value
@@ -94,7 +98,7 @@ def _suspect(case: Case) -> Candidate | None:
     """Return the memory limit as a possible cause; None if the number of kills for memory is known, even if it is 0.
 
     If both the limit and the use are known, they decide: the cause is likely from 80% of the limit, and the result is
-    None below that. Otherwise `_suspect_from_indirect_signs` decides.
+    None below that. If either is unknown, or the container has no limit, `_suspect_from_indirect_signs` decides.
     """
     process = case.signals.process
     if process.oom_kills.known:
@@ -114,10 +118,11 @@ def _suspect_from_indirect_signs(case: Case) -> Candidate | None:
 
     The first of these rules that applies decides.
 
-    1. The metrics of all controllers are missing, as if the process died before it started to work: weight EVEN.
-    2. The operator has restarted, and that does not look like a rollout or a node drain: EVEN.
-    3. KubeRay has less than the 512 MiB of its chart, and the queue wait is unknown: LIKELY.
-    4. The limit is known: SLIGHT.
+    1. Core series are known to be missing, and there is no figure of any controller, as if the process died before it
+       started to work: weight EVEN.
+    2. The operator has restarted, and that does not look like a rollout or a node drain (`_is_usual_restart`): EVEN.
+    3. KubeRay has a limit, which is less than the 512 MiB of its chart, and the queue wait is unknown: LIKELY.
+    4. The limit is known, even if it is 0, which means that there is no limit: SLIGHT.
     5. Otherwise: None.
     """
     signals = case.signals
@@ -141,8 +146,9 @@ def _suspect_from_indirect_signs(case: Case) -> Candidate | None:
 def _is_usual_restart(case: Case) -> bool:
     """Whether a restart looks like a rollout or the drain of the operator's node, and not like a crash.
 
-    That needs samples of the metrics with fewer than three restarts, and with a known queue wait, which shows that the
-    operator works. For a facts file or a saved scrape, the answer is always False.
+    That needs samples of the metrics with fewer than three restarts in the whole observation, and with a known queue
+    wait, which shows that the operator works. For a facts file, a saved scrape or a log alone, the answer is always
+    False.
     """
     has_samples = case.scrapes is not None
     return has_samples and not case.keeps_restarting and case.waiting_is_known

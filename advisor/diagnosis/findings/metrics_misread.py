@@ -1,12 +1,14 @@
 """Points out two figures that look alarming on a dashboard, but are no reason to change a setting.
 
 The first is the wait in the operator's rate limiter. Its metric counts the API requests of all callers, such as the
-recorder of Events. If the reconcile workers are idle, the API requests that wait there delay no reconcile.
+recorder of Events. If the reconcile workers are idle, the API requests that wait there delay no reconcile. Such waits
+are pointed out if at least 25% of the API requests wait.
 
 The second is the 0.99 quantile of the queue wait. Each bucket of that histogram is ten times as wide as the one before.
 Suppose that 98 objects wait 0.01 s, and two objects wait 1.1 s. These two lie in the bucket from 1 s to 10 s, so
 interpolation gives a quantile of 5.5 s, although no object waited nearly that long. The mean of 0.03 s is exact. A
-quantile is pointed out if it is at least 1 s, and at least three times the mean.
+quantile is pointed out if it is at least 1 s, and at least three times the mean. `_find_inflated_quantile` has the
+exceptions.
 
 The finding is always only information.
 """
@@ -72,8 +74,9 @@ def _examine(case: Case) -> Finding | None:
 def _find_harmless_limiter_waits(case: Case) -> _Misreading | None:
     """Return a misreading if at least 25% of the API requests wait in the rate limiter while the workers are idle.
 
-    The workers are idle if less than half a worker is busy on average and no object waits for a worker. In any other
-    case the result is None.
+    The workers are idle if less than half a worker is busy on average in all controllers together, and no object is
+    known to wait for a worker. An unknown number of busy workers counts as 0 here. In any other case the result is
+    None.
     """
     limited_share = case.signals.client.limited_share
     are_workers_idle = case.busy_workers < case.thresholds.idle_workers and not case.backlogged

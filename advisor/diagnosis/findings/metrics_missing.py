@@ -3,10 +3,12 @@
 Core series are the metrics that every operator built on controller-runtime has, such as `workqueue_depth`. If one is
 missing, something has probably dropped it on the way. The finding is then a warning, unless objects are known to wait
 only briefly anyway. The durations of API requests are not core series, and KubeRay exposes them only from 1.7 on. If
-only they are missing, the finding is information.
+only they are missing, the finding is information. `_examine` has the cases without a finding, such as a standby
+replica.
 
 Suppose that a Prometheus drops all `workqueue_*` series, and shows 500 reconciles. The operator works, but nothing says
-how long objects wait. The finding is a warning that lists the missing series, and it refuses any recommendation.
+how long objects wait. The finding is a warning that lists the missing series, and it refuses any recommendation. Only
+such a hidden queue wait leads to a refusal; other missing series do not.
 """
 
 from advisor.diagnosis.case import Case
@@ -39,8 +41,13 @@ _PAGE = Page(
 def _examine(case: Case) -> Finding | None:
     """Return the finding if core series are missing, or if the operator makes API requests of unknown duration.
 
-    Otherwise the result is None. It is also None for a standby replica, which has no controller series by design. And
-    it is None if the operator cannot be seen at all, because the finding `insufficient-data` already says so.
+    Otherwise the result is None. It is also None for a standby replica without controller series, which it lacks by
+    design. And it is None if the operator cannot be seen at all, because the finding `insufficient-data` already says
+    so.
+
+    The finding is a warning if core series are missing and the queue wait is not known to be short. Otherwise it is
+    information. It refuses any recommendation only if a `workqueue_*` series is missing, and a controller that does
+    reconcile has an unknown queue wait.
     """
     signals = case.signals
     if case.is_standby and not signals.controllers:

@@ -4,9 +4,11 @@ This module handles the cases that figures show. If the operator's Pod or log st
 finds that statement, and the report gives it the code of this finding too.
 
 An episode in which the operator was down throughout always gets the finding. Restarts get it if there were at least
-three in the last hour of the data, and the operator has not settled since. Suppose that the operator restarted 20, 16
-and 10 minutes ago. Its longest run between these restarts was 6 minutes, so it has to run for more than 12 minutes to
-count as settled. It has run for only 10 minutes, so the finding is made. Three minutes later there is no finding.
+three in the last hour of the data, and the operator has not settled since. Rollouts do not count, and neither do
+restarts that a kill for memory or lost leases explain (`_find_ongoing_restarts`). Suppose that the operator restarted
+20, 16 and 10 minutes ago. Its longest run between these restarts was 6 minutes, so it has to run for more than 12
+minutes to count as settled. It has run for only 10 minutes, so the finding is made. Three minutes later there is no
+finding.
 """
 
 from itertools import pairwise
@@ -43,9 +45,11 @@ _PAGE = Page(
 
 _WEIGHT_UNDER_LOAD = 0.45
 """The weight of unexplained restarts as a possible cause, if the operator may be under load. It is just below the 0.5
-that `memory-limited` gets for the same restarts. Assumed: under load, a kill for memory is the commoner reason."""
+that `memory-limited` gets for the same restarts. Assumed: under load, a kill for memory is the commoner reason. Few
+restarts of an operator that is seen at work get the weight REMOTE instead, even under load (`_weigh_restarts`)."""
 _MIN_SETTLED_FACTOR = 2.0
-"""An operator has stopped restarting once it has run for more than this many times its longest run between restarts."""
+"""An operator has stopped restarting once it has run for more than this many times its longest run between restarts.
+Only the restarts in the last hour of the data count."""
 _HOUR_SECONDS = 3600.0
 READ_PREVIOUS_LOG = "read why its last container ended: kubectl logs --previous POD, and give that log to analyze"
 
@@ -59,8 +63,10 @@ def _find_ongoing_restarts(case: Case) -> Finding | None:
 
     Rollouts are not counted as restarts. The result is also None in these cases:
 
-    - A kill for memory or two lost leases explain the restarts. Other findings report those causes.
-    - The operator has settled: since its last restart, it has run over twice as long as between any two restarts.
+    - The whole observation has a kill for memory, or its log has at least two lost leases, which explain the restarts.
+      Other findings report those causes.
+    - The operator has settled: since its last restart, it has run over twice as long as its longest run from one of
+      these restarts to the next.
     - The episode that is being diagnosed had ended by the first of the restarts.
     """
     data_end = case.whole.window.end
@@ -95,8 +101,10 @@ def _find_ongoing_restarts(case: Case) -> Finding | None:
 def _describe_outage(case: Case) -> Finding:
     """Return the finding for an episode in which the operator was down throughout.
 
-    The finding is critical if the waits of RayClusters add up to 1,500 s, where each cluster counts for at most 300 s.
-    So it is critical for five clusters that wait five minutes, and a warning for one cluster that waits an hour.
+    The finding is critical if the peak number of RayClusters that were not ready, times the length of the outage, is at
+    least 1,500 s. The outage counts for at most 300 s. So the finding is critical for five clusters in an outage of
+    five minutes, and a warning for four clusters in an outage of an hour. It is also a warning if no cluster waited, or
+    if their number is unknown.
     """
     demand = case.signals.demand
     down_seconds = case.signals.window.seconds
@@ -123,7 +131,7 @@ def _describe_outage(case: Case) -> Finding:
 def describe_silence(case: Case, seconds: float) -> Finding:
     """Return the warning for an operator that answered no scrape for `seconds` while jobs or clusters were late.
 
-    A downtime in the middle of the data becomes an episode of its own, which the rule reports as an outage. This
+    A downtime in the middle of the data can become an episode of its own, which the rule reports as an outage. This
     function is for a downtime that has no such episode, as at the start or the end of the data.
     """
     return finding(
@@ -156,8 +164,12 @@ def _weigh_restarts(case: Case, restart_count: float) -> float:
     """Return how likely it is, from 0 to 1, that unexplained restarts mean a failing operator.
 
     The weight is REMOTE (0.1) if the restarts are few and the operator is seen at work: they were probably a rollout,
-    or one failure that is over. Few means one restart, or fewer than three in samples of the metrics. Otherwise the
-    weight is LIKELY (0.8) if the operator has little to do, and 0.45 if it may be under load and so short of memory.
+    or one failure that is over. Few means one restart or, in samples of the metrics, fewer than three in the whole
+    observation. The operator is seen at work if a figure shows a delay, or if the queue wait is known to be short.
+
+    Otherwise the weight is LIKELY (0.8) if the operator has little to do: it seems idle, or has from one to nine
+    objects. If not, or if nothing is known about its load, it may be under load and so short of memory, and the weight
+    is 0.45.
     """
     are_few_in_samples = case.scrapes is not None and not case.keeps_restarting
     are_restarts_few = restart_count <= 1.0 or are_few_in_samples

@@ -5,8 +5,11 @@ call the API server at the same time. A quiet episode says nothing about the wor
 looks at the whole observation.
 
 Suppose that the operator has 64 workers, that at most 2 were ever seen busy, and that no object waited noticeably. The
-finding needs at least 16 workers, of which at most a quarter were busy, so it is made. If the observation lasted for
-at least 30 minutes, the rule also proposes four times the peak, which is 8 workers.
+finding needs at least 16 workers, of which at most a quarter were busy, so it is made. If the observation lasted for at
+least 30 minutes, the rule also proposes four times the peak, which is 8 workers. The recommendation does not always
+follow that proposal (`advisor.advice.results.knobs`).
+
+Saved scrapes and logs show no peak, and never get the finding. `_examine` has the other exceptions.
 """
 
 import math
@@ -56,8 +59,13 @@ _PAGE = Page(
 def _examine(case: Case) -> Finding | None:
     """Return the finding if a controller has at least 16 workers, and no controller ever used over a quarter as many.
 
-    Otherwise the result is None. It is also None if objects waited noticeably, if fewer than 20 reconciles were seen,
-    or if the input is a saved scrape or a log, which shows no peak of busy workers.
+    The peak of each controller over the whole observation (`_find_peak_workers`) is compared with the highest number of
+    workers that any controller has. Exactly a quarter still gives the finding.
+
+    With fewer workers or a higher peak, the result is None. It is also None if objects waited noticeably in this
+    episode, or if any controller's mean queue wait over the whole observation is 1 s or more. And it is None if all
+    controllers together are known to have had fewer than 20 reconciles, or if the input is a saved scrape or a log,
+    which shows no peak of busy workers.
     """
     thresholds = case.thresholds
     controllers = case.whole.controllers
@@ -85,6 +93,9 @@ def _examine(case: Case) -> Finding | None:
 
 def _find_peak_workers(case: Case, configured_workers: float) -> float:
     """Return the most workers that any controller had busy at the same time, over the whole observation.
+
+    A measured peak counts for at least the controller's mean. If only the mean is known, the peak is taken to be four
+    times the mean.
 
     If nothing is known about one controller's busy workers, it may have used all of them. That controller therefore
     counts with `configured_workers`.
@@ -126,6 +137,9 @@ def _describe_unused_workers(case: Case, controller: ControllerSignals, workers:
 
 def _lower_workers(case: Case, current_workers: float | None, policy: Policy) -> KnobAdvice:
     """Recommend four times the peak of busy reconcile workers, and at least four workers. A peak of 2 gives 8.
+
+    The peak is the highest of any one controller over the whole observation, and the result is rounded up. If only a
+    controller's mean is known, its peak is taken to be four times that mean.
 
     The setting is kept if the observation is shorter than 30 minutes, or if the peak is below one worker: such an
     observation has probably missed the real load. It is also kept if the present number is unknown, or is not above the

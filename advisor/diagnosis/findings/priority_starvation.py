@@ -6,8 +6,9 @@ priority 0 first, however long the other objects have waited. The metric of the 
 it counts a wait only when the wait ends.
 
 Suppose that for 300 s, on average 5 objects wait at priority 0 and 40 objects at -100, and that the workers are 95%
-busy. The finding needs one waiting object at each priority, and workers that are not below 70% busy. So it is made, and
-it explains 40 x 300 = 12,000 s of waiting.
+busy. The finding needs on average at least one waiting object at each priority of one controller, and workers that are
+not below 70% busy. So it is made, and it explains 40 x 300 = 12,000 s of waiting. During the operator's start-up, the
+finding is never made.
 """
 
 from advisor.diagnosis.case import Case
@@ -46,7 +47,7 @@ def _examine(case: Case) -> Finding | None:
 
     On average, at least one object must wait at each priority. A controller whose workers are known to be less than 70%
     busy is passed over. During the operator's start-up the result is always None, because all objects are then queued
-    at -100 as a matter of course.
+    at -100 as a matter of course. The finding is at least a warning, even if the measured queue wait is short.
     """
     if case.episode.kind is EpisodeKind.STARTUP:
         return None

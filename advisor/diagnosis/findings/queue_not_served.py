@@ -40,7 +40,12 @@ _MAX_NAMED_CONTROLLERS = 3
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return one warning for all controllers that have queued objects and never reconcile; None if there is none."""
+    """Return one warning for all controllers that have queued objects and never reconcile; None if there is none.
+
+    At least one object must be queued on average, and the queue must not be known to be empty at the end of the
+    episode. No reconcile of the controller may have ended in the whole observation, and a measurement must show that
+    none is running. The texts name at most three controllers.
+    """
     if not case.unserved:
         return None
     names = format_names([controller.controller for controller in case.unserved], _MAX_NAMED_CONTROLLERS)

@@ -6,8 +6,12 @@ the work queue, so that the operator looks as if it had too few workers. But suc
 
 Suppose that an operator with one worker and 1,000 RayClusters restarts, and that a reconcile takes 0.1 s. All 1,000
 objects are queued immediately, and the last of them waits 100 s. A queue with 80% of all objects after a restart is
-enough for the finding. The objects that were reconciled together also come back together. So every 300 s, the worker is
-busy for 100 s and then idle for 200 s, which gives the finding "A backlog returns with each periodic resync".
+enough for the finding, if these are at least ten objects. The objects that were reconciled together also come back
+together. So every 300 s, the worker is busy for 100 s and then idle for 200 s, which gives the finding "A backlog
+returns with each periodic resync".
+
+An episode gets only one form of the finding, and the initial list comes first. A third form is for resyncs that come
+late although workers are free (`_find_late_resyncs`).
 """
 
 import msgspec
@@ -65,7 +69,10 @@ def _examine(case: Case) -> Finding | None:
     """Return the finding for the initial list after a start or, failing that, for a periodic resync; otherwise None.
 
     If the operator started because its settings were changed, and did not restart otherwise, nothing went wrong. The
-    finding then has the title "New settings were rolled out", and no instructions.
+    finding for the initial list then has the title "New settings were rolled out" and no instructions, but keeps its
+    severity. A finding for a resync is never changed in this way.
+
+    Of the two findings for a resync, a returning backlog comes before resyncs that are late.
     """
     initial_list = _find_initial_list_by_priority(case) or _find_initial_list_by_size(case)
     if initial_list is None:
@@ -85,8 +92,9 @@ def _examine(case: Case) -> Finding | None:
 def _find_initial_list_by_priority(case: Case) -> Finding | None:
     """Return the finding if at least ten objects waited at priority -100 during the operator's start-up; else None.
 
-    Only objects that are queued without a change get that priority. The queue of KubeRay before 1.7 has no priorities,
-    so it always gives None. If several controllers qualify, the finding is about the one with the most such objects.
+    The ten objects must have waited at the same time in the queue of one controller; controllers are not added up. Only
+    objects that are queued without a change get that priority. The queue of KubeRay before 1.7 has no priorities, so it
+    always gives None. If several controllers qualify, the finding is about the one with the most such objects.
     """
     if case.episode.kind is not EpisodeKind.STARTUP:
         return None
@@ -125,8 +133,9 @@ def _find_initial_list_by_priority(case: Case) -> Finding | None:
 def _find_initial_list_by_size(case: Case) -> Finding | None:
     """Return the finding if a controller reconciles about all its objects just after a start; otherwise None.
 
-    This needs no priorities in the work queue. But real changes could give a similar queue, so the confidence is only
-    medium. If several controllers qualify, the finding is about the one with the deepest queue.
+    `_has_initial_list` has the condition. It needs no priorities in the work queue. But real changes could give a
+    similar queue, so the confidence is only medium. If several controllers qualify, the finding is about the one with
+    the deepest queue.
     """
     controllers = [controller for controller in case.signals.controllers if _has_initial_list(case, controller)]
     if not controllers:
@@ -154,9 +163,11 @@ def _find_initial_list_by_size(case: Case) -> Finding | None:
 def _has_initial_list(case: Case, controller: ControllerSignals) -> bool:
     """Whether a controller is reconciling all its existing objects because the operator has started.
 
-    Either of two signs is enough. The first is that the process has just started, and objects wait while many
-    reconciles make hardly a write. The second is that the operator was restarted or rolled out, and its queue held at
-    least 80% of the objects, and at least ten. The second sign needs the number of objects to be known.
+    Either of two signs is enough. The first is that the process started during the episode or less than 60 s before it,
+    and samples of the metrics show that objects wait while many reconciles make hardly a write
+    (`causes.is_wave_without_writes`). The second is that the operator was restarted or rolled out, and the controller's
+    queue at its peak held at least 80% of the objects, and at least ten. The second sign needs the number of objects to
+    be known.
     """
     if causes.has_just_started(case) and causes.is_wave_without_writes(case, controller):
         return True
@@ -182,8 +193,9 @@ def _check_real_changes(case: Case, controller: ControllerSignals, *, default_an
 def _find_periodic_backlog(case: Case) -> Finding | None:
     """Return the finding if each periodic resync causes a backlog that is gone before the next resync; else None.
 
-    The result is also None if the figures leave this open. If several controllers have such a backlog, the finding is
-    about the controller whose objects waited longest in total.
+    The result is also None if the figures leave this open, or if the waits in that backlog are too short for a warning
+    (`causes.is_periodic_backlog`). If several controllers have such a backlog, the finding is about the controller
+    whose objects waited longest in total.
     """
     controllers = [
         controller for controller in case.signals.controllers if causes.is_periodic_backlog(case, controller)
@@ -229,8 +241,9 @@ def _find_late_resyncs(case: Case) -> Finding | None:
     For example, 6,000 objects with a period of 60 s need 100 reconciles a second. The finding is made if the needed
     rate is more than 20% above the real rate, as with 80 reconciles a second. Otherwise the result is None.
 
-    The result is also None if the period is not stated, or if objects wait for a worker. A controller is passed over if
-    its workers are at least 70% busy, if it reconciles nothing, or if its objects or reconciles are not counted.
+    The result is also None if the period is not stated, or if objects of any controller wait for a worker. A controller
+    is passed over if its workers are at least 70% busy, if it reconciles nothing, or if its objects or reconciles are
+    not counted. If several controllers are late, the finding is about the first of them.
     """
     period_seconds = case.signals.demand.resync_seconds.value
     if not period_seconds or case.backlogged:
@@ -292,10 +305,12 @@ def describe_idle_start(case: Case, seconds: float) -> Finding:
 def _suspect(case: Case) -> Candidate | None:
     """Return a resync or a restart as a possible cause. The first of these rules that applies decides.
 
-    1. A controller has a backlog, and the figures leave open whether a resync causes it: weight LIKELY.
+    1. A controller has a backlog, and the figures leave open whether a resync causes it: weight LIKELY. Only a facts
+       file can leave that open.
     2. A resync period and the number of objects are stated, but the rate of reconciles or the queue wait is unknown:
        EVEN.
-    3. The operator has restarted and may have many objects, and the queue wait is not known to be short: LIKELY.
+    3. The operator has restarted, and the queue wait is not known to be short: LIKELY. This rule does not apply if the
+       operator seems idle, or is known to have from one to nine objects.
     4. Otherwise: None.
     """
     for controller in case.served:
@@ -327,7 +342,8 @@ def _suspect(case: Case) -> Candidate | None:
 def _suspect_periodic_backlog(case: Case, controller: ControllerSignals) -> Candidate:
     """Return a periodic resync as the likely cause of a controller's backlog, with the figures that would decide.
 
-    The resync period and the number of objects are the first of these figures, but each only if it is unknown.
+    The resync period and the number of objects are the first of these figures, but each only if it is unknown. For
+    KubeRay's RayCluster controller, the default period of 300 s counts as known.
     """
     name = controller.controller
     period_seconds = causes.get_period_seconds(case, controller)

@@ -2,6 +2,7 @@
 
 The configured number comes from the operator's flags or Helm values. The real number comes from the metric
 `controller_runtime_max_concurrent_reconciles`. While the two differ, a recommendation to change the flag is useless.
+There is no finding if either number is unknown, or for a controller whose number of workers is fixed by design.
 
 Suppose that KubeRay 1.1 runs with `--reconcile-concurrency=8`, and the metric shows one worker for RayJobs. In that
 release the flag reaches only the RayCluster controller, so the finding tells the user to upgrade. With KubeRay 1.2 or
@@ -40,8 +41,9 @@ _PAGE = Page(
 def _examine(case: Case) -> Finding | None:
     """Return the finding if a controller has more or fewer workers than configured; otherwise None.
 
-    The finding is at least a warning. If several controllers differ, it is about the controller whose objects waited
-    longest in total.
+    A controller is passed over if either number is unknown, or if its number of workers is fixed by design. The finding
+    is at least a warning. If several controllers differ, it is about the controller whose objects waited longest in
+    total.
     """
     differing = [controller for controller in case.signals.controllers if _differs_from_flag(case, controller)]
     if not differing:

@@ -3,7 +3,8 @@
 The sign is a backlog: objects wait in the work queue because every worker is busy. But nearly every other cause also
 makes a backlog, and with most of them more workers are useless or harmful. So this finding is made by exclusion. It
 needs a lasting backlog with a noticeable wait, and none of its five checks may show another cause: the client's rate
-limiter, the CPU limit, a congested API server, one hot object, or retries.
+limiter, the CPU limit, a congested API server, one hot object, or retries. A check that the figures cannot answer does
+not prevent the finding. `_examine` has further exceptions, such as a backlog that comes from a resync.
 
 Suppose that the only worker of the RayCluster controller is busy all the time, and that on average 20 objects wait, for
 6 s each. Writes take 0.02 s, nothing waits in the limiter, the CPU is not throttled, and no reconcile fails. The
@@ -52,18 +53,23 @@ _PAGE = Page(
 
 _MIN_REFUTING_CPU_SHARE = 0.5
 """An operator that reaches its CPU limit is not reported as short of workers, if computing and throttling can explain
-at least this share of the workers' busy time. Twice as many workers would then not fit into the limit."""
+at least this share of the workers' busy time. Twice as many workers would then not fit into the limit. If the CPU time
+or the throttled time is unknown, computing and throttling can explain all of the busy time."""
 _HALVING_WORKERS = 4.0
 """The more workers a controller has, the less likely it is that they are too few. With this many workers beyond the
-first, that cause has half the weight that it has with a single worker. The number is assumed."""
+first, that cause has half the weight that it has with a single worker. The number is assumed. If there is no backlog
+and the workers are less than 70% busy, the weight does not depend on their number."""
 
 
 def _examine(case: Case) -> Finding | None:
     """Return the finding if a controller has a lasting backlog that no other cause explains; otherwise None.
 
-    A check that cannot be answered does not prevent the finding. But the result is None if writes are slow and the data
-    cannot show whether the rate limiter or the API server is why. It is also None if fewer workers were measured to get
-    more done.
+    The wait in the backlog must be long enough for a warning, and a periodic resync must be ruled out as its source. If
+    several controllers qualify, the finding is about the one whose objects waited longest in total.
+
+    Five checks look for other causes (`_check_other_causes`). A check that cannot be answered does not prevent the
+    finding. But the result is None if writes are slow and the data cannot show whether the rate limiter or the API
+    server is why. It is also None if fewer workers were measured to get more done.
     """
     controller = _find_controller_short_of_workers(case)
     if controller is None:
@@ -78,7 +84,8 @@ def describe_shortage(case: Case, controller: ControllerSignals) -> Finding:
     """Return the finding that `controller` has too few reconcile workers. The caller has already decided that.
 
     The instruction is to raise the concurrency. But if this controller's number of workers is fixed by design, the
-    instruction is to find out why its reconciles are slow.
+    instruction is to find out why its reconciles are slow. The severity is that of this controller's queue wait, so it
+    is only information if that wait is short.
     """
     name = controller.controller
     if name in case.signals.profile.fixed_workers:
@@ -141,6 +148,9 @@ def _estimate_lost_seconds(case: Case) -> float:
     These causes are slow writes, a CPU limit that is reached, and calls to other services. If objects waited 1,000 s in
     all, and calls to other services took 30% of the workers' time, the result is 700 s. With a single worker, slow
     writes are not subtracted, because a second worker could work while the first waits for its answer.
+
+    The waits of all controllers are added up. Of a slow write, only the time beyond the usual 0.03 s counts. The three
+    shares are added up too, and the result is never below 0.
     """
     server_share = 0.0 if causes.has_single_worker(case) else causes.excess_share(case)
     cpu_share = causes.cpu_share(case) if causes.is_cpu_bound(case) else 0.0
@@ -151,8 +161,10 @@ def _estimate_lost_seconds(case: Case) -> float:
 def _check_other_causes(case: Case) -> tuple[Check, ...]:
     """Return a check for each of the five causes of a backlog that more reconcile workers would not fix.
 
-    In each check, `refuted` is True if that cause is present, False if it is ruled out, and None if the figures do not
-    say.
+    The order is: the client's rate limiter, the CPU limit, the API server, one hot object, and retries. In each check,
+    `refuted` is True if that cause explains the backlog, False if it does not, and None if the figures do not say. So
+    `refuted` can be False for a cause that is present, such as a slow API server whose waits more workers would
+    overlap.
     """
     return (
         check(
@@ -191,7 +203,9 @@ def _check_other_causes(case: Case) -> tuple[Check, ...]:
 def _does_cpu_limit_explain_backlog(case: Case) -> bool | None:
     """Whether the operator reaches its CPU limit, and CPU can explain at least half of the workers' busy time.
 
-    The answer is None if it is unknown whether the limit is reached.
+    The answer is None if it is unknown whether the limit is reached. Time in which the process was throttled counts as
+    CPU. If the CPU time or the throttled time is unknown, CPU can explain all busy time, so reaching the limit is
+    enough.
     """
     is_limit_reached = causes.is_cpu_bound(case)
     if is_limit_reached is None:
@@ -202,9 +216,15 @@ def _does_cpu_limit_explain_backlog(case: Case) -> bool | None:
 def _does_api_server_explain_backlog(case: Case) -> bool | None:
     """Whether the API server is slow in a way that more reconcile workers would not fix; None if that is unknown.
 
-    The answer is False for a server that is shown to take equally long under any load, because more workers can then
-    wait for their answers side by side. If the server is not proven slow and the time of a write is unknown, the answer
-    is None: a short mean over all kinds of API requests does not show that the writes are quick.
+    The answer is always True for a server that sheds load with 429. It is False for a server that is shown to take
+    equally long under any load, because more workers can then wait for their answers side by side. It is also False if
+    the operator has too few workers to make a queue at the server, such as a single worker, and no such queue is shown.
+    And it is False if a few long reconciles occupy all workers, even if API requests do queue
+    (`causes.can_workers_overlap`). For any other slow server, the answer is True.
+
+    If the server is not proven slow and the time of a write is unknown, the answer is None: a short mean over all kinds
+    of API requests does not show that the writes are quick. If that time is known, the answer is that of
+    `causes.is_api_slow`.
     """
     is_slow = causes.is_api_slow(case)
     if is_slow:
@@ -217,8 +237,9 @@ def _does_api_server_explain_backlog(case: Case) -> bool | None:
 def _does_one_object_explain_backlog(case: Case) -> bool | None:
     """Whether one hot object is the reason why the queue is not empty.
 
-    Only figures of single objects, such as those from the operator's log, can rule that out. Without such figures, the
-    answer is True if the metrics show an object that waits for its own reconcile, and otherwise None.
+    Only figures of single objects, such as those from the operator's log, can rule that out. With such figures, the
+    answer is True if an object is hot and no other objects wait noticeably for a worker, and otherwise False. Without
+    such figures, the answer is True if the metrics show an object that waits for its own reconcile, and otherwise None.
     """
     if causes.one_key_decides(case):
         return True
@@ -229,7 +250,8 @@ def _describe_limiter_wait(case: Case) -> str | Evidence:
     """Return the answer to the question whether the client's rate limiter takes the workers' time.
 
     Usually that is the limiter's share of the busy time. If that share is only a rough estimate, the mean wait of an
-    API request is shown instead. If the share is unknown but the limiter is ruled out, the answer says why in words.
+    API request is shown instead. If the share is unknown but the limiter is ruled out, the answer is in words: that the
+    limiter is off or, whatever else has ruled it out, that fewer API requests are made than QPS allows.
     """
     limiter_share = case.signals.budget.client_limiter
     if limiter_share.is_rough:
@@ -263,7 +285,9 @@ def _suspect(case: Case) -> Candidate | None:
     """Return too few reconcile workers as a possible cause.
 
     The result is None if objects are known to wait only briefly, if more workers were measured to gain nothing, or if
-    there are too few objects to form a queue.
+    there are too few objects to form a queue. Too few objects count only if no backlog is seen. The measurements and
+    the weight are those of the controller that most probably delays objects. The possible cause is returned even if the
+    figures prove the finding.
     """
     if case.waiting_is_short:
         return None
@@ -282,7 +306,8 @@ def _weigh_suspicion(case: Case, controller: ControllerSignals | None) -> tuple[
     """Return how likely it is that a controller has too few workers, from 0 to 1, and the reason for that weight.
 
     The weight is 0.8 for one worker or an unknown number, 0.4 for five workers, and 0.2 for thirteen. But if no backlog
-    is seen and the workers are less than 70% busy, the weight is SLIGHT (0.2) for any number of workers.
+    is seen in any controller, and this controller's workers are known to be less than 70% busy, the weight is SLIGHT
+    (0.2) for any number of workers.
     """
     workers = None if controller is None else controller.max_concurrent_reconciles.value
     further_workers = max(0.0, (workers or 1.0) - 1.0)
@@ -299,7 +324,12 @@ def _weigh_suspicion(case: Case, controller: ControllerSignals | None) -> tuple[
 
 
 def _has_enough_workers(case: Case, controller: ControllerSignals) -> bool:
-    """Whether more workers were measured to gain nothing, or the operator has too few objects for any queue to form."""
+    """Whether more workers were measured to gain nothing, or the operator has too few objects for any queue to form.
+
+    The measurement must be of this controller, with a rise in workers by a factor of at least 1.5. Too few objects
+    count only if no backlog is seen, and only if every controller has too few (`Case.cannot_queue`), not just this one.
+    Controllers whose workers have never started are left out.
+    """
     has_too_few_objects = not case.backlogged and all(map(case.cannot_queue, case.served))
     return causes.levelled_off(controller, case.thresholds) or has_too_few_objects
 

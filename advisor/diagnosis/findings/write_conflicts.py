@@ -4,9 +4,11 @@ Such a conflict fails the reconcile, and the work is done again. The finding is 
 PATCH requests end in a conflict, unless the conflicts are known to be fewer than five.
 
 There are two reasons for conflicts. The operator may have read its cache before its own last write arrived there. That
-is a normal cost of load, and then only information. Or another client writes to the same objects, which is a warning.
-The number of reconciles tells the two apart: each write of another client causes a reconcile, so there are far more
-reconciles than writes of the operator.
+is a normal cost of load. It is only information if the operator is under load, or if the conflicts are rare or cheap
+(`_are_conflicts_usual`), and otherwise a warning. Or another client writes to the same objects, which is always a
+warning. The number of reconciles tells the two apart: each write of another client causes a reconcile, so there are far
+more reconciles than writes of the operator. The polls of running RayJobs and RayServices are not counted as such
+reconciles.
 
 Suppose that in 100 s the operator runs 200 reconciles and sends 50 updates, of which 20 end in a conflict. That is 40%
 of the updates. There are four reconciles for each write, and two are enough to blame another client. With 300 writes
@@ -64,8 +66,10 @@ _STALE_CACHE_SUMMARY = (
 def _examine(case: Case) -> Finding | None:
     """Return the finding if at least 10% of the updates end in a conflict; None if fewer do, or fewer than five in all.
 
+    The result is also None if the share of conflicts is unknown. If only their number is unknown, the share is enough.
+
     The finding is a warning if another client seems to write to the objects. Without another writer, it is information
-    if the conflicts are usual for the load, and a warning if nothing explains them.
+    if the conflicts are usual for the load (`_are_conflicts_usual`), and a warning if nothing explains them.
     """
     client = case.signals.client
     if not client.conflict_ratio.at_least(case.thresholds.conflict_ratio) or _are_conflicts_too_few(case):
@@ -121,7 +125,8 @@ def _has_other_writer(case: Case, write_count: float) -> bool:
 
     Polls are not counted. A poll is a reconcile in which the operator, on a timer, asks a running RayJob or RayService
     for its state. A poll writes nothing, so any platform with many running jobs would otherwise seem to have another
-    writer. If the number of the operator's writes is unknown, the answer is False.
+    writer. If the number of the operator's writes is unknown, the answer is False. Fewer than one write counts as one
+    write, so an operator that writes nothing needs two reconciles.
     """
     if not causes.has_foreign_writer(case):
         return False
@@ -148,6 +153,9 @@ def _are_conflicts_usual(case: Case) -> bool:
     - The episode is only a part of the observation, and its conflicts cost less than 1 s in all. That happens when the
       Pods of a few clusters become ready together.
     - The operator is under load: objects wait for a worker, or API requests queue at the API server.
+
+    The first two signs need a number of conflicts that is known and above 0. The second sign also needs the workers'
+    busy time.
     """
     are_rare = 0.0 < case.conflicts < case.thresholds.conflict_ratio * case.reconciles
     is_part_of_observation = case.signals.window.seconds < case.whole.window.seconds
@@ -190,8 +198,11 @@ def _check_own_writes(case: Case, write_count: float) -> Check:
 def _suspect(case: Case) -> Candidate | None:
     """Return write conflicts as a possible cause; None if the log counts them or their share of the updates is decided.
 
-    If the metrics count at least one conflict for every 20 reconciles, the weight is LIKELY. Otherwise the share of
-    failed reconciles decides, because each conflict fails a reconcile:
+    The share is decided if the figures show that it is at least 10%, or that it is below 10%.
+
+    If the metrics count any conflicts, and at least one for every 20 reconciles, the weight is LIKELY. An unknown
+    number of reconciles counts as 0 here. Otherwise the share of failed reconciles decides, because each conflict fails
+    a reconcile:
 
     - No reconcile fails: the result is None.
     - From 5% to below 50% fail: EVEN.
