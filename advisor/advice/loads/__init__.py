@@ -4,7 +4,7 @@ What is measured and stored:
 
 - `load.py` reduces one period to the figures that are needed to choose settings.
 - `kept.py` joins these figures with the times at which the load came, and says which settings have served it.
-- `backlog.py` holds the same for the work that waits right now.
+- `backlog.py` holds the figures of the work that fills the reconcile workers right now.
 
 What limits the settings:
 

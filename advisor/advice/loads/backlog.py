@@ -3,9 +3,10 @@
 `advisor.analysis.backlog_finding` measures a `Backlog`, and `advisor.advice.backlog` chooses settings for it.
 
 The workers have to serve what keeps arriving with some room to spare, and to clear what waits within two minutes.
-Suppose that work for 3.5 workers arrives, and 840 worker-seconds wait. At a target utilisation of 0.7, that takes
-3.5 / 0.7 + 840 / 120 = 12 workers. If the workers now spend half of their time waiting for the client limiter, each
-piece of work takes half as long once QPS is raised. Then 6 workers are enough.
+Suppose that work for 3.5 workers arrives, and 840 worker-seconds wait in many small objects. At a target utilisation of
+0.7, that takes 3.5 / 0.7 + 840 / 120 = 12 workers. If the workers now spend half of their time waiting for the client
+limiter, each piece of work takes half as long once QPS is raised. Then 6 workers are enough.
+`Demand.count_needed_workers` has the exceptions.
 """
 
 from typing import Final, NamedTuple
@@ -19,10 +20,12 @@ from advisor.model.inputs.policy import Policy
 
 _CLEARING_SECONDS: Final = 120.0
 """New settings should serve all waiting objects within two minutes. The objects wait longer than that until the new
-settings are rolled out, so even more workers would hardly shorten their total wait."""
+settings are rolled out, so even more workers would hardly shorten their total wait. An object that alone needs more
+than two minutes gets only one worker, because two workers never reconcile the same object."""
 _SOON_SECONDS: Final = ACTING_SECONDS + _CLEARING_SECONDS
-"""People need three minutes to act on a recommendation, and the new settings need two more to clear the backlog. So a
-backlog that will be gone within five minutes anyway gains nothing from another rollout."""
+"""People need three minutes to act on a recommendation, and the new settings need two more to clear the backlog. So an
+inherited backlog (`Backlog.is_inherited`) that will be gone within five minutes anyway gets no further rollout. This
+limit does not apply to other backlogs."""
 
 
 class Demand(NamedTuple):
@@ -46,8 +49,12 @@ class Demand(NamedTuple):
     def count_needed_workers(self, policy: Policy) -> float:
         """Return the workers that this work needs, provided that QPS and the CPU limit are high enough for them.
 
-        That is the workers for the work that keeps arriving, at the policy's target utilisation, plus the workers that
-        clear the waiting work within two minutes. The result is not rounded.
+        The result is the sum of two parts, times ``working_share``. It is not rounded.
+
+        - The workers for the lasting work, at the policy's target utilisation. The lasting work is the work that keeps
+          arriving, or the polls of running objects if these need more workers. The two are not added.
+        - The workers that clear the waiting work within two minutes, but at most one worker for each waiting object.
+          This part is 0 if polls alone need more workers than the controller has.
         """
         work = self.work
         lasting_workers = max(work.arriving_workers, work.polling_workers) / policy.target_utilisation
@@ -62,24 +69,32 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
 
     Usually requests are late because of this work. But there is also a backlog before anything is late, if lasting work
     keeps the workers nearly full. ``is_late`` is then false.
+
+    The figures of a late backlog cover less than two minutes if the backlog began, the operator restarted or an outage
+    ended within that time.
     """
 
-    since: float  # Unix time
+    since: float  # the Unix time at which the incident began; six minutes ago if nothing is late
     load: Load  # the last two minutes as a load; its rulings say which settings can help
-    demands: tuple[Demand, ...]  # the work of each controller whose workers are full; never empty
+    # The work of each controller whose workers are full, and are set by the concurrency flag. It is never empty.
+    demands: tuple[Demand, ...]
     writes: Writes | None = None  # the creations of Pods; None if there were too few to measure
     # API requests a second for the kind of object that gets most, usually Pods. QPS limits each kind separately.
     used_qps: float
     used_cores: float
     is_late: bool = True
-    # Whether the work has grown during the last six minutes. This is measured only while no request is late.
+    # Whether the workers' busy time has grown by 15% or more over the last three periods of two minutes, and never fell
+    # from one period to the next. It is always false while requests are late.
     is_rising: bool = False
-    # Whether the present settings may not be the cause: the backlog began before the operator's last restart, or in an
-    # outage, or the last rollout is less than two minutes old.
+    # Whether the present settings may not be the cause: the incident began before the operator's last restart, or
+    # before an outage ended, or the last rollout is less than two minutes old. It is always false if nothing is late.
     is_inherited: bool = False
-    # Whether the operator's present process has worked on the backlog for two minutes, so that the rates are reliable.
+    # Whether the operator's present process has worked on the backlog for two minutes without an outage, so that the
+    # rates are reliable. It is always true if nothing is late.
     is_measured: bool = True
     # The time until the backlog will be gone, as in the incident's outlook; None if the backlog is not shrinking.
+    # Without an outlook it is None too, except for a backlog that is less than a minute old and not inherited. Such a
+    # backlog gets the time that its waiting work takes.
     clearing_seconds: float | None = None
     # Whether the operator has a priority queue, in which a restart puts all waiting objects behind the new ones.
     has_priorities: bool = False
@@ -88,9 +103,11 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
     def awaits_effect(self) -> bool:
         """Whether to recommend nothing new yet, because the present settings have only taken over this backlog.
 
-        That applies to a backlog from before the last rollout or outage. The present settings always get two minutes to
-        show their effect. After that the result stays true only if the backlog will be gone within five minutes, since
-        another rollout would not be quicker. For a backlog that arose under the present settings it is false.
+        That applies only if the backlog ``is_inherited``: it is from before the last restart or outage, or the last
+        rollout is less than two minutes old. The present settings always get two minutes of work on such a backlog to
+        show their effect (``is_measured``). After that the result stays true only if the backlog will be gone within
+        five minutes, since another rollout would not be quicker. For a backlog that is not inherited, the result is
+        false.
         """
         if not self.is_inherited:
             return False
@@ -110,4 +127,6 @@ class Overload(NamedTuple):
     """Timeouts of Pods that the operator's own workers cause. `advisor.analysis.overload_finding` finds them."""
 
     writes: Writes  # the creations of Pods while they timed out
-    harmless_workers: float = 0.0  # the most that were recently busy without a timeout; 0 if the timeouts never paused
+    # The most workers that were busy without a timeout in the last ten minutes, as a mean over 15 s or more. It is 0 if
+    # there was no such time, and also if the overload was found by timeouts that lasted through the last minute.
+    harmless_workers: float = 0.0

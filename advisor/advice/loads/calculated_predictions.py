@@ -6,7 +6,8 @@ rises is the *speedup*. The waits of a backlog shrink by the same factor.
 
 Suppose that RayClusters waited 40 s behind 2 busy workers, which used 20 of QPS 100 and a tenth of the CPU limit. With
 16 workers, the workers would allow 8 times the throughput, QPS 5 times and CPU 10 times. So the speedup is 5, and the
-predicted wait is 40 / 5 = 8 s.
+predicted wait is 40 / 5 = 8 s. A raised QPS or CPU limit counts only in part, and workers count only up to the number
+of objects. `CalculatedLoad.get_speedup` has these details.
 
 The API server is a fourth limit, but usually no figure shows it until it is reached. So every prediction has a range
 that includes no gain at all, here from 8 to 40 s.
@@ -43,8 +44,16 @@ class CalculatedLoad:
     def get_speedup(self, queue: Queue, sizing: Sizing) -> float:
         """Return the factor by which a controller's throughput rises with other settings, and its waits shrink.
 
-        The tightest of workers, QPS and CPU decides, and so does the API server if its limit was measured. The result
-        is 1 for the measured settings and for an unknown concurrency, and below 1 if the settings allow less work.
+        The tightest of workers, QPS and CPU decides (`Queue.list_speedups`). Its factor with ``sizing`` is divided by
+        the tightest factor with the measured settings. If the API server's limit was measured, the result is at most
+        ``queue.max_server_speedup``.
+
+        A raised QPS counts only with 1 / 1.3 of its value, and a raised CPU limit with 80%, but neither with less than
+        its measured value. A controller that had more workers than the general setting keeps at least these workers,
+        unless that setting is lowered.
+
+        The result is 1 if the controller's workers, QPS and the CPU limit stay as they were, and if the concurrency of
+        ``sizing`` is unknown. It is below 1 if the settings allow less work.
         """
         measured = self.measured.with_value("concurrency", queue.workers)
         # A controller that had more workers than the general setting has a flag of its own. It keeps these workers as
@@ -72,7 +81,9 @@ class CalculatedLoad:
         Suppose that it was 41 s, with 1 s for the reconcile. If the queue wait falls from 20 s to 5 s, the result is
         1 + 40 / 4 = 11 s.
 
-        If nothing waited in a queue, the measured delay stays the same with any settings.
+        If no delay was measured, or if it is shorter than one reconcile and one pass, the result is the reconcile plus
+        the predicted wait of one pass. But if no queue has a measured wait, a measured delay stays the same with any
+        settings. Only controllers that were short of workers count, both for the reconcile and for the waits.
         """
         reconcile_seconds = self._get_reconcile_seconds()
         measured_wait_seconds = self._get_wait_seconds(self.measured)
@@ -90,8 +101,10 @@ class CalculatedLoad:
         """Return the load's mean delay with other settings, and its strain, which is above 1 if the load is late.
 
         The strain is the larger of two ratios. The first is the wait of the slowest request, taken as twice the mean
-        wait, divided by the time that the objective allows. The second is the throughput that steady work needs,
-        divided by the throughput that the settings give.
+        wait, divided by the objective's delay without its allowance for each Pod. The mean wait is the predicted delay
+        without the request's own reconcile. The second ratio is the speedup that a controller's steady work needs
+        (`Queue.steady_speedup`), divided by the speedup that the settings give. The controller with the highest such
+        ratio counts.
         """
         seconds = self.get_delay_seconds(sizing)
         longest_wait_seconds = LONGEST_WAIT_FACTOR * (seconds - self._get_reconcile_seconds())
@@ -102,8 +115,9 @@ class CalculatedLoad:
     def estimate_headroom(self, sizing: Sizing) -> float | None:
         """Return the factor by which the load can grow until it misses the objective or fills a controller's workers.
 
-        A result below 1 means that the load is already too large for these settings. The result is None if the figures
-        show neither a wait nor busy workers.
+        The result is 1 divided by the largest of the strain and the controllers' predicted utilisations. So a strain of
+        0.25 beside workers that would be half busy gives 2. A result below 1 means that the load is already too large
+        for these settings. The result is None if the figures show neither a wait nor busy workers.
         """
         strain = self.get_outcome(sizing).strain
         utilisations = [(queue.utilisation or 0.0) / self.get_speedup(queue, sizing) for queue in self.queues]
@@ -114,14 +128,21 @@ class CalculatedLoad:
         """Yield what other settings do to the measured waits and rates.
 
         Of the queues, only the first is predicted, which is the one that needs workers most. If the settings do not
-        speed it up, at most the wait in the client limiter is predicted. A figure that is unknown or 0 is left out.
+        speed it up, at most the wait in the client limiter is predicted. A figure whose present value is unknown or 0
+        is left out.
         """
         if self.queues:
             yield from self._predict_speedup(self.queues[0], sizing, rates)
         yield from self._predict_limiter_wait(sizing, rates)
 
     def _predict_speedup(self, queue: Queue, sizing: Sizing, rates: Rates) -> Iterator[Prediction]:
-        """Yield the shorter waits and the higher rates that other settings give a queue; nothing without a gain."""
+        """Yield the shorter waits and the higher rates that other settings give a queue; nothing without a gain.
+
+        The mean and the longest queue wait are divided by the speedup, with no lower bound. The rate of API requests
+        and the use of CPU are multiplied by it, but for a controller that polls by at most ``queue.max_rate_factor``.
+        The time until a cluster is ready is predicted only for the queue of RayClusters. The measured operator delay
+        changes by the same factor as `get_delay_seconds` does.
+        """
         speedup = self.get_speedup(queue, sizing)
         has_gain = speedup > 1.0
         if not has_gain:
@@ -157,8 +178,10 @@ class CalculatedLoad:
     def _get_queue_wait_seconds(self, queue: Queue, sizing: Sizing) -> float:
         """Return the predicted wait in one queue: the measured wait, divided by the speedup of the settings.
 
-        No gain is predicted below the policy's good wait, 0.25 s by default. A queue that kept growing falls straight
-        to that wait once the throughput is as high as its steady work needs.
+        No gain is predicted below the policy's good wait, 0.25 s by default, and a measured wait that is already
+        shorter does not shrink. So the result is 0 for a controller that was not short of workers. A queue that kept
+        growing (``is_overloaded``) falls straight to that lowest wait once the throughput is as high as its steady work
+        needs.
         """
         speedup = self.get_speedup(queue, sizing)
         min_wait_seconds = min(queue.wait_seconds, self.policy.good_wait_seconds)
@@ -168,11 +191,14 @@ class CalculatedLoad:
         return max(min_wait_seconds, queue.wait_seconds / speedup)
 
     def _predict_limiter_wait(self, sizing: Sizing, rates: Rates) -> Iterator[Prediction]:
-        """Yield the mean wait in the client limiter with a higher QPS; nothing if QPS stays or a figure is missing.
+        """Yield the mean wait in the client limiter with a higher QPS.
 
         Workers that share a full limiter together send QPS API requests a second. With 8 workers and QPS 200, each
         worker sends one every 40 ms. If a write takes 25 ms, the other 15 ms are its wait. The prediction is never
-        above the measured wait.
+        above the measured wait, and never below 0.
+
+        Nothing is yielded if QPS is not raised, if the measured wait is 0 or unknown, or if the concurrency or the time
+        of a write is unknown.
         """
         present_wait_seconds = rates.limiter_wait_seconds_mean
         write_seconds = rates.write_seconds_mean

@@ -44,7 +44,8 @@ if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
 _MAX_INSTRUCTIONS: Final = 6
-"""The advice repeats at most this many of the findings' instructions, starting with those of the first finding."""
+"""The advice repeats at most this many of the findings' instructions, starting with those of the first finding. The
+limit is for all findings together, and an instruction that several findings share counts once."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,13 +56,13 @@ class Findings:
     # The period that the findings are about. Settings are sized for the kept loads, not for this period. But its
     # rulings can forbid higher values, and give the reason why a setting stays. It also shows the use of memory.
     episode: Load
-    # The findings' instructions to the user (their `next_steps`), without duplicates.
+    # The first six of the findings' instructions to the user (their `next_steps`), without duplicates.
     actions: tuple[str, ...] = ()
-    # Whether the operator's present failure is that it was killed for exceeding its memory limit.
+    # Whether a present failure overrules the episodes, and that failure is a kill for exceeding the memory limit.
     is_killed_for_memory: bool = False
     # Whether faster settings may be offered although no load is late. The function `allows_offer` has the rule.
     allows_offer: bool = True
-    # Whether an incident is going on, so that late requests are waiting now.
+    # Whether an incident is going on, and a late request that counts towards an incident is still waiting.
     is_behind: bool = False
 
     @classmethod
@@ -110,10 +111,14 @@ def read_findings(
 def allows_offer(decisive: Diagnosis, present: Present) -> bool:
     """Whether settings that would only save time may be offered, although no load is late.
 
-    Such an offer would distract from a more important problem. So the result is false during a failure that no setting
-    fixes, and while most writes fail. Otherwise it is true if objects queued, if there is no problem at all, or if the
-    first finding is of a kind that does not stand in the way of tuning, such as one object that is reconciled too
-    often.
+    Such an offer would distract from a more important problem. So the result is false during a failure that overrules
+    all tuning. It is also false if the API requests of the decisive period are largely failing writes
+    (`causes.writes_mostly_fail`). Otherwise it is true if any of these holds for the decisive period:
+
+    - Higher settings might have saved time (`has_queued`).
+    - The first finding is only information, and says that all is well or names a bottleneck (`is_calm`).
+    - The first finding does not stand in the way of tuning, such as one object that is reconciled too often, and no
+      finding refuses to give advice.
     """
     if present.overrules or causes.writes_mostly_fail(decisive.case):
         return False
@@ -136,11 +141,14 @@ def find_decisive(diagnoses: Sequence[Diagnosis], leading: Diagnosis, present: P
     tuning. Otherwise another of the ``diagnoses`` can take its place:
 
     1. If a setting can fix the finding that comes first now, that finding's period leads instead. A problem that users
-       have now matters more than a worse load that is over.
-    2. If the leading period has a finding that does not stand in the way of tuning, such as "healthy" or a hot object,
-       the load that lost most time to a bottleneck is returned.
-    3. If there is no such load, and the leading period has no warning and reached no limit, the period that lost most
-       time in brief queue waits is returned, if there is one.
+       have now matters more than a worse load that is over. The next two rules then apply to this new leading period.
+    2. If the leading period's first finding stands in the way of tuning, as failing reconciles and a bottleneck of its
+       own do, that period is returned. So is a leading period that refuses to give advice. Otherwise, as with "healthy"
+       or a hot object, the load that lost most time among those with a bottleneck (`lacks_capacity`) is returned. The
+       operator's start and quiet periods are no such loads.
+    3. If there is no such load, and the leading period's first finding is only information, and the period reached no
+       limit, the period that lost most time among those with brief queue waits (`has_queued_without_warning`) is
+       returned. Failing that, the leading period is returned.
     """
     if present.overrules:
         return leading
@@ -173,7 +181,9 @@ def settle_findings(findings: Sequence[Finding], advice: Advice) -> tuple[Findin
     (``advice.is_settled``). Nobody could act on that warning. So it becomes information and loses its instructions, and
     the first finding gets the title "Other settings would gain little".
 
-    The findings are returned unchanged if any of them is critical, or is a warning about something else.
+    Warnings about capacity are those about busy workers, a slow API server and slow calls to other services. A warning
+    about the client limiter or the CPU limit is not one of them. The findings are returned unchanged if any of them is
+    critical or is a warning about something else, if none of them is a warning, or if the advice is not settled.
     """
     problems = [finding for finding in findings if finding.severity is not Severity.INFO]
     has_only_capacity_warnings = bool(problems) and all(_is_capacity_warning(finding) for finding in problems)

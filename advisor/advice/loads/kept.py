@@ -1,12 +1,15 @@
 """A load that the advisor remembers, and what its past runs prove about certain settings.
 
 The samples of a nightly burst of RayJobs are gone long before the burst comes again. So the advisor keeps the figures
-of one *occurrence* of the load, from which a model can predict any settings. Of the other occurrences it keeps the
+of one *occurrence* of the load, from which a model can predict any settings. Of a few other occurrences it keeps the
 settings and the result. An occurrence that no outage or slow API server disturbed is a *trial* of its settings. Trials
 decide whether settings are sufficient. The model is needed only for settings about which the trials say nothing.
 
 Suppose that a burst was late with 2 workers on Monday, and in time with 8 workers on Tuesday. Then it is late with 2
 workers, and served with 8 or 16. For 4 workers it is neither, and the model has to answer.
+
+Two runs have the *same settings* if concurrency, QPS, burst and CPU limit are equal. A setting that is unknown on
+either side is ignored, and so is the memory limit (`values.is_same`). Only `is_minor` compares more strictly.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -38,15 +41,20 @@ class KeptLoad(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def get_last_with(load: HardLoad, values: Mapping[str, float]) -> Occurrence | None:
-    """Return the last time that a load ran undisturbed with exactly these settings; None if it never did."""
+    """Return the last time that a load ran undisturbed with these settings; None if it never did.
+
+    Concurrency, QPS, burst and CPU limit are compared. A setting that is unknown on either side is ignored.
+    """
     return _find_last(load.trials, values)
 
 
 def is_doubtful_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether the last run of a load with exactly these settings leaves open that they are sufficient.
+    """Whether the last run of a load with these settings leaves open that they are sufficient.
 
     For example, metrics may be too coarse to prove that the run was late. Runs that a slow API server disturbed count
     here too. The result is false if the load never ran with these settings.
+
+    Concurrency, QPS, burst and CPU limit are compared. A setting that is unknown on either side is ignored.
     """
     last_occurrence = _find_last(load.occurrences, values)
     return last_occurrence is not None and last_occurrence.is_doubtful
@@ -61,9 +69,12 @@ def _find_last(occurrences: Sequence[Occurrence], values: Mapping[str, float]) -
 
 
 def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
-    """Whether any undisturbed run of a load missed the objective with exactly these settings.
+    """Whether any undisturbed run of a load missed the objective with these settings.
 
-    One late run is enough, even if a later run with the same settings was in time.
+    One late run is enough, even if a later run with the same settings was in time. A late run with higher or lower
+    settings does not count.
+
+    Concurrency, QPS, burst and CPU limit are compared. A setting that is unknown on either side is ignored.
     """
     return any(trial.is_late and is_same(trial.settings, values) for trial in load.trials)
 
@@ -72,7 +83,8 @@ def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
     """Whether the undisturbed runs of a load prove that it meets the objective with these settings.
 
     The load must never have been late with these settings. And it must have been in time with these settings or with
-    lower ones: a run that was in time with 4 workers is also proof for 8.
+    lower ones: a run that was in time with 4 workers is also proof for 8, if none of its other settings was higher. A
+    run that was not late counts as in time even if it is marked as doubtful. `is_doubtful_with` checks that separately.
 
     A run with lower settings is no proof if the load has also been late with at least those settings. If the load was
     in time with 4 workers but late with 6, the run with 4 was luck, and the result for 8 workers is false.
@@ -94,8 +106,12 @@ def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
 def list_serving(loads: Sequence[HardLoad]) -> list[dict[str, float]]:
     """Return the settings that any of the loads has run with, and that are proven to serve all of the loads in time.
 
-    The lowest settings come first: sorted by concurrency, then by QPS, then by CPU limit. The same settings may appear
-    more than once. The list is empty if there are no such settings, or no loads.
+    Only the settings of undisturbed runs are considered. Settings are left out if the last run of any load with them
+    was doubtful.
+
+    The lowest settings come first: sorted by concurrency, then by QPS, then by CPU limit. An unknown value sorts as the
+    lowest, and a QPS that turns the client limiter off as the highest. The same settings may appear more than once. The
+    list is empty if there are no such settings, or no loads.
     """
 
     def can_serve_all(values: Mapping[str, float]) -> bool:
@@ -113,7 +129,8 @@ def keep_episode(load: Load) -> tuple[KeptLoad, ...]:
     """Turn figures that show no operator delay, such as those of a facts file, into a kept load.
 
     Returns a tuple with one steady load. It counts as in time, because nothing shows that a request was late. The tuple
-    is empty if no object lost time in a queue, or if the findings say that no higher setting can help.
+    is empty if the load's ``queued_seconds`` are 0, or if none of the rulings on concurrency, QPS and CPU limit is
+    `NEEDED` or `POSSIBLE`.
     """
     may_setting_help = any(load.rulings.get(name).may_help for name in SETTINGS)
     if not load.queued_seconds or not may_setting_help:
@@ -126,6 +143,10 @@ def keep_episode(load: Load) -> tuple[KeptLoad, ...]:
 
 
 def is_minor(load: Load, others: Iterable[Load]) -> bool:
-    """Whether one of the other loads ran with the same settings, and lost more than twice as much time as this load."""
+    """Whether one of the other loads ran with the same settings, and lost more than twice as much time as this load.
+
+    The lost time is `Load.queued_seconds`. The settings must be equal in every field, including the memory limit and
+    the source from which each value is known.
+    """
     comparable_loads = (other for other in others if other.settings == load.settings)
     return any(other.queued_seconds > _MINOR_FACTOR * load.queued_seconds for other in comparable_loads)

@@ -5,13 +5,13 @@ small enough to be stored for weeks. A load has three parts:
 
 - The *rulings* say whether a higher value of each setting is needed, useless or harmful (`rulings.py`).
 - The *queues* and *rates* are the means from which formulas predict other settings (`queues.py`).
-- The *reproduction* is a calibrated simulation, if the simulator matched what was measured
-  (`simulated_predictions.py`).
+- The *reproduction* is a calibrated simulation, if the simulator matched what was measured and can predict other
+  settings (`simulated_predictions.py`).
 
 Suppose that 60 RayJobs arrive while the operator has one worker, and wait 45 s on average. Their load has the cause
 "workers saturated", `delay_seconds` 45 and `request_count` 60. Its rulings say that more workers are needed, and that
-more QPS may help. If the data ends 90 s after the burst began, while RayClusters still wait, the load also
-`has_just_begun`, because nobody knows yet how large the burst will get.
+more QPS may help. If the burst began within the data, and the data ends 90 s later while several RayClusters still wait
+for that worker, the load also `has_just_begun`, because nobody knows yet how large the burst will get.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -48,8 +48,9 @@ if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
 _MAX_BURST_SECONDS: Final = 300.0
-"""A backlog that is shorter than five minutes and touches an end of the data may be only a part of a burst. A longer
-backlog counts as a whole load, whatever came before or follows. Five minutes is the usual time between analyses."""
+"""An episode with a backlog may be only a part of a burst if it is shorter than five minutes and touches one end of the
+data. An episode of five minutes or more counts as a whole load, whatever came before or follows. So does an episode
+that covers all of the data. Five minutes is the usual time between analyses."""
 
 
 class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -60,15 +61,20 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     window: Window
     cause: FindingCode  # the first finding of the period
-    subject: str = ""  # the controller that the cause is about; "" if it is about no single controller
+    # The subject of the first finding, if that subject is a controller, such as "raycluster". It is "" if the finding
+    # is about anything else. So it is "" for a finding about one object, although a controller reconciles that object.
+    subject: str = ""
     settings: Settings  # the settings with which the load was measured
     rulings: Rulings
-    # The mean operator delay of the load's requests; None if only metrics were seen, which show no single requests.
+    # The mean operator delay of the load's requests. Clean-ups count only if the load has no other requests. It is None
+    # if no single requests were seen, as with metrics alone.
     delay_seconds: float | None = None
-    request_count: int | None = None  # None if no single requests were seen
-    # Whether the load is a young backlog that was still there when the data ended, and so may get larger.
+    request_count: int | None = None  # the requests that count for `delay_seconds`; None if there are none
+    # Whether the load may still get larger, such as a backlog that is less than five minutes old and was still there
+    # when the data ended. It is always true for the load of the present backlog, however old that backlog is.
     has_just_begun: bool = False
-    # Whether the load is a short burst that was already under way when the data began.
+    # Whether the load is a backlog that was already there when the data began, and that ended less than five minutes
+    # later, before the data did.
     lacks_beginning: bool = False
     queues: tuple[Queue, ...] = ()
     rates: Rates = Rates()
@@ -81,9 +87,13 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     largest_fanout_pods: float = 0.0  # the most Pods that were created for one RayCluster; 0 if unknown
     memory_bytes: float | None = None  # the operator's use of memory, over the whole observation
     oom_kills: float = 0.0  # how often the operator was killed for its use of memory, over the whole observation
-    # The total time that objects lost, and at least 1 s, if higher settings may have saved some of it; otherwise 0.
+    # The total time that objects lost, and at least 1 s, if higher settings may have saved some of it; otherwise 0. The
+    # lost time is the larger of two sums: the time that objects were queued or being reconciled, and the time for which
+    # RayClusters were not ready.
     queued_seconds: float = 0.0
-    pod_count: int = 0  # the median number of Pods of the load's requests
+    # The median number of Pods of the requests that count for `delay_seconds`; 0 if there are none. Of two middle
+    # values, it is the lower one.
+    pod_count: int = 0
     is_cleanup: bool = False  # whether only clean-ups were held up, for which the objective allows more time
     # Whether a healthy API server was slow only because the operator sent it as many writes as it can handle.
     is_at_server_capacity: bool = False
@@ -97,8 +107,9 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def can_size(self) -> bool:
         """Whether the load shows that some setting is too low, so that there is a higher value to look for.
 
-        Either a finding says that the concurrency, QPS or CPU limit is too low. Or objects waited noticeably for a
-        worker, and no finding says that more workers would be useless or harmful.
+        Either the ruling on the concurrency, QPS or CPU limit is `NEEDED`. Or a controller was short of workers
+        (`Queue.is_short`), and the ruling on more workers is `POSSIBLE`. A shortage of workers does not count if that
+        ruling is useless, harmful or unknown.
         """
         has_short_queue = any(queue.is_short for queue in self.queues)
         if has_short_queue and self.rulings.concurrency.may_help:
@@ -109,7 +120,8 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def is_calculable(self) -> bool:
         """Whether formulas can choose settings for the load: a setting is too low, and the load has not just begun.
 
-        Formulas would mistake the arrivals in the first seconds of a burst for a rate that lasts.
+        Formulas would mistake the arrivals in the first seconds of a burst for a rate that lasts. A load whose
+        beginning is missing can still be calculated.
         """
         return self.can_size and not self.has_just_begun
 
@@ -132,6 +144,9 @@ def make_load(
     random: "RandomSource | None" = None,
 ) -> Load:
     """Return the load of one episode, which is a period with one kind of work.
+
+    If the episode is late, and has requests or new objects, its findings about a resync are set aside
+    (`set_resync_aside`). The first of its other findings, if it has any, is then the load's cause.
 
     Args:
         diagnosis: the figures and findings of the episode.
@@ -207,9 +222,10 @@ def _try_simulation(
 ) -> _Simulation:
     """Try to reproduce an episode in the simulator.
 
-    The result has no reproduction if simulations are turned off, if the figures come from a facts file, or if the
-    simulator does not match the measurement. It also has none if the simulator matches, but cannot predict other
-    settings because the time of an API request is unknown. Only in that last case is ``hides_request_time`` true.
+    The result has no reproduction if ``random`` is None, if the policy allows no simulated Pods, if the figures come
+    from a facts file, or if the simulator does not match the measurement. It also has none if the simulator matches,
+    but cannot predict other settings because the time of an API request is unknown. Only in that last case is
+    ``hides_request_time`` true.
     """
     is_turned_off = not policy.most_simulated_pods
     is_from_facts_file = case.scrapes is None
@@ -254,7 +270,11 @@ def _is_beginning_missing(case: Case) -> bool:
 
 
 def _has_just_begun(case: Case, queues: Sequence[Queue]) -> bool:
-    """Whether an episode is a short backlog that began within the data, and is still there when the data ends."""
+    """Whether an episode is a short backlog that began within the data, and is still there when the data ends.
+
+    Short means less than five minutes. `_ends_with_backlog` says whether the backlog is still there. The result is
+    false for an episode that covers all of the data, and for figures from a facts file.
+    """
     is_cut_at_end = _is_last_episode(case) and not _is_first_episode(case)
     return _is_short_backlog(case) and is_cut_at_end and _ends_with_backlog(case, queues)
 

@@ -28,7 +28,12 @@ _SHOWN_SETTINGS: Final = ("concurrency", "qps", "cpu_cores")
 
 
 def name_load(load: HardLoad) -> str:
-    """Return a name for a load that fits into a sentence, such as "a burst of 60 RayJobs" or "the usual work"."""
+    """Return a name for a load that fits into a sentence, such as "a burst of 60 RayJobs" or "the usual work".
+
+    A repair is always named like "the replacement of 40 lost Pods", and a clean-up like "a clean-up of 40 Pods and
+    other objects", whatever the kind of the load is. A burst whose objects were not counted is named by its size, like
+    "a burst of 300 new Pods and other objects".
+    """
     if load.category is Category.REPAIR:
         return f"the replacement of {load.object_count or load.size:,.0f} lost Pods"
     if load.category is Category.CLEANUP:

@@ -29,7 +29,8 @@ from advisor.signals.operator_signals import OperatorSignals
 
 _MIN_OVERLOAD_FACTOR: Final = 1.1
 """Arriving work counts as too much for the workers only if it needs at least a tenth more workers than there are. A
-smaller excess, such as work for 2.1 workers that meets 2, may come from the rounding of rates."""
+smaller excess, such as work for 2.1 workers that meets 2, may come from the rounding of rates. This margin applies only
+to a controller that is short of workers, and not if a facts file shows that its queue keeps growing."""
 LONGEST_WAIT_FACTOR: Final = 2.0
 """When a burst arrives, its first request does not wait at all, and its last request waits twice as long as the mean.
 This factor converts between the mean wait and the longest wait."""
@@ -100,11 +101,15 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # The most workers that can be busy. Two workers never reconcile the same object, so this is the number of objects,
     # or the present number of workers if that is more.
     keys: float | None = None
-    # How much of "concurrency", "qps" and "cpu_cores" the measured work used. A value is None if that setting is the
-    # bottleneck, but its size is unknown.
+    # How much of "concurrency", "qps" and "cpu_cores" the measured work used. For "concurrency" that is all of this
+    # controller's workers, busy or idle, without the share that waits for the client limiter or the CPU quota. The
+    # other two are the use of the whole operator. A value is None if that setting is the bottleneck, but its size is
+    # unknown.
     usage: dict[str, float | None] = {}
     # The factor by which throughput has to rise so that steady work keeps the workers only at the target utilisation.
-    # It is 0 if the workers keep up with the steady work.
+    # It is 0 if the workers keep up with the steady work, with two exceptions. A controller that is short of workers,
+    # by an amount that no figure shows, gets at least one whole step (4 by default). And if the findings call for more
+    # capacity but no controller is short of workers, each controller above the target utilisation gets its factor.
     steady_speedup: float = 0.0
     # Whether stated figures show a queue that keeps growing. Its wait then all but ends once throughput has risen by
     # `steady_speedup`, instead of only shrinking in proportion.
@@ -113,11 +118,13 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # there are, a polled object returns only after its pause.
     max_rate_factor: float | None = None
     max_server_speedup: float | None = None  # the factor by which the API server could do more, if writes queue there
-    waits_for_calls: bool = False  # whether the controller spends most of its time on calls to other services
+    # Whether the controller calls other services, and such calls take most of the callers' time, hang or time out.
+    waits_for_calls: bool = False
     poll_seconds: float | None = None  # the pause between two polls of an object
     polled_count: float | None = None  # the mean number of objects that are polled, by Little's law
-    # The time that the workers need for the objects that still wait when the data ends. No advice reads it, but it is a
-    # released key of exported histories.
+    # The time that the workers need for the objects that still wait when the data ends. It is None if no more objects
+    # wait than there are workers, if `is_held`, or if this is not the last period of the samples. No advice reads it,
+    # but it is a released key of exported histories.
     left_seconds: float | None = None
     # Whether objects wait behind a few long reconciles with many writes each, such as those of very large clusters.
     is_held: bool = False
@@ -166,7 +173,10 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def steady_workers(self) -> float:
-        """The workers that the controller's steady work needs once QPS and CPU suffice; 0 if the workers keep up."""
+        """The workers that the controller's steady work needs once QPS and CPU suffice.
+
+        That is ``steady_speedup`` times `working_workers`, so it is 0 if the steady work needs no speedup.
+        """
         return self.steady_speedup * self.working_workers
 
 
@@ -229,9 +239,12 @@ def refine_writes(writes: Writes, case: Case, *, is_burst: bool) -> Writes:
 
     Sparse scrapes make the number of parallel writes look too low. But while the RayClusters of a burst queue, every
     worker writes, apart from those that wait for the client limiter or the CPU quota. So for such a burst, the number
-    of these working workers replaces the measured number. In any other period it is only an upper bound.
+    of these working workers replaces the measured number. In any other period it is only an upper bound. The working
+    workers are at least 1. Once the number of parallel writes equals them, the writes lose their mark ``is_blurred``.
 
-    The time of a write is marked as distorted if it may include waits for the CPU quota or the client limiter.
+    The time of a write is marked as distorted if the CPU limit is a bottleneck. It is also marked if the client limiter
+    is a bottleneck or the writes are as frequent as QPS, unless a metric shows the time of a write without its wait in
+    the limiter. In every other case an earlier mark is removed.
 
     The writes are returned unchanged if the concurrency is unknown, or if there are no figures of the RayCluster
     controller.
@@ -257,13 +270,16 @@ def refine_writes(writes: Writes, case: Case, *, is_burst: bool) -> Writes:
 def measure_queues(case: Case, policy: Policy, *, lacks_capacity: bool, is_late: bool = False) -> tuple[Queue, ...]:
     """Return a `Queue` for each controller that had work in a period, and whose number of workers is known.
 
-    The controllers that need more workers come first. Within each group, the longest total queue wait comes first.
+    The controllers that need more workers come first. Within each group, the longest total queue wait comes first. A
+    controller whose workers have never started is left out.
 
     Args:
         case: the figures of the period.
         policy: gives the target utilisation of the workers.
-        lacks_capacity: whether the findings say that higher settings would help. A controller whose objects waited long
-            enough for a warning then counts as short of workers. Long waits with another cause do not count.
+        lacks_capacity: whether the findings say that higher settings would help. A controller whose objects waited for
+            a free worker, and long enough for a warning, then counts as short of workers. Long waits with another cause
+            do not count. If no controller is short of workers, those whose work is above the target utilisation get a
+            ``steady_speedup``, but are not marked as short.
         is_late: whether requests were late and the workers may be the reason. Any controller whose objects waited for a
             worker then counts as short of workers, however brief each single wait was.
     """
@@ -356,11 +372,13 @@ def _add_shortage(
     """Mark a queue as short of workers, and add the two figures that say by how much: its wait and its steady need.
 
     ``steady_speedup`` is the factor by which throughput has to rise for the workers to reach the target utilisation. It
-    is kept only if the queue keeps growing, or if at least a tenth more work arrives than the workers can do. Otherwise
-    the backlog was a burst, which ends by itself, and only its wait counts.
+    is kept only if a facts file shows that the queue keeps growing, or if at least a tenth more work arrives than the
+    workers can do. Otherwise the backlog was a burst, which ends by itself, and only its wait counts. A queue that
+    grows in samples may be such a burst. The wait is the mean wait, or half of the longest wait if that is more.
 
-    If neither the wait nor a growing queue shows how much is missing, the queue asks for at least one whole step, which
-    is four times the throughput by default.
+    If that wait is 0 or unknown, the queue asks for at least one whole step, which is four times the throughput by
+    default. The exception is a growing queue in a facts file whose ``steady_speedup`` is above 0, because that factor
+    already shows how much is missing.
     """
     mean_of_burst_seconds = (queue.oldest_wait_seconds or 0.0) / LONGEST_WAIT_FACTOR
     wait_seconds = max(queue.wait_seconds_mean or 0.0, mean_of_burst_seconds)

@@ -1,13 +1,13 @@
 """Translates the findings of an episode into a *ruling* on each setting: what would a higher value do?
 
 An *episode* is a period with one kind of work, such as a burst, and its diagnosis has its findings in order of
-importance. This module is the only place where findings call for a setting or forbid it. The search then chooses values
-within these rulings.
+importance. This module decides which settings these findings call for or forbid, and `read_rulings` has the rules. The
+search then chooses values within these rulings.
 
 Suppose that the first finding of a burst is that API requests wait in the client limiter. The operator uses 0.2 cores
 of a limit of 1 core. More QPS is then `NEEDED`. More workers and more CPU are `POSSIBLE`: they gain nothing by
-themselves, but may become the limit once QPS is higher. If the API server also answers 5% of the API requests with 429,
-more QPS is `HARMFUL` instead, because the server would refuse the further API requests too.
+themselves, but may become the limit once QPS is higher. If the API server also answers 1% or more of the API requests
+with 429, more QPS is `HARMFUL` instead, because the server would refuse the further API requests too.
 """
 
 import dataclasses
@@ -27,14 +27,16 @@ from advisor.model.inputs.policy import MIN_FULL_WRITES_PER_SECOND, Policy
 from advisor.model.signals import EpisodeKind
 
 _MIN_TOTAL_WAIT_SECONDS: Final = 30.0
-"""A period without a warning is worth a simulation only if its RayClusters waited at least this long in total. That is
-ten requests which each lose 3 s. With less, no burst can have lost whole seconds."""
+"""A period without a warning counts as having queued only if its RayClusters waited at least this long in total. That
+is ten requests which each lose 3 s. With less, no burst can have lost whole seconds. The mean wait must also reach 0.1
+s, or the longest wait 1 s."""
 _MIN_MEAN_WAIT_SECONDS: Final = 0.1
-"""A mean queue wait from which a burst counts as having queued, even though it met the objective. It is a tenth of the
-mean wait that gets a warning."""
+"""A period without a warning counts as having queued if the mean queue wait of its RayClusters reaches this time,
+provided that they also waited 30 s in total. This limit is a tenth of the mean wait that gets a warning."""
 _MIN_PEAK_WAIT_SECONDS: Final = 1.0
-"""If the longest queue wait of a period reaches this time, a burst counts as having queued, however short the mean wait
-is. It is a fifth of the longest wait that gets a warning."""
+"""A period without a warning counts as having queued if the longest queue wait of a RayCluster reaches this time,
+however short the mean wait is. The RayClusters must still have waited 30 s in total. This limit is a fifth of the
+longest wait that gets a warning."""
 
 
 class Effect(enum.StrEnum):
@@ -43,7 +45,7 @@ class Effect(enum.StrEnum):
     NEEDED = "needed"  # a finding shows that the setting is too low
     POSSIBLE = "possible"  # nothing shows that the setting is too low, but it may be once other settings are higher
     USELESS = "useless"  # this load would gain nothing, but the setting may still be raised for another load
-    HARMFUL = "harmful"  # the setting must not be raised, not even for another load
+    HARMFUL = "harmful"  # while this ruling counts, no load may raise the setting above this load's value
     UNKNOWN = "unknown"  # the data allows no advice on the setting
 
 
@@ -54,7 +56,8 @@ class Ruling(msgspec.Struct, frozen=True, omit_defaults=True):
     reason: str  # why a higher value is needed, or else why the setting stays
     lower_value: float | None = None  # the value to come down to, if a finding calls for fewer workers
     is_for_memory: bool = False  # whether more workers are harmful only until the memory limit is raised
-    # Whether busy workers wait for slow writes, so that only trying more workers can show whether these would help.
+    # Whether busy workers wait for slow writes, so that only trying more workers can show whether these would help. A
+    # harmful ruling with this mark does not forbid such a try.
     is_untried: bool = False
 
     @property
@@ -84,10 +87,12 @@ def read_rulings(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool) ->
     If the diagnosis names no cause, the rulings are `UNKNOWN` or `USELESS`, unless samples show a backlog that higher
     settings would fix under each of the possible causes.
 
-    Two kinds of period never need a higher setting, even if they reach a limit: a resync, in which the operator
-    reconciles all objects again, and a period in which nothing waits for long and nothing is created. For these,
-    `NEEDED` becomes `USELESS`. Likewise, more workers are ruled out while API requests queue at the API server, even
-    if no finding warns of that. The rules of this paragraph do not apply if the period ``is_simulated``, because the
+    Two kinds of period never need a higher setting, even if they reach a limit: a resync or the operator's start, in
+    which the operator reconciles all objects, and a period in which nothing waits for long and nothing is created. For
+    these, `NEEDED` becomes `USELESS`. Figures from a facts file never count as such a period.
+
+    More workers are also ruled out while API requests queue at the API server, even if no finding warns of that.
+    Neither this rule nor the rule about the two kinds of period applies if the period ``is_simulated``, because the
     simulation then shows what higher settings would gain.
     """
     if _has_no_cause(diagnosis) and not lacks_capacity(diagnosis):
@@ -131,10 +136,12 @@ def lacks_capacity(diagnosis: Diagnosis) -> bool:
     """Whether a period has a problem that higher settings would fix.
 
     That is so if the first finding is at least a warning, and names a bottleneck of the operator: its workers, the
-    client limiter or its CPU limit. It is also so for slow answers that more workers could wait for side by side.
+    client limiter or its CPU limit. It is also so for slow answers that more workers could wait for side by side. The
+    result is false if any finding refuses to give advice, except in the following case.
 
     If the data fits several causes, samples must show that objects waited long for a worker, and higher settings must
-    help under every one of these causes.
+    help under every one of these causes. If the client limiter is one of the causes, the present QPS must also be
+    known. Figures from a facts file that fit several causes give false.
     """
     case = diagnosis.case
     if diagnosis.is_undecided:
@@ -157,8 +164,9 @@ def has_queued_without_warning(diagnosis: Diagnosis) -> bool:
     A request passes the queues several times, so waits that are too short for a warning can add up to seconds. Only a
     simulation can show whether other settings would save that time.
 
-    The RayClusters must have waited 30 s in total, and either 0.1 s on average or 1 s at the longest. The result is
-    false for the operator's start, for a resync, and for figures from a facts file.
+    The RayClusters must have waited 30 s in total, and either 0.1 s on average or 1 s at the longest. The period must
+    also be calm (`is_calm`), so the result is false if its first finding is a note on a hot object, for example. It is
+    also false for the operator's start, for a resync, and for figures from a facts file.
     """
     clusters = diagnosis.case.signals.controller("raycluster")
     if clusters is None or diagnosis.case.scrapes is None:
@@ -208,7 +216,8 @@ def set_resync_aside(diagnosis: Diagnosis) -> Diagnosis:
 
     A resync, in which the operator reconciles all objects again, usually calls for no higher setting. This function is
     for a resync during which users' requests were late. It removes the findings "resync load" and "priority
-    starvation". If there is no other finding, all findings stay.
+    starvation". If there is no other finding, all findings stay. The kind of the episode does not change, so the
+    operator's start still counts as a resync (`is_resync`).
     """
     resync_codes = (FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
     other_findings = tuple(finding for finding in diagnosis.findings if finding.code not in resync_codes)
@@ -233,8 +242,10 @@ def allow_workers_for_backlog(rulings: Rulings, diagnosis: Diagnosis) -> Rulings
 
     In both cases, the first finding says only what the workers are busy with, not that more workers would be in vain:
 
-    - The workers wait for slow writes, and the API server is not proven to be full. The ruling on workers keeps its
-      effect, but is marked as untried, so that a step tries more workers. This applies even before any object queues.
+    - The first finding is a slow API server that is not proven to be full, and nothing else makes more workers futile
+      (`_is_worth_trying_workers`). The ruling on workers keeps its effect, but is marked as untried, so that a step
+      tries more workers. This applies even before any object queues. A ruling that is already `NEEDED` or `POSSIBLE`
+      gets no mark.
     - One hot object holds a worker while other objects queue. More workers become `POSSIBLE` instead of `USELESS`.
     """
     if _is_worth_trying_workers(diagnosis) and not rulings.concurrency.may_help:
@@ -263,9 +274,10 @@ def is_calm(diagnosis: Diagnosis) -> bool:
 def may_fill_server(diagnosis: Diagnosis, policy: Policy) -> bool:
     """Whether the operator's own writes may be what makes an otherwise healthy API server slow.
 
-    The first finding must be a problem of capacity, such as busy workers or slow writes, and the operator must send at
-    least 20 writes a second. The result is false if the server refuses API requests with 429, if calls to other
-    services time out, or if the client limiter holds the writes back.
+    The first finding must be at least a warning about busy workers, a slow API server or slow calls to other services.
+    A finding about the CPU limit or the client limiter does not count. The operator must send at least 20 writes a
+    second. The result is false if the server refuses at least 1% (by default) and at least 5 of the API requests with
+    429, if calls to other services hang or mostly time out, or if the client limiter holds the writes back.
     """
     case = diagnosis.case
     primary = diagnosis.primary
@@ -278,7 +290,10 @@ def may_fill_server(diagnosis: Diagnosis, policy: Policy) -> bool:
 
 
 def _writes_enough_to_fill_server(case: Case) -> bool:
-    """Whether the operator sends at least 20 writes a second. A server that fewer slow down has its own problem."""
+    """Whether the operator sends at least 20 writes a second. A server that fewer slow down has its own problem.
+
+    The result is false if the rate of writes is unknown.
+    """
     return case.signals.client.write_requests_per_second.at_least(MIN_FULL_WRITES_PER_SECOND)
 
 
@@ -290,8 +305,9 @@ def _has_no_cause(diagnosis: Diagnosis) -> bool:
 def _can_be_overcome(rule: Rule, case: Case) -> bool:
     """Whether higher settings would help if the finding of this rule turned out to be the cause.
 
-    If the cause is the client limiter, more workers help only together with more QPS. That can be recommended only if
-    the present QPS is known.
+    They would for a bottleneck of the operator, and for slow answers that more workers could wait for side by side. If
+    the cause is the client limiter, more workers help only together with more QPS. That can be recommended only if the
+    present QPS is known, so the result is false otherwise.
     """
     if rule.fixed_by == "limiter":
         return case.signals.settings.qps.known
@@ -312,7 +328,11 @@ def _rule_without_cause(diagnosis: Diagnosis, resource: Resource) -> Ruling:
 
 
 def _delays_nobody(case: Case) -> bool:
-    """Whether samples show that queue waits are short and that nothing is created, so that no user is held up."""
+    """Whether samples show that queue waits are short and that nothing is created, so that no user is held up.
+
+    Short means that no controller's wait is worth a warning. The result is false if the waits or the rate of creations
+    are unknown, and for figures from a facts file.
+    """
     creates_nothing = case.signals.client.post_requests_per_second.value == 0.0
     return case.scrapes is not None and case.waiting_is_short and creates_nothing
 
@@ -320,8 +340,17 @@ def _delays_nobody(case: Case) -> bool:
 def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool) -> Ruling:
     """Return what more reconcile workers would do in a period.
 
-    They are `NEEDED` only if higher settings would fix the first finding, nothing makes more workers futile or harmful,
-    and the bottleneck is neither the client limiter nor the CPU limit. Behind these two, they are only `POSSIBLE`.
+    The first case that applies decides:
+
+    1. The first finding is of a kind that fewer workers may fix, or higher settings would not fix it
+       (`lacks_capacity`). `_rule_on_sufficient_workers` decides. The ruling has a ``lower_value`` if the first finding
+       calls for one.
+    2. More workers would be futile (`_explain_futility`): `USELESS`.
+    3. A finding forbids more workers: the ruling of `_find_objection`.
+    4. API requests queue at the API server, and the period is not simulated: `HARMFUL` if the operator sends at least
+       20 writes a second, and `USELESS` otherwise.
+    5. The bottleneck is the client limiter or the CPU limit: `POSSIBLE`.
+    6. Otherwise: `NEEDED`.
     """
     case = diagnosis.case
     rule = rule_for(diagnosis.primary.code)
@@ -353,7 +382,8 @@ def _rule_on_sufficient_workers(diagnosis: Diagnosis, reason: str) -> Ruling:
     """Return the ruling on more workers, with this reason, for a period whose first finding does not call for them.
 
     If any finding objects to more workers, that objection decides the effect. Otherwise more workers are `POSSIBLE` in
-    a period without a problem, where they may still save a little time, and `USELESS` beside any other finding.
+    a calm period (`is_calm`), where they may still save a little time. In any other period they are `USELESS`, even if
+    its first finding is only a note on a hot object.
     """
     objection = _find_objection(diagnosis)
     if objection is not None:
@@ -365,9 +395,14 @@ def _rule_on_sufficient_workers(diagnosis: Diagnosis, reason: str) -> Ruling:
 def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
     """Return the ruling of the first finding that forbids more workers; None if no finding does.
 
-    Such findings are warnings about memory, contention or a slow API server. Their ruling is `HARMFUL`, which keeps the
-    workers down for every load. The exception is a slow API server that nothing shows to be full. That server is slow
-    for a reason of its own, which says nothing about the loads of other days, so the ruling is only `USELESS`.
+    Such findings are warnings, or worse, about memory, contention or a slow API server. Their ruling is `HARMFUL`,
+    which keeps the workers down for every load. The exception is a slow API server that nothing shows to be full. That
+    server is slow for a reason of its own, which says nothing about the loads of other days, so the ruling is only
+    `USELESS`.
+
+    A slow API server forbids nothing if more workers could wait for its answers side by side (`Rule.is_latency`). The
+    ruling is marked as untried only if a slow API server is the period's first finding, objects waited for a worker,
+    and `_is_worth_trying_workers` is true.
     """
     case = diagnosis.case
     for finding in diagnosis.findings:
@@ -388,7 +423,10 @@ def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
 
 
 def _is_server_full(case: Case) -> bool:
-    """Whether the API server refuses API requests with 429, or queues them while it gets 20 writes a second or more."""
+    """Whether the API server refuses API requests, or queues them while the operator sends 20 writes a second or more.
+
+    Refusals count if at least 5% (by default) and at least 5 of the API requests are answered with 429.
+    """
     if causes.server_sheds_load(case):
         return True
     return bool(causes.is_congested(case)) and _writes_enough_to_fill_server(case)
@@ -398,8 +436,9 @@ def _is_worth_trying_workers(diagnosis: Diagnosis) -> bool:
     """Whether the first finding is a slow API server, and only a try can show whether more workers would help.
 
     A webhook that takes 1 s may serve many Pods at the same time, or only one. No try is needed if the server is proven
-    to be full, by 429 responses or by a queue in API Priority and Fairness. A try is also pointless if more workers
-    would be futile for another reason, such as reconciles that never end.
+    to be full, by 429 responses to at least 5% of the API requests (by default) or by a queue in API Priority and
+    Fairness. A try is also pointless if more workers would be futile for another reason, such as reconciles that never
+    end.
     """
     case = diagnosis.case
     if diagnosis.primary.code is not FindingCode.API_SERVER_SLOW:
@@ -411,7 +450,13 @@ def _is_worth_trying_workers(diagnosis: Diagnosis) -> bool:
 def _explain_futility(diagnosis: Diagnosis) -> str | None:
     """Return the reason why more workers would not help, even with more QPS and CPU; None if there is no such reason.
 
-    For example, reconciles that never end would block the further workers too.
+    The first of these reasons that applies is returned:
+
+    1. Reconciles that never end block at least one worker, and would block the further workers too.
+    2. Calls to other services mostly time out.
+    3. An earlier rise of the workers is known to have gained nothing (`causes.levelled_off`).
+    4. Much of the work is retries, or else one object takes the time. These two reasons count only if the first finding
+       is about the client limiter or the CPU limit.
     """
     case = diagnosis.case
     stuck_count = max((causes.count_stuck_workers(case, controller) for controller in case.served), default=0.0)
@@ -438,8 +483,9 @@ def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
     """Return what a higher QPS would do in a period.
 
     The first case that applies decides. It is `USELESS` if the client limiter is off, `HARMFUL` if the API server
-    already refuses API requests with 429, `USELESS` if most writes fail, and `NEEDED` if a finding warns about the
-    client limiter. Otherwise it is `POSSIBLE`.
+    already refuses at least 1% (by default) and at least 5 of the API requests with 429, `USELESS` if the API requests
+    are largely failing writes (`causes.writes_mostly_fail`), and `NEEDED` if any finding warns about the client
+    limiter. Otherwise it is `POSSIBLE`.
     """
     case = diagnosis.case
     settings = case.signals.settings
@@ -474,9 +520,13 @@ def _has_limiter_warning(diagnosis: Diagnosis) -> bool:
 def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
     """Return what a higher CPU limit would do in a period.
 
-    It is `NEEDED` if a known limit holds the operator up. It is `USELESS` if the use of CPU is unknown, or if the
-    operator is shown to have no limit. Otherwise it is `POSSIBLE`, also if the data does not say whether there is a
-    limit.
+    The first case that applies decides:
+
+    1. The use of CPU is unknown: `USELESS`, even if a known limit throttles.
+    2. The operator has no limit, or its limit is unknown and throttling was measured as 0: `USELESS`.
+    3. The limit is unknown: `POSSIBLE`, however often the operator was throttled.
+    4. The limit holds the operator up (`causes.is_cpu_bound`): `NEEDED`.
+    5. Otherwise: `POSSIBLE`.
     """
     process = diagnosis.case.signals.process
     limit_cores = process.cpu_limit_cores.value

@@ -7,6 +7,8 @@ their number. TCP's BBR and Netflix's concurrency-limits find their limits in th
 Suppose that a write took 25 ms when a burst ran with one worker. The next burst runs with 32 workers, and a write takes
 200 ms. That is eight times as long, so 32 / 8 = 4 writes are served at a time, and the other 28 only queue. A real
 server fills gradually, and is fully used only with about twice the writes that it serves. So the capacity is 8 workers.
+It can be lower if writes failed, got no more done, or became slow enough for other clients to notice.
+`_count_useful_workers` has these cases.
 
 A slow burst is not always the result of its settings. `mark_disturbed` recognises a burst during which the server had a
 problem of its own, and `has_risen` recognises that a capacity is out of date. `advisor.advice.trial` learns the same
@@ -26,17 +28,22 @@ from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
 
 CLEAR_FACTOR: Final = 1.5
-"""Two times or rates that differ by this factor or more are clearly different. Two runs with the same load and settings
-differ by less (docs/validation/fidelity.md#noise-of-equal-runs)."""
+"""Two times, rates or numbers of parallel writes that differ by this factor or more are clearly different. Two runs
+with the same load and settings differ by less (docs/validation/fidelity.md#noise-of-equal-runs). Other modules also use
+the factor for a rise in workers that is large enough to show its effect."""
 FULL_SLOWDOWN: Final = 2.0
 """A server counts as full once a write takes twice as long as without a queue, because the write then spends as much
-time waiting as being served. Real servers fill gradually, so it also takes this slowdown to use a server fully."""
+time waiting as being served. Real servers fill gradually, so it also takes this slowdown to use a server fully. A
+slowdown of a quarter already shows a limit if the rate of writes has not risen, or if writes have begun to fail
+(`_has_met_limit`)."""
 SAME_FACTOR: Final = 1.25
-"""Two times or rates that differ by less than this factor count as unchanged. Most runs with the same load and settings
-differ by only about 5%."""
+"""Two times, rates or numbers of parallel writes that differ by less than this factor count as unchanged. Most runs
+with the same load and settings differ by only about 5%."""
 MIN_SERVED_WRITES: Final = 2.0
 """Where the data cannot show it, a server is assumed to serve at least two writes at a time. A single worker never
-queues behind itself and so shows no limit, and hardly any server or webhook serves only one write at a time."""
+queues behind itself and so shows no limit, and hardly any server or webhook serves only one write at a time. So a
+capacity that was measured from sparse scrapes has at least two workers, unless only one was tried. A capacity from
+exact figures can be one worker."""
 _MAX_EXCESS_SLOWDOWN: Final = 2.0
 """A queue explains that four times the parallel writes take up to four times as long. If they take more than twice that
 long, here eight times, the server had a problem of its own, and the burst shows no capacity."""
@@ -46,10 +53,12 @@ MIN_POD_SHARE: Final = 1.0 / 3.0
 """At least a third of the creations are taken to be Pods, as in the start of a small cluster. This also applies where
 only metrics were seen, which do not show the kind of a created object."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
-"""Bursts that meet a slow API server within an hour of each other are excused as one slow spell. If the server is just
-as slow after a longer time, it is taken to stay slow, and the burst counts as evidence on its settings."""
+"""Bursts that meet a slow API server are excused as one slow spell, until an hour after the end of the first excused
+burst with the same settings. Later excused bursts do not extend that hour. If the server is still slow after that hour,
+the server is taken to stay slow, and the burst counts as evidence on its settings."""
 _FAILURES_FACTOR: Final = 3.0
-"""Failed writes count as a new problem once their share is more than three times what it was before."""
+"""Failed writes count as a new problem once there are more than three times as many for each success as before, plus a
+small allowance for chance. `has_new_failures` has the formula."""
 _MIX_FACTOR: Final = 4.0
 """A burst has a larger share of Pods among its creations than the usual work has, and Pods are slow to create. That
 alone can make the mean write of a burst up to four times as slow, without any queue."""
@@ -73,7 +82,7 @@ class _Comparison(NamedTuple):
 
     @property
     def has_failed(self) -> bool:
-        """Whether a clearly larger share of the writes fails than before."""
+        """Whether a clearly larger share of the writes fails than before, by the rule of `has_new_failures`."""
         return has_new_failures(self.before, self.after)
 
     @property
@@ -86,14 +95,16 @@ def measure_capacity(burst: Occurrence, earlier: Iterable[Occurrence], around: S
     """Return the limit of the API server that a burst ran into.
 
     If several comparisons show a limit, the limit with the fewest workers is returned. The result is None if the
-    burst's writes stayed quick, if there are no writes to compare them with, or if there was an outage.
+    burst's writes stayed quick, if there are no writes to compare them with, or if there was an outage. It is also None
+    if the burst's writes or its concurrency are unknown. `_has_met_limit` says which slowdown shows a limit.
 
     Args:
         burst: the burst, with its settings and its writes.
         earlier: earlier bursts of the same kind. A burst that ran with lower settings shows how long a write takes
-            without a queue.
-        around: the writes just before and just after the burst. If these were as slow, or mostly failed, then the burst
-            was not the cause.
+            without a queue. Disturbed bursts are ignored.
+        around: the writes just before and just after the burst. They count only if they had at most two thirds of the
+            burst's parallel writes. The burst was not the cause, and the result is None, if even the quickest of them
+            were as slow as the burst's writes, or if any of them look like an outage (`is_outage`).
     """
     writes = burst.writes
     workers = burst.settings.get("concurrency")
@@ -121,11 +132,11 @@ def _list_references(
     """Return other writes that show how long the ``writes`` of a burst would take without a queue; empty if none do.
 
     Earlier bursts are the best reference. But the server may have become slower since then. So their time is raised to
-    the quickest time of the ``quiet_writes``, which are those just before and after this burst.
+    at least the quickest time of the ``quiet_writes``, which are those just before and after this burst.
 
-    Without a suitable earlier burst, the quiet writes themselves are the reference. They contain fewer Pods, and are
-    quicker for that reason alone. So they count only if the burst's writes took at least four times as long, and also
-    began to fail.
+    An earlier burst is suitable if it was not disturbed and `_find_reference` accepts it. Without such a burst, the
+    quiet writes themselves are the reference. They contain fewer Pods, and are quicker for that reason alone. So they
+    count only if the burst's writes took at least four times as long as the quickest of them, and also began to fail.
     """
     quiet_seconds = min((other.seconds for other in quiet_writes), default=0.0)
     references = []
@@ -171,7 +182,13 @@ def _has_met_limit(comparison: _Comparison) -> bool:
     """Whether more parallel writes ran into the server's limit, and no other cause explains why they were slower.
 
     Both the number of parallel writes and the time of a write must have risen by at least a quarter. In addition,
-    writes must have begun to fail, or their rate must not have risen, or they must take twice as long as before.
+    writes must have begun to fail, or their rate must have risen by less than a quarter, or they must take at least
+    twice as long as before. Even then, the result is false in three cases:
+
+    - The slowdown is more than twice the factor by which the parallel writes rose. No queue explains that.
+    - So many writes failed that it looks like an outage (`is_outage`), unless an overloaded webhook explains the
+      failures (`_is_overloaded`).
+    - Writes have not begun to fail, and their time may include waits for the operator's CPU quota or client limiter.
     """
     before, after = comparison
     parallel_factor = after.parallel / before.parallel
@@ -196,7 +213,11 @@ def _has_met_limit(comparison: _Comparison) -> bool:
 def _make_capacity(comparison: _Comparison, tried_workers: float, time: float) -> Capacity:
     """Return the capacity that a burst with ``tried_workers`` has shown. It never has more workers than were tried.
 
-    The tried workers count as harmful if writes began to fail, or got so slow that other clients would notice.
+    Its workers are those of `_count_useful_workers`, rounded up. If the scrapes were too sparse for the burst, they are
+    at least two, unless only one was tried.
+
+    The tried workers count as harmful if writes began to fail, or got so slow that other clients would notice. That is
+    from a mean of a third of a second to 0.8 s, depending on the share of Pods (`_get_noticed_seconds`).
     """
     before, after = comparison
     workers = _count_useful_workers(comparison)
@@ -215,11 +236,18 @@ def _make_capacity(comparison: _Comparison, tried_workers: float, time: float) -
 def _count_useful_workers(comparison: _Comparison) -> float:
     """Return the number of workers that uses a full server without doing harm. The caller rounds it up.
 
-    - If more parallel writes got no more done, go back to about the earlier number of parallel writes.
+    Writes "got more done" if at least a quarter more of them succeeded each second. Only new failures count
+    (`has_new_failures`).
+
+    - If more parallel writes got no more done, go back to the earlier number of parallel writes. But take the number
+      that the server works on at a time if that is more, nothing failed, and other clients would not notice the short
+      queue.
     - If they got more done but some failed, take the number that the server works on at a time. But take at most half
-      of the parallel writes that were tried, and no fewer than there were before.
-    - If they got more done without failures, take twice the number that the server works on at a time. If other clients
-      would notice such a queue, take fewer, down to that number itself.
+      of the parallel writes that were tried. The result is never below the earlier number of parallel writes, even if
+      that is more than this half.
+    - If they got more done without failures, take twice the number that the server works on at a time. Take fewer if a
+      write would then need more than two thirds of the time that other clients notice (`_get_noticed_seconds`), but
+      never fewer than the server works on at a time.
     """
     before, after = comparison
     served_writes = comparison.served_writes
@@ -287,8 +315,9 @@ def has_risen(capacity: Capacity, burst: Occurrence, earlier: Iterable[Occurrenc
 
     If ``earlier`` bursts had the same settings and about as many parallel writes, then each of them must have taken at
     least a quarter longer for a write. Without such bursts, a quarter more writes must succeed each second than when
-    the capacity was measured, or half as many again if writes timed out then. The result is false if the burst had too
-    few writes to measure.
+    the capacity was measured, or half as many again if writes had begun to fail then. If the capacity was measured from
+    sparse scrapes, a quarter is enough even after such failures. The result is false if the burst had too few writes to
+    measure.
     """
     writes = burst.writes
     if writes is None:
@@ -310,15 +339,21 @@ def mark_disturbed(burst: Occurrence, earlier: Sequence[Occurrence], around: Seq
 
     A disturbed burst is no evidence against its settings. There are two cases:
 
-    - The burst's writes took twice as long as those of ``earlier`` bursts, and so did the writes ``around`` it. The
-      server then had a problem of its own, and the burst is marked as disturbed.
-    - Only the burst's own writes were slow: half as long again as in earlier bursts with the same settings. It is open
-      which measurement is the usual one, so the burst is marked as disturbed and as doubtful. This does not apply if
-      writes began to fail, because timeouts and 429 responses must not be risked a second time.
+    - The burst's writes took at least twice the usual time, and so did even the quickest writes ``around`` it. Writes
+      around it count only if no more of them were under way than in the burst. The server then had a problem of its
+      own, and the burst is marked as disturbed.
+    - Otherwise, the burst's own writes took at least 1.5 times the usual time, and there are comparable earlier bursts.
+      It is open which measurement is the usual one, so the burst is marked as disturbed and as doubtful. This does not
+      apply if writes began to fail, because timeouts and 429 responses must not be risked a second time.
 
-    Only the first slow burst with these settings is excused. A second one shows that the platform has changed, and is
-    returned unchanged. In the first case, the excuse lasts for an hour. A burst is also returned unchanged if it was in
-    time, or if its writes were not measured apart from the operator's own limits.
+    Comparable bursts had the same settings and about as many parallel writes. The usual time is that of the slowest
+    comparable burst in ``earlier``, or of the slowest earlier burst if none is comparable. Disturbed bursts do not
+    count. Without any earlier measurement, no burst is marked.
+
+    If an earlier burst with these settings was already marked as disturbed, the platform has changed, and this burst is
+    returned unchanged. In the first case, that applies only if the marked burst ended at least an hour before this
+    burst began. A burst is also returned unchanged if it was in time, or if its writes were not measured apart from the
+    operator's own limits.
     """
     writes = burst.writes
     if writes is None or writes.is_distorted or not burst.is_late:

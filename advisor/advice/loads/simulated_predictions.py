@@ -4,7 +4,7 @@
    period. It then runs the load with its own settings. Only if that run matches the measurement (`simulator_check.py`)
    is the fit kept, as a `Reproduction`.
 2. The search asks `SimulatedLoad.get_outcome` about many settings. To be quick, these runs use a *reduced* load, which
-   has fewer objects but behaves alike (`ReducedLoad`).
+   has fewer objects but behaves alike (`ReducedLoad`). A small load is not reduced.
 3. `SimulatedLoad.forecast` runs the whole load for the settings that were chosen.
 
 Suppose that a burst creates 450 RayClusters of four Pods each. The reduced load has every fourth cluster, and they
@@ -43,12 +43,14 @@ _MIN_DRAWS: Final = 4
 """The interval of a forecast comes from at least this many runs with drawn parameters, however long a run takes."""
 _MAX_INTERVAL_EVENTS: Final = 120_000
 """The runs for the interval of one forecast should simulate at most this many events in total, which takes half a
-second without the compiled simulator. So a load with 20,000 events in a run gets six runs."""
+second without the compiled simulator. So a load with 20,000 events in a run gets six runs. The number of runs still
+stays between 4 and 12, so four long runs can exceed this limit. `SimulatedLoad._count_draws` has the rule."""
 _MIN_HELD_UP_SHARE: Final = 0.5
 """A request counts as held up by a load if its delay is at least half of the mean delay. The ordinary requests before
 and after a burst have less."""
 _MIN_FULL_SERVER_RATIO: Final = 0.7
-"""The simulated API server counts as fully used if it is busy for at least 70% of the time that the load takes."""
+"""The simulated API server counts as fully used if it is busy for at least 70% of the time that the load takes. It
+never counts as fully used for a load that has polls."""
 _MIN_PREDICTED_SECONDS: Final = 0.001
 """A time is left out of the predictions if it is below a millisecond both before and after the change."""
 _POLLING_CONTROLLERS: Final = ("rayjob", "rayservice")
@@ -84,7 +86,8 @@ class Reproduction:
         """Read a stored reproduction from JSON. Returns None if the text does not fit the simulator's present types.
 
         Earlier versions guessed a capacity for an API server whose limit had not been measured. Forecasts must not rest
-        on such a guess, so a reproduction that has one gives None too.
+        on such a guess, so the result is also None if the capacity is marked as assumed and the simulated server has a
+        limit. A server without any limit is no such guess, and that reproduction is returned.
         """
         try:
             stored = msgspec.json.decode(text, type=cls)
@@ -160,7 +163,8 @@ def _measure_held_up_ratio(run: RunResult) -> float:
 def rate_run(result: RunResult, objective: Objective) -> Outcome:
     """Return the mean delay and the strain of a simulated run. The run must be of a whole load, not of a reduced one.
 
-    The strain is above 1 if the run misses the objective.
+    The delay is the mean of all requests, plus the mean queue wait of RayJobs or of RayServices, whichever is longer.
+    The strain is above 1 if the run misses the objective. `_rate_delays` has the details.
     """
     pod_counts = [request.pod_count for request in result.user_requests]
     return _rate_delays(_get_poll_wait_seconds(result), result.delay_seconds, pod_counts, objective)
@@ -182,7 +186,8 @@ def _rate_delays(
 
     Its seconds are the mean delay of the slowest ``counted_ratio`` of the requests, plus ``poll_seconds``, the queue
     wait of a poll. For its strain, each delay is divided by the time that the objective allows that request. If the
-    objective asks for 95% of the requests in time, the strain is the 95th percentile of these ratios.
+    objective asks for 95% of the requests in time, the strain is the 95th percentile of these ratios. All requests
+    count for the strain, whatever ``counted_ratio`` is, and ``poll_seconds`` is not added to their delays.
 
     Without any requests, the wait of a poll takes the place of the delay in both figures.
     """
@@ -237,7 +242,8 @@ class SimulatedLoad:
         """Return how the load goes with other settings, from a run of the reduced load that is scaled to the whole.
 
         The mean delay counts only as many of the slowest requests as the load held up with its measured settings.
-        Otherwise the quick, ordinary requests around a burst would hide how much the burst gains.
+        Otherwise the quick, ordinary requests around a burst would hide how much the burst gains. The queue wait of a
+        poll is added to that mean. The strain counts all requests of the run (`_rate_delays`).
         """
         result = self._run_reduced(sizing)
         pod_counts = [self._pod_counts.get(request.subject, request.pod_count) for request in result.user_requests]
@@ -264,7 +270,11 @@ class SimulatedLoad:
         return name == "raycluster" or name in arriving_kinds or name in existing_kinds
 
     def get_strain(self, made: Forecast) -> float:
-        """Return the delay of a forecast's slow requests, divided by their allowed time. Above 1, the load is late."""
+        """Return the delay of a forecast's slow requests, divided by their allowed time. Above 1, the load is late.
+
+        If the objective asks for 95% of the requests in time, this is the 95th percentile of the requests' ratios. If
+        the load has no requests, the queue wait of a poll takes the place of their delay.
+        """
         return rate_run(made.result, self._objective).strain
 
     def estimate_headroom(self, made: Forecast) -> float:
@@ -322,6 +332,9 @@ class SimulatedLoad:
         The values come from one run of the whole load. The intervals need several more runs with randomly drawn
         parameters. For a load that is large or has polls, these runs use the reduced load, and their intervals are
         scaled to the values of the whole load.
+
+        If the load was measured without a known CPU limit, the forecast ignores the CPU limit of ``sizing``, and runs
+        without any limit. `get_outcome` does apply such a limit.
         """
         task = replace(self._task, settings=self._get_settings(sizing, applies_new_cpu_limit=False))
         draws = self._count_draws(sizing)
@@ -339,7 +352,11 @@ class SimulatedLoad:
         return replace(whole_forecast, estimates=tuple(estimates))
 
     def _count_draws(self, sizing: Sizing) -> int:
-        """Return the number of runs for the intervals of a forecast: from 4 for a long run to 12 for a short one."""
+        """Return the number of runs for the intervals of a forecast: from 4 for a long run to 12 for a short one.
+
+        It is 120,000 divided by the events of a reduced run, rounded down and kept within these bounds. It is always 4
+        if the reduced load has fewer polled RayJobs than the whole load.
+        """
         event_count = max(1, self._run_reduced(sizing).events)
         if self._reduced.poll_factor > 1:
             return _MIN_DRAWS  # runs with many polled RayJobs are long, and differ little from each other
@@ -359,9 +376,12 @@ class SimulatedLoad:
     def list_predictions(self, made: Forecast, delay_seconds: float | None) -> Iterator[Prediction]:
         """Yield the figures of a forecast, each beside its present value: first the times, then the rates.
 
-        ``delay_seconds`` is the measured mean operator delay. If it is None, the delay of the simulated run with the
-        measured settings takes its place. A time is left out if its present value is unknown, or if it is below a
+        ``delay_seconds`` is the measured mean operator delay. If it is None or 0, the delay of the simulated run with
+        the measured settings takes its place. A time is left out if its present value is unknown, or if it is below a
         millisecond both now and in the forecast.
+
+        The time until a cluster is ready is also left out if RayJobs or RayServices arrive, or if polled objects suffer
+        most (`get_leading_polls`). The time until the whole load is served is left out if the load has any polls.
         """
         measured = self.point.measured
         present_seconds = {
@@ -392,6 +412,7 @@ class SimulatedLoad:
     def _predict_rates(self, run: RunResult) -> Iterator[Prediction]:
         """Yield the rate of API requests and the use of CPU in a run. Both rise when the same work takes less time.
 
+        The present rate of API requests is not measured: it is that of the simulated run with the measured settings.
         The use of CPU is the measured use, times the factor by which it differs between this run and the run with the
         measured settings. It is left out if the CPU time was not measured.
         """
@@ -460,8 +481,8 @@ def _add_interval(estimate: Estimate, reduced: Estimate, max_scale: int) -> Esti
     """Return the ``estimate`` of a whole load, with the interval of the ``reduced`` load scaled to it.
 
     Suppose that the reduced load gives 3 s, from 2 to 5 s, and the whole load gives 12 s. The scale is then 4, and the
-    interval is 8 to 20 s. The scale is at most ``max_scale``, the factor by which the load was reduced. The interval
-    never reaches below 0.
+    interval is 8 to 20 s. The scale is at most ``max_scale``, the factor by which the load was reduced, and is exactly
+    that if the reduced load gives 0. The interval never reaches below 0.
     """
     scale = min(max_scale, estimate.value / reduced.value) if reduced.value else max_scale
     low = estimate.value + scale * (reduced.low - reduced.value)

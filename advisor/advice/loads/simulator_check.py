@@ -5,7 +5,9 @@ match only roughly, because near full use a small error in the work makes a larg
 
 Suppose that a burst of RayClusters kept the workers busy for 100 s, its clusters waited 1,000 s in total, and its
 requests had a mean delay of 20 s. A run then needs 75 to 125 s of work, 300 to 1,700 s of waiting, and a mean delay of
-at least 9.8 s. If the time until a cluster is ready was measured, the run must also match that within a quarter.
+at least 9.8 s. If the time until a cluster is ready was measured, the run must usually also match that within a
+quarter. `reproduces_work` has the exceptions, and the check for a load in which polled RayJobs or RayServices suffer
+most.
 """
 
 from collections.abc import Sequence
@@ -22,10 +24,11 @@ _POLL_WAIT_RATIO: Final = 2.0 * _CLOSE_RATIO
 _CLUSTER_WAIT_RATIO: Final = 0.7
 """The simulated total queue wait of RayClusters may differ from the measured wait by 70%."""
 _NOISE_SECONDS: Final = 0.2
-"""A difference of up to 0.2 s in a wait or a delay is noise. It is accepted even if it is a large share of the wait."""
+"""A difference of up to 0.2 s in a queue wait, a delay or the time until ready is noise. It is accepted even if it is a
+large share of that time. The workers' busy time and the time of a reconcile get no such allowance."""
 _MIN_DELAY_SHARE: Final = 0.5
-"""The requests of a run must have at least half of the measured delay. A run with less lacks whatever held the real
-requests up, so it cannot show which settings would help them."""
+"""The requests of a run must have at least half of the measured mean delay, less 0.2 s for noise. A run with less lacks
+whatever held the real requests up, so it cannot show which settings would help them."""
 _MIN_POLL_WAIT_SHARE: Final = 0.25
 """Polled objects count as suffering most if their queue wait is at least a quarter of that of RayClusters. A shorter
 wait weighs more for them, because they wait again at every poll."""
@@ -38,7 +41,11 @@ def reproduces_work(run: RunResult, point: OperatingPoint) -> bool:
     time of a reconcile within a quarter. Otherwise the RayCluster controller is compared: its total queue wait within
     70%, and its busy time and the time until ready within a quarter.
 
-    The result is false if the workers' busy time was not measured. Any other figure that was not measured is ignored.
+    A queue wait or a time until ready may always differ by 0.2 s. The time until ready is not compared if the load was
+    rebuilt from metrics, or if RayJobs or RayServices arrive in it.
+
+    The result is false if the workers' busy time was not measured, even if polls are compared, and if the run lacks the
+    compared controller. Any other figure that was not measured is ignored.
     """
     measured = point.measured
     polls = get_leading_polls(point)
@@ -77,8 +84,8 @@ def reproduces_delay(run: RunResult, delays: Sequence[float]) -> bool:
 def get_leading_polls(point: OperatingPoint) -> PollingFigures | None:
     """Return the measured figures of the polled RayJobs or RayServices, if these suffer most from the load.
 
-    They do if their mean queue wait is at least a quarter of that of RayClusters. Otherwise, and if nothing is polled,
-    the result is None.
+    They do if their mean queue wait is at least a quarter of that of RayClusters, or if the wait of RayClusters is
+    unknown. Otherwise, and if nothing is polled, the result is None.
     """
     polls = point.measured.polling
     if polls is None:

@@ -34,7 +34,9 @@ _ASSUMED_THROTTLED_RATIO: Final = 0.5
 def estimate_stretch(case: Case, workers: float) -> float:
     """Return the factor by which waits for the client limiter and the CPU quota lengthen a reconcile.
 
-    It is 1 if neither holds the workers up, 2 if one of them takes half of the workers' time, and 4 if both do.
+    It is 1 if neither holds the workers up, 2 if one of them takes half of the workers' time, and 4 if both do. The
+    client limiter counts with at most 99% of the time and the CPU quota with at most 75%. So the CPU quota alone gives
+    at most 4.
     """
     limiter_share = min(_MAX_LIMITER_SHARE, _estimate_limiter_share(case, workers))
     stopped_share = min(_MAX_STOPPED_SHARE, _estimate_stopped_share(case))
@@ -42,7 +44,11 @@ def estimate_stretch(case: Case, workers: float) -> float:
 
 
 def _estimate_stopped_share(case: Case) -> float:
-    """Return the share of their time in which the CPU quota stops the workers; 0 unless CPU is a bottleneck."""
+    """Return the share of their time in which the CPU quota stops the workers; 0 unless CPU is a bottleneck.
+
+    It is the share of throttled CPU periods, times the share of the workers' busy time that CPU can have taken
+    (`causes.cpu_share`). If throttling is not measured, half of the periods count as throttled.
+    """
     if not causes.is_cpu_bound(case):
         return 0.0
     throttled_ratio = case.signals.process.cpu_throttled_ratio.or_else(_ASSUMED_THROTTLED_RATIO)
@@ -50,7 +56,11 @@ def _estimate_stopped_share(case: Case) -> float:
 
 
 def _estimate_limiter_share(case: Case, workers: float) -> float:
-    """Return the share of their time that the workers wait for the client limiter; 0 if nothing shows such waits."""
+    """Return the share of their time that the workers wait for the client limiter; 0 if nothing shows such waits.
+
+    A measured share is returned even if the limiter is no bottleneck. Without a measurement, the result is 0 unless the
+    limiter is proven to be the bottleneck. The share is then calculated from QPS, and is at least a half.
+    """
     signals = case.signals
     budget = signals.budget
     # If the CPU time is unknown, the estimate of the limiter's share is kept low to leave room for it. The upper end of
@@ -70,9 +80,13 @@ def _estimate_limiter_share(case: Case, workers: float) -> float:
 def measure_used_qps(case: Case, policy: Policy) -> float | None:
     """Return how much of its QPS the operator used in a period, in API requests a second.
 
-    The client limiter has a separate bucket for each kind of object, so only the busiest kind counts. If that bucket is
-    full or nearly full, the result is the whole QPS. The result is None if the client limiter is the bottleneck and its
-    QPS is unknown.
+    The client limiter has a separate bucket for each kind of object, so only the busiest kind counts. If the client
+    limiter is the bottleneck, or if Pods are created at 85% of QPS or more (by default), the result is the whole QPS.
+    The result is None if the client limiter is the bottleneck and its QPS is unknown.
+
+    Otherwise the result is the rate of the busiest kind. For samples, but not for a facts file, the API requests that
+    `--burst` lets pass are subtracted: 10 a second over 100 s with a burst of 200 give 8. The result is never below 0
+    or above QPS.
     """
     signals = case.signals
     qps = Sizing.from_settings(signals.settings).qps
@@ -93,8 +107,9 @@ def _estimate_busiest_bucket_rate(case: Case, pods_per_second: float) -> float:
     """Return the API requests a second for the kind of object that gets most.
 
     Metrics count API requests by HTTP method, not by kind. So the result is the larger of two rates: that of new Pods
-    (or of all creations, if no Pods were counted), and that of all other writes. If the methods are unknown too, it is
-    the rate of all API requests.
+    (or of all creations, if no Pods were counted), and that of all writes that are no creations. If the rate of
+    creations is unknown, the result is the rate of all API requests, whatever ``pods_per_second`` is. If that rate is
+    unknown too, the result is 0.
     """
     client = case.signals.client
     creations_per_second = client.post_requests_per_second.value
@@ -107,7 +122,8 @@ def _estimate_busiest_bucket_rate(case: Case, pods_per_second: float) -> float:
 def measure_used_cores(case: Case) -> float | None:
     """Return the cores that the operator used in a period, which are never more than its CPU limit.
 
-    The mean use hides short peaks. So a limit that often throttled counts as fully used, however low the mean was.
+    The mean use hides short peaks. So a known limit that throttled at least 25% of the CPU periods (by default) counts
+    as fully used, however low the mean was.
 
     If the use is not measured, the result is 0, unless CPU is the bottleneck. It is then the limit, or None if the
     limit is unknown too.
@@ -128,8 +144,10 @@ def estimate_max_server_speedup(case: Case) -> float | None:
     The share of a write's time that is spent in the server's queue equals the server's utilisation. If a write takes
     300 ms, of which it queues for 100 ms, the server is a third full, and the result is 3. The result is at least 1.
 
-    It is None if writes queued for less than the usual time of a write (30 ms by default), if the data cannot show
-    whether they queued, or if there is only one worker, whose API requests never queue behind each other.
+    It is None if writes queued for less than the usual time of a write (30 ms by default), or if there is only one
+    worker, whose API requests never queue behind each other (`causes.has_single_worker`). It is also None if the time
+    of a write is unknown, or if the data cannot show whether writes queued, as when the CPU limit or the client limiter
+    distorts the times.
     """
     write_seconds = causes.write_seconds(case)
     if causes.is_congested(case) is None or causes.has_single_worker(case) or not write_seconds:
