@@ -10,7 +10,9 @@ Work that keeps arriving has no total, so its text gives a rate instead:
 
     A reconcile takes 500 ms: 240 a minute with 2 reconcile workers, 960 with 8.
 
-The text only explains a value that was chosen elsewhere. `backlog_wording.py` has the text for the present backlog.
+The text only explains a value that was chosen elsewhere. `explain_value` says which text a higher value gets, and when
+there is none. `explain_step_back` has the text for fewer workers. `backlog_wording.py` has the text for the present
+backlog.
 """
 
 import math
@@ -39,10 +41,15 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing, delay: Pred
 
     For a burst the text gives the total work, and the time that this work takes with the current and the chosen value.
     For other loads, and for a burst that waits for calls to other services, the text gives a rate. `delay` is the
-    forecast of the mean operator delay with the chosen settings. If it is given, the text for a burst ends with it.
+    forecast of the mean operator delay with the chosen settings. If it is given, the text with the total work ends with
+    it.
+
+    One case comes before both. If the setting is the concurrency and a few long reconciles hold the workers, the text
+    only says that further workers serve the other objects.
 
     The result is "" if no setting that the load used is raised to a finite value, if no queue of the load was measured,
-    or if the load has only just begun, so that its size is not known yet.
+    or if the load has only just begun and no model can predict it yet (`LoadModel.is_unfinished`). It is also "" in the
+    place of a rate if the time of a reconcile is unknown.
     """
     queue = model.main_queue
     if queue is None and model.queues:
@@ -100,8 +107,8 @@ def _relate_to_forecast(work_seconds: float, delay: Prediction) -> str:
 
     The two figures can be far apart. If work for 14 s arrives over half a minute, each request waits less than a
     second. So when the forecast is below `work_seconds`, the sentence adds that a request waits only for the work ahead
-    of it. A forecast that depends on an unproven condition is called "at best". Any other forecast is one number if it
-    was simulated, and a range if it comes from formulas.
+    of it. A forecast that depends on an unproven condition is one number, which is called "at best". Any other forecast
+    is one number if it was simulated, and a range if it comes from formulas.
     """
     seconds = _format_seconds(delay.then)
     if delay.condition:

@@ -9,6 +9,7 @@ planned to be 70% busy. Serving what waits within two minutes needs 600 / 120 = 
 New settings take a restart, in which nothing is served for about 30 s. Without a restart, this backlog is gone after
 600 / (2 - 1.4) = 1,000 s. A restart with 10 workers first adds 30 x 1.4 = 42 worker-seconds to the backlog, and ends it
 after 30 + 642 / (10 - 1.4) = 105 s. So the user is told that a restart is quicker than waiting, by about 15 min.
+`advise_timing` lists the cases in which the two are not compared.
 """
 
 from typing import Final
@@ -32,7 +33,8 @@ def explain_needed_workers(backlog: Backlog, chosen: Sizing, inputs: AdviceInput
 
     If 25 workers are needed and 10 are chosen, the remark says that this step goes only to 10. If more than twice the
     needed workers are chosen, such as 10 for a need of 3, the remark says that idle workers cost almost nothing. In
-    between there is no remark.
+    between there is no remark. The need is that of the controller that needs most. For the first remark it is rounded
+    to a whole number, so a need of 10.4 with 10 chosen workers gets none.
     """
     demand = backlog.find_largest_demand(inputs.policy)
     needed_workers = demand.count_needed_workers(inputs.policy)
@@ -49,6 +51,7 @@ def _explain_demand(demand: Demand, needed_workers: str, *, is_late: bool) -> st
 
     If the polls (the regular reconciles of running objects) need more workers than the new work does, the text names
     only the polls. Otherwise it names the work that keeps arriving, and also the work that waits if requests are late.
+    If requests are late and no work arrives, it names only the work that waits.
     """
     work = demand.work
     # The figures leave out the time in which workers only wait for the client limiter or the CPU quota.
@@ -70,7 +73,11 @@ def _explain_demand(demand: Demand, needed_workers: str, *, is_late: bool) -> st
 
 
 def _format_waiting_seconds(demand: Demand) -> str:
-    """Format the worker-seconds that wait, as "600", or as "600 to 900" if metrics give only a range."""
+    """Format the worker-seconds that wait, as "600", or as "600 to 900" if metrics give only a range.
+
+    The figures leave out the share of the time in which workers only wait for the client limiter or the CPU quota. A
+    range whose two ends read the same is given as one number.
+    """
     work = demand.work
     least = format_amount(demand.working_share * work.waiting_seconds)
     if work.most_waiting_seconds is None:
@@ -82,9 +89,9 @@ def _format_waiting_seconds(demand: Demand) -> str:
 def explain_staying(backlog: Backlog) -> str:
     """Return the reason to leave new settings alone while they work on a backlog that began before them.
 
-    In the first two busy minutes, the reason is that the settings need this time to show their effect. After that, the
-    reason is that the backlog will be gone before another rollout could help. The result is "" if neither is the case
-    (`backlog.awaits_effect` is false).
+    In the first two busy minutes, the reason is that the settings need this time to show their effect. After that, if
+    the backlog will be gone within five minutes, the reason is that it will be gone before another rollout could help.
+    The result is "" if neither is the case (`backlog.awaits_effect` is false).
     """
     if not backlog.awaits_effect:
         return ""
@@ -96,11 +103,18 @@ def explain_staying(backlog: Backlog) -> str:
 def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     """Say whether to restart the operator with the chosen settings now, or to wait until the present backlog is gone.
 
-    The text is "Restart now" if the backlog would not end by itself. If the backlog drains, the text says whether a
-    restart is quicker than waiting. The result is "" if no late requests wait in a backlog, or if the settings stay.
+    The first of these cases that applies decides:
 
-    Settings with fewer workers or a lower QPS are not compared with waiting. Their text is "", unless the restart would
-    leave the waiting objects without a turn: then it is a warning of that.
+    1. No late requests wait in a backlog, or the concurrency, QPS and the CPU limit all stay: "".
+    2. The settings have fewer workers or a lower QPS: "", or only the warning that is described below.
+    3. The polls of running objects alone fill the workers: "Restart now".
+    4. No end of the backlog is in sight: "Restart now", followed by the warning if it applies.
+    5. A restart saves at least 30 s: the text says by how much a restart is quicker than waiting.
+    6. The operator's present process has worked on the backlog for less than two minutes: "".
+    7. Otherwise the text says that waiting is about as quick as a restart, even if the restart would be slower.
+
+    The warning says that a restart would leave the waiting objects without a turn. It applies if the operator has a
+    priority queue, and the work that keeps arriving would occupy all of the chosen workers.
     """
     backlog = inputs.backlog
     current = inputs.current

@@ -4,13 +4,15 @@
 14 days, such as a nightly burst of RayJobs. This module then works in two stages:
 
 1. `make_choice` predicts each load with these values, and takes the reasons from one of the loads, the *leading* load.
-   This can take simulations, so the resulting `Choice` is stored, and used again while its inputs stay the same.
+   That is usually a kept load; `make_choice` names the exceptions. The predictions can take simulations, so the
+   resulting `Choice` is stored, and used again while its inputs stay the same.
 2. `make_advice` runs in every analysis. It adds to the `Choice` what may have changed in the meantime: the memory
    limit, the instructions of the findings, the remark on restarting during a backlog, and the patches.
 
 Suppose that a burst was late with 2 workers, with a mean delay of 20.5 s, and that 8 workers are chosen. The burst
-leads, and its model predicts 5.5 s. If an earlier rollout of this operator took four times as long as predicted, the
-prediction is doubled to 11 s (see `advisor.advice.changes`). The forecast of the burst and the chart show 11 s too.
+leads, and its model predicts 5.5 s. If the delay after this operator's only earlier rollout was four times as long as
+predicted, the prediction is doubled to 11 s (see `advisor.advice.changes`). The forecast of the burst and the chart
+show 11 s too.
 """
 
 import enum
@@ -48,7 +50,7 @@ _VALUE_HAS_SERVED: Final = "such a load has been in time with this value"
 class SizingMethod(enum.StrEnum):
     """How the recommended values were found."""
 
-    CAPACITY = "capacity"  # they go back to the workers that just reach the API server's measured capacity
+    CAPACITY = "capacity"  # the workers go down, or up, to those that just reach the API server's measured capacity
     MEASURED = "measured"  # the late loads have been in time with these values before
     FIRST_STEP = "first-step"  # they are for a backlog or a burst that no model has reproduced yet
     WAIT = "wait"  # the present values stay, because the result of the last step is not known yet
@@ -62,16 +64,18 @@ class Choice(msgspec.Struct, frozen=True, kw_only=True):
     It is stored as JSON for the next analysis, so a new field needs a default.
     """
 
-    basis: str = ""  # a digest of the inputs; the choice is used again as long as the digest stays the same
+    basis: str = ""  # a digest of the inputs, by which `earlier_choice.reuse_choice` sees that they are still the same
     advice: Advice
-    predictions: tuple[Prediction, ...]  # for the leading load; empty if the settings stay or workers are lowered
+    # For the leading load. There are none if the settings stay, workers are lowered, or that load is not a kept one.
+    predictions: tuple[Prediction, ...]
     delays: dict[str, DelayForecast]  # the forecast of each kept load that has one, by `KeptLoad.name`
     headroom: float | None  # the factor by which the loads can grow until one misses the objective; None if unknown
     calibration: dict[str, float] = {}  # by quantity, the factor by which earlier rollouts corrected the predictions
     curve: DelayCurve | None = None
     subject: str = ""  # the controller that the leading load's finding is about; "" if it is about no single one
     # Whether the reasons in `advice` come from a load that can say why the settings stay. If not, and if no setting
-    # changes, `make_advice` takes the reasons from the findings of the present analysis.
+    # changes, `make_advice` takes the reasons from the findings of the present analysis. Even if this is true, it does
+    # so if no setting changes and those findings are about something other than waits.
     has_reasons: bool = False
     method: SizingMethod = SizingMethod.SEARCH
 
@@ -94,6 +98,10 @@ def make_choice(
     method: SizingMethod,
 ) -> Choice:
     """Return the chosen values with a reason for each, and with the delay that each load is expected to have then.
+
+    The reasons and the predictions come from the *leading* load, which `_select_leading_load` chooses among the kept
+    loads. If there is no kept load, the period that the findings are about leads. The present backlog leads instead if
+    the method is `FIRST_STEP`, unless the selected load is among `sized` and can be predicted already.
 
     Args:
         models: all kept loads, the hardest first. Each load gets a forecast if its model can make one.
@@ -185,8 +193,9 @@ def _predict(models: Sequence[LoadModel], leading: LoadModel, advice: Advice, in
     """Forecast the delay of each load with the settings of `advice`, and predict further figures of the leading load.
 
     There are no predictions if the settings stay, if the advice is for fewer workers, or if the leading load is not
-    among `models`. The loads get their forecasts in these cases too. The errors of earlier predictions for this
-    operator correct the predictions and the forecast of the leading load, but not the forecasts of the other loads.
+    among `models`. The loads get their forecasts in these cases too, without any correction. In all other cases, the
+    errors of earlier predictions for this operator correct the predictions and the forecast of the leading load, but
+    not the forecasts of the other loads. A load whose model can make no forecast is always left out.
     """
     current = inputs.current
     chosen = Sizing.after(advice)
@@ -212,11 +221,13 @@ def _predict(models: Sequence[LoadModel], leading: LoadModel, advice: Advice, in
 def _find_headroom(forecasts: Mapping[LoadModel, DelayForecast]) -> float | None:
     """Return the factor by which all loads can grow until the first one misses the objective.
 
-    With forecasts that allow the factors 4 and 1.5, the result is 1.5. It is None if no forecast has such a factor, or
-    if a forecast is unproven: it assumes more parallel writes than were ever measured.
+    With forecasts that allow the factors 4 and 1.5, the result is 1.5. A forecast without a factor is skipped. The
+    result is None if no forecast has such a factor, or if a forecast is unproven: it assumes more parallel writes than
+    were ever measured.
 
-    One kind of unproven forecast is ignored: that of the usual work, if the present settings serve it in time. The
-    usual work never keeps many workers busy, so it cannot prove them. That does not make a burst's forecast less sure.
+    One kind of unproven forecast is ignored: that of the usual work (any load that is no burst), if the present
+    settings serve it in time. The usual work never keeps many workers busy, so it cannot prove them. That does not make
+    a burst's forecast less sure.
     """
     for model, forecast in forecasts.items():
         is_usual_work_in_time = not model.is_burst and model.is_served_now
@@ -229,7 +240,8 @@ def _add_goal(advice: Advice, predictions: Sequence[Prediction], leading: LoadMo
     """Return the advice with its goal, which is the figure to improve, and with each setting's contribution to it.
 
     The goal is the mean operator delay if that is predicted, and otherwise the mean queue wait. If neither is
-    predicted, the advice is returned unchanged.
+    predicted, the advice is returned unchanged. Contributions are listed only if several settings change (see
+    `list_contributions`).
     """
     by_quantity = {prediction.quantity: prediction for prediction in predictions}
     goal = by_quantity.get(DELAY) or by_quantity.get(QUEUE_WAIT)
@@ -253,10 +265,12 @@ def _add_goal(advice: Advice, predictions: Sequence[Prediction], leading: LoadMo
 def _add_next_limit(advice: Advice, leading: LoadModel, target: Target) -> Advice:
     """Return the advice with a sentence on what limits the leading load once the recommended settings run.
 
-    The advice is also marked as settled (objects wait, but other settings would gain little) if it changes nothing and
-    the load was measured with the current settings. The advice is returned unchanged in these cases:
+    The sentence is "" if `describe_next_limit` finds no limit. With or without a sentence, the advice is marked as
+    settled (objects wait, but other settings would gain little) if it changes nothing and the load was measured with
+    the current settings. The advice is returned unchanged in these cases:
 
-    - The load is not late, and its objects did not wait noticeably for a worker.
+    - The load is not late with the present settings, and its objects did not wait noticeably for a worker.
+    - The load has no measured queue whose workers the concurrency sets.
     - The settings after the change are not all known, because the concurrency or a value to set is missing.
     - No setting changes, and the findings say that more workers would not help.
     """
@@ -296,8 +310,9 @@ def _find_waiting_queue(model: LoadModel) -> Queue | None:
 def _add_capacity_limit(advice: Advice, leading: LoadModel, inputs: AdviceInputs) -> Advice:
     """Name the API server's measured capacity as the next limit, if the recommended workers come near it.
 
-    Near means more than half of the workers that reach the capacity: 5 or more if 8 workers reach it. The advice is
-    returned unchanged if no capacity is known, or if the leading load only polls, since polls hardly write.
+    Near means more than half of the workers that reach the capacity: 5 or more if 8 workers reach it. An unknown
+    concurrency counts as near too. The sentence replaces any next limit that the advice has. The advice is returned
+    unchanged if no capacity is known, or if the leading load only polls, since polls hardly write.
     """
     capacity = inputs.capacity
     if capacity is None:
@@ -326,6 +341,9 @@ def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
     The values that the choice changes stay as they are. This function adds what each analysis sees anew: the memory
     limit, the instructions of the findings, whether to restart during a backlog, and the patches. If the choice changes
     nothing, the present findings may also give the reasons for that, or call for fewer workers.
+
+    If the findings show that the operator fills the API server, and no setting changes, not even the memory limit, the
+    advice is marked as settled. The API server is then named as its next limit.
     """
     episode = inputs.findings.episode
     advice = choice.advice
@@ -355,7 +373,8 @@ def _pin_settings_without_load(inputs: AdviceInputs) -> dict[str, Ceiling]:
 
     After an outage, for example, objects queue, and a finding says that all workers are busy. Those waits are no load
     to choose settings for. The ceilings give such settings the reason "no load calls for another value". The result is
-    empty if the findings call for no higher setting.
+    empty if the findings call for no higher setting. Otherwise each of the concurrency, QPS and the CPU limit gets a
+    ceiling if the findings say that more of it is needed or may help.
     """
     episode = inputs.findings.episode
     if not episode.can_size:
@@ -389,7 +408,11 @@ def _drop_unknown_current_values(advice: Advice, inputs: AdviceInputs) -> Advice
 
 
 def _add_memory(advice: Advice, inputs: AdviceInputs) -> Advice:
-    """Return the advice with its memory limit. If that changes, the old limit joins the values to roll back to."""
+    """Return the advice with its memory limit.
+
+    If a known limit changes and the advice has a risk, the old limit joins the risk's values to roll back to. An advice
+    without a risk gets none, so a higher memory limit alone has no values to roll back to.
+    """
     memory = make_memory_knob(advice, inputs)
     advice = replace(advice, memory_bytes=memory)
     if advice.risk is None or not memory.moves or memory.current is None:

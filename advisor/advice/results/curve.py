@@ -31,9 +31,11 @@ from advisor.model.advice import (
 
 _MAX_LOWER_VALUES: Final = 2
 """How many of the search's values directly below the recommended one get a point, such as 4 and 8 below 16 workers.
-The search has usually run the model with these values already, so their points cost little."""
+Values below both the current value and the one with which the load was measured get none. The search has usually run
+the model with these values already, so their points cost little."""
 _MIN_POINTS: Final = 3
-"""A curve with fewer points than this gets one more, at twice its highest value or a little above."""
+"""A curve with fewer points than this gets one more, unless the API server's capacity is known. That point is at the
+first round value that is at least twice the curve's highest value: 16 workers after 8, and 32 after 10."""
 
 
 def make_curve(
@@ -73,7 +75,9 @@ def _select_setting(model: LoadModel, chosen: Sizing, advice: Advice, current: S
     """Return the name of the setting for the chart's horizontal axis.
 
     If settings change, it is the one that contributes most to the gain, or else the first that changes. If none change,
-    it is the first that a finding shows to be too low for the load. Without such a finding it is "concurrency".
+    it is the first that a finding shows to be too low for the load. Without such a finding it is "concurrency". "First"
+    means in the order concurrency, QPS, CPU limit. A setting whose current value is unknown or no limit does not count
+    as changing.
     """
     if advice.contributions:
         return advice.contributions[0].setting
@@ -89,8 +93,11 @@ def _list_charted_values(model: LoadModel, chosen: Sizing, name: str, inputs: Ad
     """Return the values of a setting that get a point on the curve, in rising order.
 
     They are the current value, the chosen value, the value with which the load was measured if that is lower than both,
-    and up to two values in between. If these are fewer than three, a value about twice as high as the highest is added,
-    unless the API server's capacity is known.
+    and the two round values of the search directly below the chosen value, as far as these are above the lowest of the
+    others. So a step from 2 to 32 workers gives 2, 8, 16 and 32, and a step from 32 down to 8 has no value in between.
+
+    If these values are fewer than three, the first round value that is at least twice the highest is added, unless the
+    API server's capacity is known. Only one value is added, even if there are then only two.
     """
     current_value = inputs.current.get(name)
     chosen_value = chosen.get(name)

@@ -42,7 +42,7 @@ _NO_LIMIT: Final = -1.0
 among the values to try."""
 _MIN_QPS_ROOM_FACTOR: Final = 1.5
 """A QPS that cannot be raised is named as the next bottleneck if it allows less than 1.5 times the throughput that the
-chosen workers allow."""
+chosen workers allow. A fully used API server is named instead, if there is one (see `describe_next_limit`)."""
 _MIN_LOSS_FACTOR: Final = 1.05
 """A changed setting is listed as a contribution only if the wait would be more than 5% longer without that change."""
 _SETTINGS_FIELDS: Final = {"cpu_cores": "cpu_limit_cores", "memory_bytes": "memory_limit_bytes"}
@@ -53,9 +53,11 @@ def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Tar
     """Return what to do with the setting `name`, and why. `ruling` is what the load's findings say of a higher value.
 
     If the chosen value differs from the one that `target` runs with, the result is to raise the setting to that value.
-    (The caller corrects direction and reason for a lower value.) Otherwise the result is usually to keep the setting.
-    There are two exceptions, both without a value: the direction is `NO_NUMBER` if the data allows no recommendation,
-    and `RAISE` if a finding shows that the setting is too low while its current value is unknown.
+    That holds for a lower value too; the caller corrects direction and reason if the setting has a ceiling (a highest
+    allowed value). An infinite value becomes -1, which turns the limit off. The memory limit never gets a new value
+    here. Without a new value, the result is usually to keep the setting. There are two exceptions, both without a
+    value: the direction is `NO_NUMBER` if the data allows no recommendation, and `RAISE` if a finding shows that the
+    setting is too low while its current value is unknown.
     """
     current: float | None = getattr(target.settings, _SETTINGS_FIELDS.get(name, name)).value
     has_new_value = name in SETTINGS and chosen.get(name) != Sizing.from_settings(target.settings).get(name)
@@ -107,7 +109,12 @@ def _explain_increase(name: str, ruling: Ruling, load: Load, chosen: Sizing, cur
 
 
 def _explain_more_workers(ruling: Ruling, load: Load) -> str:
-    """Return the reason for a higher concurrency, as in "RayClusters wait 20 s on average"."""
+    """Return the reason for a higher concurrency, as in "RayClusters wait 20 s on average".
+
+    The first of these that applies is the reason: more workers are a try behind slow writes; the load shows no setting
+    to be too low, but a burst's requests wait for each other; the mean wait in the first queue that was short of
+    workers. If there is no such queue, or its wait is unknown, the reason is that the workers are nearly always busy.
+    """
     if ruling.is_untried:
         return "all reconcile workers wait for slow writes; only a step shows whether more of them overlap"
     if not load.can_size:
@@ -159,7 +166,10 @@ def format_workers(sizing: Sizing) -> str:
 
 
 def format_amount(number: float) -> str:
-    """Format a figure of a calculation: from 10 on as a whole number ("1,250"), below that with two digits ("1.4")."""
+    """Format a figure of a calculation.
+
+    From 10 on, it is a whole number ("1,250"). Below that, it has at most two significant digits ("1.4", "0.046", "7").
+    """
     return f"{number:,.0f}" if number >= 10.0 else f"{number:.2g}"
 
 
@@ -178,8 +188,8 @@ def list_contributions(
     """Return, for each changed setting, how long the wait would be if the user applied all changes except that one.
 
     `get_seconds` predicts the wait with any settings. The setting whose omission costs most comes first. A setting is
-    left out if omitting it makes the wait at most 5% longer, or if its current value is unknown. The result is empty
-    unless at least two settings with known current values change.
+    left out if omitting it makes the wait at most 5% longer, or if its current value is infinite, which means unknown
+    or no limit. The result is empty unless at least two settings with finite current values change.
     """
     changed_names = list_changed_settings(current, chosen)
     if len(changed_names) <= 1:
@@ -203,8 +213,10 @@ def describe_next_limit(
 
     1. The API server. The caller passes `server_writes_per_second` only if the chosen settings use the server fully.
     2. A QPS that will be nearly used up, and that stays because the release cannot set it or the findings rule it out.
+       Nearly used up means that it allows less than 1.5 times the throughput that the chosen workers allow.
     3. The latency of other services, if calls to them take most of the reconciles' time.
-    4. The duration of one reconcile, if there will be at least as many workers as objects.
+    4. The duration of one reconcile, if there will be at least as many workers as the controller of `queue` has
+       objects, and no fewer workers than the load had. The number of objects must be known.
     """
     if server_writes_per_second is not None:
         return f"The next bottleneck is the API server, at about {server_writes_per_second:,.0f} writes/s in all."
@@ -238,8 +250,9 @@ def describe_full_server(capacity: Capacity) -> str:
 def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction]) -> Risk | None:
     """Return what may get worse with higher settings, which figures to watch, and the current values to go back to.
 
-    The result is None unless the concurrency, QPS or the CPU limit is raised to a new value. So fewer workers have no
-    risk, and neither has a higher memory limit alone.
+    The result is None unless the concurrency, QPS or the CPU limit is raised to a new value. So fewer workers alone
+    have no risk, and neither has a higher memory limit alone. The values to go back to are those of all settings that
+    get a new value, also a lower one. A setting whose current value is unknown is left out of them.
     """
     moving_knobs = {name: knob for name, knob in advice.knobs() if knob.moves}
     raised_names = {name for name, knob in moving_knobs.items() if knob.direction is Direction.RAISE}

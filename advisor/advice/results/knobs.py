@@ -8,8 +8,9 @@ the concurrency is to go from 2 to 8. The knobs may then be:
     qps           keep 100      it has been raised from 20 since that load
     burst         keep 200      it has been raised from 20 since that load
 
-Two things are not chosen by the search, and are decided here in every analysis: the memory limit, and a lower
-concurrency for an operator whose many workers do harm or are never used.
+Two things are not a part of the stored choice, and are decided here anew. One is the memory limit (`make_memory_knob`).
+The other is a lower concurrency for an operator whose many workers do harm or are never used (`lower_excess_workers`).
+That is considered only if the choice changes no setting.
 """
 
 import math
@@ -30,8 +31,10 @@ from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
 def make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Advice:
     """Return an advice with the chosen concurrency, QPS and CPU limit, their reasons from `load`, and a fitting Burst.
 
-    `ceilings` has the highest value that may be recommended for some settings, with the reason for that bound. The
-    memory limit is only a placeholder in the result; `make_memory_knob` decides it later.
+    `ceilings` has the highest value that may be recommended for some settings, with the reason for that bound. Only
+    their reasons are used here: a chosen value is not cut to its ceiling. Burst is sized for the largest fan-out (the
+    most Pods that one reconcile creates) of all kept loads, and not for that of `load`. The memory limit is only a
+    placeholder in the result; `make_memory_knob` decides it later.
     """
     knobs = {name: _make_sized_knob(name, load, chosen, ceilings.get(name), inputs) for name in SETTINGS}
     fanout_pods = max((kept.model.largest_fanout_pods for kept in inputs.loads), default=0.0)
@@ -54,8 +57,10 @@ def _make_sized_knob(
     """Return the direction, the value and the reason for the concurrency, QPS or the CPU limit.
 
     The reason usually comes from the load's findings. If the setting has a `ceiling`, and is lowered or stays, the
-    ceiling gives the reason instead. If a setting without a ceiling stays, was too low for the load, and has been
-    raised since the load came, the reason says so.
+    ceiling gives the reason instead. A setting with a ceiling that gets no new value is always kept, even if the
+    findings call for more or allow no recommendation. Only a setting with a ceiling can get the direction `LOWER`. If a
+    setting without a ceiling stays, was too low for the load, and has been raised since the load came, the reason says
+    so.
     """
     current_value = inputs.current.get(name)
     ruling = load.rulings.get(name)
@@ -78,8 +83,9 @@ def make_memory_knob(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
     """Return what to do with the memory limit, by what the present analysis shows.
 
     An operator that keeps being killed for memory gets a higher limit, unless the limit has been raised since the kill.
-    Otherwise the memory in use decides, with extra room if `advice` raises the concurrency. If the findings say that
-    more memory would not help, or allow no recommendation, the limit gets no new value.
+    For any other operator, the limit gets no new value if the findings say that more memory would not help, or allow no
+    recommendation. Otherwise `advise_memory` decides by the memory in use and by earlier kills, with extra room if
+    `advice` raises the concurrency.
     """
     episode = inputs.findings.episode
     limit_bytes = inputs.present.get("memory_bytes")
@@ -97,18 +103,19 @@ def make_memory_knob(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
 
 
 def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
-    """Return a lower concurrency if the findings call for one, and otherwise a concurrency that stays.
+    """Return a lower concurrency if the findings call for one. `knob` is a concurrency without a new value.
 
-    The findings of the present analysis and of each kept load may name a lower value. The highest value that counts
-    decides:
+    The findings of the present analysis and of each kept load may name a number of workers to come down to. A value
+    that is not below the present concurrency is ignored. The concurrency is lowered to the highest value that counts:
 
-    - A value that is named because the present workers do harm always counts, and the concurrency is lowered to it.
-    - A value that is named only because workers are unused counts if every load names a lower value. The concurrency is
-      then lowered only if it is above `policy.max_workers` (32), or if the policy is cautious. So 64 idle workers are
-      lowered, but 16 stay, since a burst may need them.
+    - A value that is named because the present workers do harm always counts.
+    - A value that is named only because workers are unused counts on two conditions. The present analysis and every
+      kept load must name a value. And the concurrency must be above `policy.max_workers` (32), or the policy cautious.
+      So 64 idle workers are lowered, but 16 stay, since a burst may need them.
 
-    The concurrency also stays if an earlier rollout of about that lower value did worse. If no finding calls for fewer
-    workers, `knob` is returned as it is.
+    If an earlier rollout of about that highest value did worse, the concurrency stays, and no lower value is tried. If
+    no value counts, `knob` is returned as it is. The exception is a value that fails only the second condition: the
+    concurrency then stays with the reason that idle workers cost nothing.
     """
     current_workers = knob.current or math.inf
     policy = inputs.policy

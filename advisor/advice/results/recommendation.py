@@ -4,8 +4,9 @@ The caller has already found the `RecommendationState`, which says where the rec
 and the result of a step. This module derives the `Status` from that state and from the advice. The status is the
 coarser summary that programs read: change, suffices, nearest, pending or unknown.
 
-Each analysis makes a new recommendation, but the user should hear only of one that asks for something new. So a
-recommendation has a `revision`, with the time (`since`) and the reason (`why`) of its last change. For example:
+Each analysis makes a new recommendation, but the user should hear only of one that asks for something new, or withdraws
+what was needed. So a recommendation has a `revision`, with the time (`since`) and the reason (`why`) of its last
+change. `assign_revision` has the rules. For example:
 
     Monday      all loads are in time with 2 workers   revision 0   suffices   No load has missed the objective.
     Tuesday     a burst is late, and 8 are needed      revision 1   change     A load missed the objective: ...
@@ -44,8 +45,9 @@ from advisor.model.inputs.change import format_changed
 
 _WOULD_MISS: Final = "A forecast showed that a load which has come before would miss the objective."
 _NEVER_MISSED: Final = "No load has missed the objective."
-"""The reason of a recommendation that no late load has caused. `_keep_revision` recognises this text in the stored
-previous recommendation, so new wording would not match the reports that are stored already."""
+"""The reason of a recommendation for which `_find_origin` finds no event, such as a late load or a backlog.
+`_keep_revision` recognises this text in the stored previous recommendation, so new wording would not match the reports
+that are stored already."""
 
 
 def make_recommendation(
@@ -109,9 +111,14 @@ def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceIn
 def assign_revision(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> Recommendation:
     """Return the new recommendation with its revision, and with the time and the reason of its last change.
 
-    The revision rises by one only if the user has to act differently: other values are needed than before, or values
-    that the user has not applied yet are withdrawn. The revision stays if the same values are asked for again, if the
-    user has applied them, or if new values are only offered and no load needs them.
+    The revision rises by one only if the user has to act differently. For that, both of these must hold:
+
+    - The `needed` values differ from the previous ones, or the recommendation begins to ask for fewer workers.
+    - The recommendation needs values and has settings to change, or it withdraws values that the user has not applied.
+
+    So the revision stays if the user has applied the values, and if values that no load needs are offered or no longer
+    offered. It also stays if both recommendations need values and ask for exactly the same changes. A new memory limit
+    never counts as a change here.
 
     Without a `previous` recommendation, the revision is 1 if values are needed and have to be set, and otherwise 0.
     """
@@ -139,7 +146,8 @@ def _keep_revision(new: Recommendation, previous: Recommendation) -> Recommendat
     """Return the new recommendation with the previous revision, and usually with the previous time and reason.
 
     In two cases the new time and reason are used, because the previous reason is out of date: it said that no load has
-    missed the objective and the new reason does not, or it was about a backlog for which only a first step was known.
+    missed the objective and the new reason does not, or the previous recommendation was only a first step for a backlog
+    (`is_provisional`) and the new one is not.
     """
     is_first_miss = previous.why == _NEVER_MISSED and new.why != _NEVER_MISSED
     is_no_longer_provisional = previous.is_provisional and not new.is_provisional
@@ -170,10 +178,15 @@ def _explain_revision(
 def _add_forecast(kept: KeptLoad, choice: Choice, inputs: AdviceInputs) -> HardLoad:
     """Return a kept load with its predicted delays, and with whether it meets the objective with the chosen settings.
 
-    What was measured outranks the forecast. A load that has been in time with the present settings meets the objective,
-    unless fewer workers are recommended. A load that has been late with them misses it if the settings stay. Only
-    without such a measurement does the forecast decide. `meets_objective` is None if the measurement is doubtful, or if
-    only an unproven forecast says that the objective is met.
+    What was measured outranks the forecast. The first of these rules that applies gives `meets_objective`:
+
+    1. The load's runs prove that the present settings serve it (`is_served_with`), and no fewer workers are
+       recommended: True. If its last run with the present settings was doubtful, the result is None instead.
+    2. The method is `MEASURED`, and the load's runs prove that the recommended settings serve it: True.
+    3. The settings stay, and the load has been late with them at least once: False.
+    4. Otherwise the forecast decides. The result is None without a forecast, or if an unproven forecast says that the
+       objective is met. A forecast is unproven if it has a condition, or if it is for fewer workers that no run has
+       shown to be enough.
     """
     load = kept.load
     new_values = get_values(list_moves(choice.advice))
@@ -249,8 +262,9 @@ def _get_status(
 
     - `CHANGE`: a setting gets a new value, now or together with an upgrade.
     - `PENDING`: a setting has to change, but no value can be given.
-    - `NEAREST`: a load misses the objective, and no other values would help. If the data allows no recommendation for
-      some setting, the status is `UNKNOWN` instead, because that setting may be too low.
+    - `NEAREST`: a load misses the objective (`meets_objective` is False), although nothing is to be changed. If the
+      data allows no recommendation for some setting, the status is `UNKNOWN` instead, because that setting may be too
+      low.
     - `UNKNOWN`: no load has been seen, a load may have been late with the present settings, late requests wait now, or
       a finding forbids the needed values (the state is `HELD`).
     - `SUFFICES`: in all other cases.
@@ -270,9 +284,15 @@ def _get_status(
 def _find_origin(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
     """Return the Unix time of the event that calls for a recommendation, and a sentence that describes the event.
 
-    The first of these that applies is the event: the API server's capacity, if fewer workers are recommended; the
-    present backlog; the most recent load that was late; a forecast that a load would be late. If there is no such
-    event, the result is the start of the analysed time and "No load has missed the objective."
+    The first of these that applies is the event:
+
+    1. The API server's capacity, if it is known and fewer workers are recommended. The time is when it was met.
+    2. The present backlog, if no request is late yet or the state is `FIRST_STEP`. The time is the end of the data.
+    3. A kept load that has been late. Of several, the one whose modelled occurrence ended last counts, with that end.
+    4. A forecast that a load would be late, if settings are to change and some kept load is not proven to be in time
+       with the present ones. The time is the end of the data.
+
+    If there is no such event, the result is the start of the analysed time and "No load has missed the objective."
     """
     now = inputs.findings.window.end
     capacity = inputs.capacity
@@ -301,9 +321,13 @@ def _find_origin(state: RecommendationState, advice: Advice, inputs: AdviceInput
 def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
     """Say why the previously recommended values are no longer asked for, although the user has not applied them.
 
-    If no kept load was ever late, either the backlog that called for the values has left no late load, or the late load
-    is more than 14 days old. Otherwise the hardest late load has since been in time with the present settings or lower
-    ones, or other values would no longer gain noticeably.
+    Suppose that no kept load was ever late. If the previous values were a first step for a backlog, the sentence says
+    that this backlog does not show the settings to be too low. Otherwise it says that no load has missed the objective
+    for 14 days.
+
+    If kept loads have been late, only the hardest of them is looked at. If its runs prove that the present settings
+    serve it, the sentence names its last run that was in time. Otherwise it says that no other values would gain
+    noticeably.
     """
     late_load = next((kept.load for kept in inputs.loads if kept.load.worst.is_late), None)
     if late_load is None:

@@ -1,10 +1,14 @@
 """Sizes the client's Burst and the memory limit. The search chooses neither: they follow from other figures.
 
-Burst follows QPS. It is twice the recommended QPS, or the largest fan-out if that is more. The fan-out is the number of
-Pods that one reconcile creates. So QPS 100 gets Burst 200, or Burst 500 if one RayCluster needed 500 Pods at a time.
+This module changes Burst only together with QPS, and never lowers Burst. Burst needs twice the recommended QPS, or the
+largest fan-out if that is more, but at most ten times QPS. The fan-out is the number of Pods that one reconcile
+creates. So QPS 100 gets Burst 200, or Burst 500 if one RayCluster needed 500 Pods at a time. For the same RayCluster,
+QPS 20 gets only Burst 200. `advise_burst` has the details.
 
 The memory limit follows the memory in use. A limit that is at least 90% used is raised to 1.5 times the use, rounded up
-to a multiple of 64 MiB. So if 480 MiB of 512 MiB are in use, 720 MiB are needed, and the new limit is 768 MiB.
+to a multiple of 64 MiB. So if 480 MiB of 512 MiB are in use, 720 MiB are needed, and the new limit is 768 MiB. The
+limit is also raised after a kill for memory, and from 72% use if more workers are recommended. `advise_memory` and
+`advise_memory_after_kill` have these rules.
 
 The factors in this module's docstrings are the defaults of `Policy`.
 """
@@ -28,8 +32,8 @@ def advise_burst(current: float | None, qps: KnobAdvice, fanout_pods: float, pol
 
     If QPS does not change, Burst does not change either, and gets the reason of QPS. If QPS gets a new value, Burst
     needs twice that value, or `fanout_pods` (the most Pods that one reconcile creates) if that is more, but at most ten
-    times QPS. A `current` Burst that is high enough already is kept. If the new QPS or the current Burst is unknown,
-    the result is to raise Burst, without a value.
+    times QPS. A `current` Burst that is high enough already is kept, and so is any known Burst if the new QPS turns the
+    client limiter off. If the new QPS or the current Burst is unknown, the result is to raise Burst, without a value.
     """
     if not qps.should_change:
         value = current if qps.direction is Direction.KEEP else None
@@ -53,6 +57,10 @@ def advise_memory(
     The limit is raised if the operator was killed for memory at this limit or a higher one, or if at least 90% of the
     limit is in use. If more workers are recommended, the use is expected to grow by a quarter, so 72% is enough. The
     limit is kept in all other cases, also if the limit is unknown, or if the use is unknown and there was no kill.
+
+    The use is the highest among the `loads`. The new limit is 1.5 times the need, rounded up to a multiple of 64 MiB.
+    After a kill, the need is the limit, or the use if that is more. Without a kill, the need is the use itself from 90%
+    on, even with more workers. Below 90%, it is the use plus a quarter.
     """
     if not current:
         return keep_setting(current, "no memory limit is known")

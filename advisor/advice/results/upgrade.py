@@ -1,13 +1,15 @@
 """Recommends an upgrade of KubeRay if the setting that would help does not exist in the running release.
 
-The values are chosen and predicted as if the release had the setting. The values that the release cannot set then move
-into `Advice.upgrade`. Otherwise a patch would contain a flag with which the operator does not start. There are two
-cases:
+The values are chosen and predicted as if the release had the setting. The values that the release cannot set are then
+left out of the settings, and `Advice.upgrade` says what the newer release will run with. Otherwise a patch would
+contain a flag with which the operator does not start. There are two cases:
 
 - KubeRay before 1.5 has no `--qps` and no `--burst`. If 1.3 waits in its client limiter, which is fixed at QPS 20, the
-  recommendation is to upgrade to 1.5, whose defaults are QPS 100 and Burst 200.
+  recommendation is to upgrade to 1.5, whose defaults are QPS 100 and Burst 200. The upgrade always names these
+  defaults, even if the load could use a higher QPS.
 - In some releases `--reconcile-concurrency` does not reach every controller. If RayJobs wait for their only worker in
-  1.1, the recommendation is to upgrade to 1.2, with the number of workers to set there.
+  1.1, the recommendation is to upgrade to 1.2, with the number of workers to set there. This upgrade is considered only
+  if no other change is recommended for the loads.
 """
 
 import dataclasses
@@ -40,7 +42,8 @@ def upgrade_for_qps(advice: Advice, target: Target) -> Advice:
     """Replace a higher QPS and Burst by an upgrade of KubeRay, if the running release cannot set them.
 
     In the result, QPS and Burst are still to be raised, but have no value. `upgrade` has the defaults of the newer
-    release instead. The advice is returned unchanged if it does not raise QPS, or if the running release can set QPS.
+    release instead. The advice is returned unchanged if it does not raise QPS, or if `find_qps_release` finds no
+    release: the running one can set QPS or is unknown, the client limiter is off, or the operator is not KubeRay.
     """
     settings = target.settings
     release = find_qps_release(settings)
@@ -67,8 +70,9 @@ def find_upgraded_target(load: Load, target: Target) -> Target | None:
     """Return the operator as it would be after an upgrade that lets the load's waiting controller have more workers.
 
     The result is `target` with the first release in which `--reconcile-concurrency` reaches that controller: 1.2 if
-    RayJobs wait in 1.1. The result is None if the flag reaches the controller already or in no known release, if the
-    load's findings call for no higher setting, or if the operator is not KubeRay.
+    RayJobs wait in 1.1. The waiting controller is that of the load's first queue. The result is None if the flag
+    reaches the controller already or in no known release, if the running release is unknown, if the load has no queue
+    or its findings call for no higher setting, or if the operator is not KubeRay.
     """
     if not (load.can_size and load.queues and target.settings.is_kuberay):
         return None

@@ -10,7 +10,8 @@ Suppose that requests are late behind a burst from 02:00 to 02:04:
   does not keep it, since its size is not known yet.
 - The analysis at 02:08 sees the whole burst. `collect_loads` keeps it, and notes that late requests up to 02:04 have
   been taken. The following analyses still have the burst in their samples, but do not count it again.
-- At noon the samples are long gone, but the burst is still among the loads. It is forgotten 14 days after it last came.
+- At noon the samples are long gone, but the burst is still among the loads. It is forgotten 14 days after it last came
+  undisturbed, unless harder loads take its place sooner (see `hardest.py`).
 """
 
 from collections.abc import Mapping, Sequence
@@ -69,9 +70,10 @@ def follow_changes(standing: Standing, loaded: LoadedInput, options: Options, ch
 def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options) -> Standing:
     """Return `standing` with the loads that no earlier analysis has taken, and without those that are too old.
 
-    Only the four hardest loads are kept, and a load is forgotten 14 days after it last came. If later analyses follow,
-    the simulator is fitted to every new load now. If none follows, it is fitted only to the loads that can decide this
-    one recommendation, which saves time.
+    Only the four hardest loads are kept, and a load is forgotten 14 days after it last came undisturbed. If later
+    analyses follow, the simulator is fitted now to every new load that is kept, with the exceptions that
+    `hardest.make_kept` names. If none follows, it is fitted only to the loads that can decide this one recommendation,
+    which saves time.
     """
     observed = loaded.observed
     assert isinstance(observed, Observations)
@@ -94,8 +96,9 @@ def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, o
 def add_provisional(standing: Standing, finder: LoadFinder, since: float) -> tuple[KeptLoad, ...]:
     """Return the hardest among the kept loads and the late loads that have not been kept yet, such as an ongoing one.
 
-    Only late loads that end after the Unix time `since` are added. They count for the present recommendation only:
-    they are not simulated, and `standing` is not changed, so a later analysis can still take them whole.
+    Only late loads that end after the Unix time `since` are added. They count for the present recommendation only: they
+    are not simulated, and `standing` is not changed, so a later analysis can still take them whole. The result has at
+    most four loads, so such a late load may push a kept one out of it.
     """
     late_sightings = (sighting for sighting in finder.list_provisional(standing.seen) if sighting.window.end > since)
     picks = hardest.pick_hardest(standing.loads, late_sightings)
@@ -105,7 +108,8 @@ def add_provisional(standing: Standing, finder: LoadFinder, since: float) -> tup
 def _simulate_only_deciding(picks: Sequence[hardest.Pick], present: Mapping[str, float]) -> tuple[KeptLoad, ...]:
     """Return all picked loads with their models, but fit the simulator only to those that can decide the values.
 
-    Fitting takes seconds for each load. `present` has the settings that run now.
+    Fitting takes seconds for each load. `present` has the settings that run now. `_list_deciding` says which loads can
+    decide. A load that an earlier analysis has kept keeps its model in any case, with or without a simulation.
     """
     loads = [hardest.make_kept(pick, may_simulate=False) for pick in picks]
     deciding_loads = _list_deciding(loads, present)
@@ -120,8 +124,8 @@ def _list_deciding(loads: Sequence[KeptLoad], present: Mapping[str, float]) -> l
 
     These are the late loads, except one that lost less than half as much time as another late load with the same
     settings. If no load was late, it is the one whose objects queued longest, among those that are no clean-up and ran
-    with at least the present settings. In both cases a load is added if a setting has been lowered since it ran,
-    because that load may be late now.
+    with at least the present settings. There is no such load if none of these queued. In both cases a load is added if
+    a setting has been lowered since it ran, because that load may be late now.
     """
     late_models = [kept.model for kept in loads if kept.load.worst.is_late]
     deciding_loads = [kept for kept in loads if kept.model in late_models and not is_minor(kept.model, late_models)]
@@ -136,7 +140,10 @@ def _list_deciding(loads: Sequence[KeptLoad], present: Mapping[str, float]) -> l
 
 
 def _follow_objective(standing: Standing, objective: Objective) -> Standing:
-    """Store the present objective. If it differs from the stored one, judge each kept load again as late or in time."""
+    """Store the present objective. If it differs from the stored one, judge each kept load again as late or in time.
+
+    If no objective has been stored yet, the loads stay as they are.
+    """
     has_changed = standing.objective is not None and standing.objective != objective
     if not has_changed:
         return replace(standing, objective=objective)
@@ -156,6 +163,11 @@ def _follow_stated_settings(
 
     A value can also come and go between two analyses that collect loads, such as QPS 100, 5, and 100 again. Only the
     newest `change` that the service has recorded shows that, so it is looked at too.
+
+    If a present stated value differs from the stored one, or from the one that `change` set, the loads before the
+    operator's last start are skipped. Otherwise, if `change` was of a stated setting, only the loads before the last
+    start up to the time of that change are skipped. Without such a start, nothing is skipped. A setting that is stated
+    for the first time is no change by itself, and one that has become unknown keeps its stored value.
     """
     measured_values = get_measured_values(settings)
     stated_values = {name: value for name, value in get_known_values(settings).items() if name not in measured_values}

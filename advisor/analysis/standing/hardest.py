@@ -1,11 +1,11 @@
-"""Keeps the four hardest loads of an operator, and recognises a load that comes again.
+"""Keeps the hardest loads of an operator, at most four, and recognises a load that comes again.
 
 A load is a piece of work that the operator has had to do, such as a nightly burst of RayJobs. Each time that it comes
 is an *occurrence*. An occurrence that no outage and no slow API server has disturbed is a *trial* of the settings that
 ran then. One occurrence of each kept load is *modelled*: its figures predict the load under other settings.
 
-Loads of one kind are the same load if their sizes are within a factor of 1.5. Suppose that these bursts of RayJobs come
-on five nights, with their sizes in creations:
+Loads of one kind are the same load if their sizes are within a factor of 1.5, unless a burst that was in time came much
+more slowly (`_is_repeat_of`). Suppose that these bursts of RayJobs come on five nights, with their sizes in creations:
 
     1. size 700, late with 1 worker      is kept, and modelled
     2. size 900, late with 1 worker      is the same load; its count is 2, and its model stays
@@ -13,8 +13,9 @@ on five nights, with their sizes in creations:
     4. size 2,000, late with 4 workers   is harder, and takes the place of that load
     5. size 700, in time with 4 workers  is dropped, since settings that serve 2,000 also serve 700
 
-A model is not replaced without a reason, so that the recommendation does not move with the noise of each night. Bursts
-under different settings also show the API server's capacity, which is stored with the loads that have met it.
+A model is not replaced without a reason, so that the recommendation does not move with the noise of each night.
+`_stands_for` lists the reasons. Bursts under different settings also show the API server's capacity, which is stored
+with the loads that have met it.
 """
 
 import math
@@ -39,12 +40,15 @@ MAX_LOADS: Final = 4
 """At most this many loads are kept, because each load needs its own simulations in every search for settings."""
 _MAX_SAME_SIZE_FACTOR: Final = 1.5
 """Two loads have the same size if the larger is at most this many times the smaller, such as 700 and 1,000 creations.
-Comparisons of two reports use the same factor (`ComparisonRules.load_factor`)."""
+By default, comparisons of two reports use the same factor (`ComparisonRules.load_factor`). `_is_repeat_of` also applies
+this factor to the lengths of two bursts."""
 _MAX_MODEL_DELAY_FACTOR: Final = 2.0
-"""The model of a load reproduces the delay of its occurrence within this factor. If the load comes again and is late by
-more than twice that delay, the old model cannot explain it, so the new occurrence is modelled instead."""
+"""The model of a load reproduces the delay of its occurrence within this factor. If the load comes again and is late,
+with more than twice that delay, the old model cannot explain it, so the new occurrence is modelled instead."""
 _MAX_OCCURRENCES: Final = 8
-"""A kept load remembers at most this many occurrences: its worst one, and the seven most recent ones."""
+"""A kept load remembers at most this many occurrences: its worst one, and the seven most recent ones. When a ninth
+comes and the worst is among the seven most recent, only those seven remain. A load often has fewer, because a new
+occurrence replaces an earlier one with the same settings and the same result (`_is_superseded`)."""
 _MARGIN_SECONDS: Final = 600.0
 """When a load is read again at full resolution, this much time before and after it is read too. Coarse samples show the
 load's beginning and end only roughly, and the time around the load shows the usual arrivals."""
@@ -63,7 +67,8 @@ def pick_hardest(kept: Iterable[KeptLoad], sightings: Iterable[Sighting]) -> lis
 
     The sightings must be in order of time. Each is counted as another occurrence of a kept load, or takes the place of
     easier loads of its kind, or becomes a further load, or is dropped. At most four loads remain. Late loads rank
-    first, by their delay, and the others follow by their size.
+    first, by their delay, and the others follow by their size. The loads are sorted only when a load is added or takes
+    the place of another. A further occurrence of a kept load leaves the order as it is.
     """
     picks = [_pick_kept(kept_load) for kept_load in kept]
     for sighting in sightings:
@@ -84,7 +89,8 @@ def _mark_if_disturbed(sighting: Sighting, picks: Iterable[Pick]) -> Occurrence:
     """Return the occurrence of a sighting, marked as disturbed if it is a late burst that met a slow API server.
 
     The burst's writes are compared with those of earlier bursts of the same size. If the writes were slower than these
-    explain, the burst is no trial of its settings. An occurrence that is no burst is returned unchanged.
+    explain, the burst is usually no trial of its settings; `mark_disturbed` has the rule and its exceptions. An
+    occurrence that is no burst, or is disturbed already, is returned unchanged.
     """
     load = sighting.load
     occurrence = load.occurrences[0]
@@ -103,12 +109,13 @@ def _mark_if_disturbed(sighting: Sighting, picks: Iterable[Pick]) -> Occurrence:
 def _add_trial(picks: Sequence[Pick], new: Pick, sighting: Sighting) -> list[Pick]:
     """Return the picks with an undisturbed occurrence, and with what its writes show of the API server's capacity.
 
-    If the new burst has met a capacity, every kept burst with comparable writes gets that capacity. If it shows more
-    capacity than a kept burst has met, that burst's old capacity is dropped.
+    `_add` decides whether the occurrence is kept. Even if it is not, every kept burst with comparable writes gets the
+    capacity that the new burst has met, if it has met one. If the new burst shows more capacity than a kept burst has
+    met, that burst's old capacity is dropped.
 
-    Two kinds of sighting are treated differently, unless their own parallel writes have made writes fail. A failed
-    sighting is dropped, since it was an outage. An ongoing one is added, but changes no capacity, because the first
-    writes of a burst are often its slowest.
+    Two kinds of sighting are treated differently, unless their own parallel writes have made writes fail. A sighting
+    with `has_failed` is dropped, since it was an outage. Any other ongoing one is added, but changes no capacity,
+    because the first writes of a burst are often its slowest.
     """
     capacity = _find_capacity(sighting, picks)
     has_overloaded_server = capacity is not None and has_new_failures(capacity.before, capacity.after)
@@ -132,7 +139,8 @@ def _add_trial(picks: Sequence[Pick], new: Pick, sighting: Sighting) -> list[Pic
 def _have_comparable_writes(load: HardLoad, other: HardLoad) -> bool:
     """Whether two loads are bursts whose writes can be compared: bursts of the same kind, or of the same size.
 
-    The same size is enough, because metrics may show a burst as RayJobs on one night, and as Pods on the next.
+    The same size means within a factor of 1.5. That is enough, because metrics may show a burst as RayJobs on one
+    night, and as Pods on the next.
     """
     if not load.is_burst or not other.is_burst:
         return False
@@ -143,7 +151,7 @@ def _have_same_kind(load: HardLoad, other: HardLoad) -> bool:
     """Whether two loads are of the same kind, such as two bursts of RayJobs.
 
     A burst whose objects no metric has counted has the kind Pods, but may really consist of anything. So it counts as
-    being of the same kind as any burst of its size.
+    being of the same kind as any burst whose size is within a factor of 1.5 of its own.
     """
     if load.kind is other.kind:
         return True
@@ -163,8 +171,9 @@ def _have_same_size(load: HardLoad, other: HardLoad) -> bool:
 def _find_capacity(sighting: Sighting, picks: Iterable[Pick]) -> Capacity | None:
     """Return the API server's capacity that a burst has met, by comparing its writes with those of earlier bursts.
 
-    The result is None if the writes stayed quick, or if there is nothing to compare them with. It is also None for a
-    load that is no burst: such a load does not fill the API server, so its slow writes have another cause.
+    The result is None if the writes stayed quick, or if there is nothing to compare them with. Without a suitable
+    earlier burst, the writes just before and after this burst may serve (see `measure_capacity`). The result is also
+    None for a load that is no burst: such a load does not fill the API server, so its slow writes have another cause.
     """
     load = sighting.load
     if not load.is_burst:
@@ -177,9 +186,9 @@ def _find_capacity(sighting: Sighting, picks: Iterable[Pick]) -> Capacity | None
 def _shows_more_capacity(new: Pick, kept: Pick) -> bool:
     """Whether the writes of a new burst show that the API server now has more capacity than a kept load has met.
 
-    The result is False if the kept load has met no capacity. It is also False if the new burst has less than two thirds
-    of the kept load's size. Such a burst may be the tail of that load, whose writes are quick because they create no
-    Pods, and so pass no webhook.
+    The result is False if the kept load has met no capacity, or if the two are not bursts of the same kind or size. It
+    is also False if the new burst has less than two thirds of the kept load's size. Such a burst may be the tail of
+    that load, whose writes are quick because they create no Pods, and so pass no webhook.
     """
     load = kept.load
     if load.capacity is None or not _have_comparable_writes(load, new.load):
@@ -247,7 +256,9 @@ def join_loads(*parts: Sequence[KeptLoad]) -> tuple[KeptLoad, ...]:
     """Return the hardest of several lists of kept loads, as if all their occurrences had been seen in order of time.
 
     The service uses this to add the loads of a past time to those that it has collected itself. A load that is in
-    several lists comes out once, with the occurrences from all lists. Joining the same list again changes nothing.
+    several lists comes out once, with the occurrences from all lists, except those that later ones make needless or
+    that exceed the limit of eight. The counts of the lists are not added up. The occurrences are counted anew, and the
+    load's highest count in one list is taken if that is more. Joining the same list again changes nothing.
     """
     all_loads = [kept for part in parts for kept in part]
     single_occurrences = [
@@ -270,8 +281,9 @@ def join_loads(*parts: Sequence[KeptLoad]) -> tuple[KeptLoad, ...]:
 def make_kept(pick: Pick, *, may_simulate: bool) -> KeptLoad:
     """Return a picked load together with its model, in the form in which it is stored.
 
-    A load that was kept before keeps its model. For a new load the model is made now, and the simulator is fitted to
-    the load if `may_simulate` is true.
+    A pick whose `origin` is a kept load keeps that load's model. For a pick from a sighting, the model is made now, and
+    the busiest objects and namespaces are named. The simulator is fitted to such a load if `may_simulate` is true,
+    unless the sighting has failed or is a mere clean-up (see `Sighting.make_model`).
     """
     if isinstance(pick.origin, KeptLoad):
         return replace(pick.origin, load=pick.load)
@@ -299,8 +311,9 @@ def judge_again(kept: KeptLoad, objective: Objective) -> KeptLoad:
     """Return a kept load with each occurrence judged as late or in time by a new objective.
 
     The single requests are gone by now. So an occurrence is late if the delay of its slow requests (the 95th percentile
-    by default) is more than the new objective allows. If that delay is unknown, the median delay is taken. An
-    occurrence with neither figure stays as it is.
+    by default) is more than the new objective allows. That delay stays as it was stored, even if the new objective is
+    about another share of the requests. If that delay is unknown, the median delay is taken. An occurrence with neither
+    figure stays as it is.
     """
     category = Category.CLEANUP if kept.model.is_cleanup else Category.START
     allowed_seconds = objective.get_allowed_seconds(kept.model.pod_count, category)
@@ -319,11 +332,12 @@ def _add(picks: Sequence[Pick], new: Pick) -> list[Pick]:
     """Return the picks after a new occurrence of a load, in one of three ways.
 
     1. The occurrence is disturbed. It never becomes a load of its own. If it repeats a kept load, it is added to that
-       load, so that the user sees it beside the trials.
-    2. A kept load stands for the new one. The new occurrence is added to that load if it repeats it, and is dropped if
-       it is clearly smaller or came much more slowly.
-    3. Otherwise the new load is added. It takes the place of the kept loads of its kind that are no harder, and only
-       the four hardest loads remain.
+       load, so that the user sees it beside the trials. Otherwise it is dropped.
+    2. A kept load stands for the new one (`_stands_for`). The new occurrence is added to that load if it repeats it,
+       and is dropped if it is clearly smaller, or is a burst that was in time and came much more slowly
+       (`_is_repeat_of`).
+    3. Otherwise the new load is added. It takes the place of the kept loads of its kind that are no harder
+       (`_is_no_harder`), and only the four hardest loads remain. The new load need not be among them.
     """
     if new.modelled.is_disturbed:
         return _add_to_repeated(picks, [pick for pick in picks if _have_same_kind(pick.load, new.load)], new)
@@ -351,8 +365,10 @@ def _inherit(new: Pick, replaced: Pick) -> Pick:
     """Return a new load with what it takes over from the kept load that it replaces.
 
     The new load takes over the API server's capacity, unless it has its own. It takes over the earlier occurrences and
-    their count only if it is the same load: one of the same size, or one whose last occurrence was only the beginning
-    of the new one. The trials of a clearly smaller load say nothing about the larger one.
+    their count only if it is the same load. That is so if the replaced load is a repeat of the new one by
+    `_is_repeat_of`, which mainly means a size within a factor of 1.5. It is also so, at any size, if the replaced
+    load's last occurrence overlaps the new one in time, as when it was only its beginning. In any other case they are
+    dropped, since the trials of a clearly smaller load say nothing about the larger one.
     """
     load = replace(
         new.load,
@@ -370,10 +386,11 @@ def _inherit(new: Pick, replaced: Pick) -> Pick:
 def _stands_for(kept: Pick, new: Pick) -> bool:
     """Whether a kept load and its model can stand for a new load, so that the recommendation has no reason to move.
 
-    The kept load must be of the same kind and at least about as hard. Even then, the result is False in three cases:
+    The new load must be no harder than the kept one (`_is_no_harder`): of the same kind, at most 1.5 times as large,
+    and not late unless the kept load has been late too. Even then, the result is False in three cases:
 
-    - The kept load is clearly larger, and last came more than 7 days ago. It will soon be forgotten, and the smaller
-      load must have its own place by then.
+    - The kept load is more than 1.5 times as large, and last came more than 7 days before the new one. It will soon be
+      forgotten, and the smaller load must have its own place by then.
     - The new load is late with other settings than the modelled ones, or with more than twice the modelled delay.
     - The new load is late, and the kept model is from before the API server's capacity rose.
     """
@@ -393,7 +410,8 @@ def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
     """Whether the latest occurrence of a load is late in a way that the load's model was not fitted to.
 
     That is so if it is late with other settings than the `modelled` occurrence had, or with more than twice that
-    occurrence's delay. An occurrence that is in time never needs a model of its own.
+    occurrence's delay. If either delay is unknown, or the modelled one is 0, only the settings decide. An occurrence
+    that is in time never needs a model of its own.
     """
     if not latest.is_late:
         return False
@@ -422,7 +440,8 @@ def _is_repeat_of(repeat: Pick, original: Pick) -> bool:
 
     Suppose that 700 creations came within 100 s and were late. If 700 come within 600 s and are in time, that does not
     show that the settings serve the quick burst. So a burst that was in time is no repeat if it took more than 1.5
-    times as long as the original, plus 80 s.
+    times as long as the original, plus 80 s. The lengths, and whether the burst was in time, are those of the modelled
+    occurrences. The kinds are not compared here; the caller does that.
     """
     if not _have_same_size(repeat.load, original.load):
         return False
@@ -435,9 +454,10 @@ def _is_repeat_of(repeat: Pick, original: Pick) -> bool:
 def _add_occurrence(kept: Pick, new: Pick) -> Pick:
     """Return a kept load with the occurrence of `new` as its latest, and usually with a count that is one higher.
 
-    Earlier occurrences that the new one makes needless are dropped. If more than eight remain, the load keeps its worst
-    occurrence and the seven most recent. The count stays the same for steady work, which never stops, and for an
-    occurrence that overlaps the previous one, which is only a longer view of the same time.
+    Earlier occurrences that the new one makes needless are dropped. If more than eight remain, the load keeps the seven
+    most recent, and the worst of its earlier occurrences if that is not among them. The count stays the same for steady
+    work, which never stops, and for an occurrence that overlaps the previous one, which is only a longer view of the
+    same time.
     """
     load = kept.load
     latest = new.modelled
@@ -478,9 +498,10 @@ def _overlap(first: Occurrence, second: Occurrence) -> bool:
 def _rank_by_hardness(load: HardLoad) -> tuple[bool, float]:
     """Return a sort key that is higher for a harder load.
 
-    Every late load is harder than every load that was always in time. Late loads are ordered by their worst delay, and
-    the others by their size. That usually puts bursts before steady work: a burst's size is a hundred creations or
-    more, and the size of steady work is the few objects that are in work at a time.
+    A load is late if any of its trials was; a disturbed occurrence does not count. Every late load is harder than every
+    other load. Late loads are ordered by their worst delay, and the others by their size. That usually puts bursts
+    before steady work: a burst's size is normally a hundred creations or more, and the size of steady work is the few
+    objects that are in work at a time.
     """
     worst = load.worst
     if worst.is_late:

@@ -5,7 +5,8 @@ settings. If its delay counted, the advisor would ask for more workers, or blame
 a delay is marked as *disturbed*, and judges no settings.
 
 The same holds for a backlog that new settings have *inherited*. If an incident lasts from 11:00 to 11:20, and the
-settings change at 11:08, the requests from 11:08 on wait behind work that piled up under the old settings.
+settings change at 11:08, the requests from 11:08 on wait behind work that piled up under the old settings. A change
+within an incident's first minute inherits nothing (see `find_inherited`).
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -23,9 +24,9 @@ from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 
 _LIMIT_FINDINGS: Final = (FindingCode.CPU_LIMITED, FindingCode.MEMORY_LIMITED)
-"""If the operator goes down with one of these findings, its own CPU or memory limit may be the reason. That downtime
-then does count against its settings. Too many workers need no entry here: they slow the writes down, which is learnt as
-the API server's capacity."""
+"""If the operator goes down with one of these findings as a warning or worse, in the episode of the downtime or in the
+one before, its own CPU or memory limit may be the reason. That downtime then does count against its settings. Too many
+workers need no entry here: they slow the writes down, which is learnt as the API server's capacity."""
 
 
 def find_outages(observed: Observations, diagnosed: Diagnosed) -> list[Window]:
@@ -83,6 +84,8 @@ def mark_delays(
     Each delay is that of a group of similar requests. A late delay is disturbed if its requests arrived or waited
     during one of the `outages`, or during an occurrence of one of the `loads` that is disturbed itself. It is also
     disturbed if its first request arrived in an `inherited` backlog. A delay that is in time is never disturbed.
+
+    A group counts as waiting from its first arrival until its last arrival plus its delay.
     """
     disturbances = list(outages)
     for load in loads:

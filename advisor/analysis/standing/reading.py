@@ -45,8 +45,9 @@ _MIN_QUEUE_PASSES: Final = 2
 _MAX_NAMED_OBJECTS: Final = 3
 """A kept load names at most this many of the objects that kept the workers busiest, and as many namespaces."""
 _MIN_CORE_SHARE: Final = 0.9
-"""If one episode within a load has more than this share of the load's time in the queue, the model is made from that
-episode alone. The usual work before and after it would blur the simulator's fit."""
+"""If one episode within a load has more than this share of the load's time in the queue, the model's figures are taken
+from that episode alone. The usual work before and after that episode would blur the simulator's fit. The model's
+requests are still those of the whole load."""
 _MIN_CPU_BOUND_CORE_SHARE: Final = 0.5
 """If an episode within a load reached the CPU limit, more than this share of the load's time in the queue is enough to
 make the model from that episode alone. The mean CPU use of the whole load would hide that the limit was reached."""
@@ -75,6 +76,8 @@ class LoadReader:
         The load is a burst if the window has one, and otherwise steady work. `run` is the run of late requests that the
         window was chosen for, if there is one. The result is None if loops took more than half of the reconcile time. A
         loop is a correction that the operator repeats on one object without progress, and no setting is sized for that.
+        A loop's share of the reconcile time counts only for the part of the window that the loop overlaps: a share of
+        80% in half of the window is 40%.
         """
         looped_seconds = sum((loop.busy_share or 0.0) * window.overlap(loop.since, loop.last) for loop in self._loops)
         if 2.0 * looped_seconds > window.seconds:
@@ -92,7 +95,11 @@ class LoadReader:
 
         If the window has `requests`, they alone decide whether the work was late. Without requests, the work was late
         if the caller has found a `run` of late requests in the metrics. Without either, the work counts as in time, but
-        it is marked as doubtful if it was a burst in which a request may have been late.
+        it is marked as doubtful if it was a burst of creations in which a request may have been late
+        (`_may_have_been_late`).
+
+        The occurrence is marked as disturbed if there is a `run`, and the window's writes show an outage of the API
+        server.
         """
         objective = self._options.objective
         writes = self._describe_writes(window, requests)
@@ -124,8 +131,10 @@ class LoadReader:
     def _may_have_been_late(self, window: Window, writes: Writes | None) -> bool:
         """Whether the metrics of a window leave open that a request was late.
 
-        They do if a request that met the longest waits would have missed the objective. They also do if any creation
-        failed, because the object then waits for its retry, and no metric of the queue shows that wait.
+        They do if a request that met the longest waits would have waited at least as long as the objective allows
+        (`_estimate_longest_delay`). They also do if any creation failed, because the object then waits for its retry,
+        and no metric of the queue shows that wait. Failures are not seen if `writes` is None, as with too few
+        creations.
         """
         if writes is not None and writes.failed_count > 0:
             return True
@@ -135,7 +144,11 @@ class LoadReader:
         """Return the model of the load in a window: all that is needed to predict the load with other settings.
 
         If `may_simulate` is true, the simulator is fitted to the load, which takes seconds. Otherwise the model has
-        only the figures for formulas. A clean-up that made no other request late is never simulated.
+        only the figures for formulas. A clean-up is never simulated, unless starts or repairs missed the objective
+        during it (`_were_others_late`).
+
+        If one episode has nearly all of the window's queueing, the figures are that episode's (`_find_core`). The
+        requests are always those of the whole window.
         """
         requests = self.list_requests(window)
         is_cleanup = load.category is Category.CLEANUP and not self._were_others_late(load, requests)
@@ -156,7 +169,8 @@ class LoadReader:
         """Whether starts or repairs missed the objective during a burst of deletions.
 
         Without `requests`, the result is whether the burst itself was late. A delay that is estimated from metrics is
-        always what a start would have waited at that time.
+        always what a start would have waited at that time. If there are requests, but all of them are clean-ups, the
+        result is False.
         """
         if not requests:
             return cleanup.worst.is_late
@@ -186,6 +200,9 @@ class LoadReader:
         A request waits several times, for example for its Pods, and minutes later for its status. If every wait
         counted, the short last waits of a burst would look like another late load after the burst. If the window ends
         where an outage begins, the requests are cut off there, so that the outage does not count as their delay.
+
+        A request that never waited for the operator belongs to no window. Neither does one that began during a loop on
+        its object.
         """
         requests = self._requests
         if any(outage.start == window.end for outage in self.outages):
@@ -205,9 +222,9 @@ class LoadReader:
     def _describe_writes(self, window: Window, requests: Sequence[Request]) -> Writes | None:
         """Return how the API server answered the operator's creations in a window; None if there were too few to tell.
 
-        Beyond what the metrics show, the result says which share of the creations were Pods. It is also marked as
-        distorted if the operator's own CPU limit or client limiter may have made the writes look slow. Otherwise that
-        slowness would be taken for the API server's capacity.
+        Beyond what the metrics show, the result says which share of the creations were Pods: at most 1, and 0 without
+        `requests`. The result is also marked as distorted if the operator's own CPU limit or client limiter may have
+        made the writes look slow. Otherwise that slowness would be taken for the API server's capacity.
         """
         writes = self.measure_writes(window)
         if writes is None:
@@ -222,9 +239,10 @@ class LoadReader:
     def _find_core(self, window: Window) -> Window:
         """Return the episode within a window in which nearly all of its queueing took place; without one, the window.
 
-        An episode is a period of the report with one kind of load. It must have more than 90% of the time that objects
-        waited for a worker in the window, or more than half of that time if the episode reached the CPU limit. The
-        usual work around such an episode would blur the simulator's fit, and hide the CPU limit in the mean use.
+        An episode is a period of the report with one kind of load. It must lie wholly within the window, and have more
+        than 90% of the time that objects waited for a worker in the window, or more than half of that time if the
+        episode reached the CPU limit. The usual work around such an episode would blur the simulator's fit, and hide
+        the CPU limit in the mean use.
         """
         queued_seconds = self.diagnose(window).case.backlog_key_seconds
         for diagnosis in self._diagnosed.diagnoses:
@@ -239,7 +257,10 @@ class LoadReader:
 
     @cached_property
     def _requests(self) -> list[Request]:
-        """All requests that have waited for the operator, without those that began during a loop on their object."""
+        """All requests that have waited for the operator, without those that began during a loop on their object.
+
+        A request that began up to a minute before or after such a loop is left out too.
+        """
         requests = []
         for request in self._observed.requests:
             turns = request.list_turns(self._now)
@@ -255,7 +276,8 @@ def _find_median_delay(requests: Sequence[Request], now: float) -> float:
     """Return the median operator delay of some requests, in seconds, where each request weighs 1 plus its Pods.
 
     Without the weights, the small requests around a burst would hide its delay. If one request for 500 Pods waited 90 s
-    and ten requests for 2 Pods waited 1 s, the result is 90 s. Clean-ups count only if there are no other requests.
+    and ten requests for 2 Pods waited 1 s, the result is 90 s. Clean-ups count only if there are no other requests. If
+    the weights divide exactly in half between two delays, the shorter delay is returned.
     """
     counted_requests = [request for request in requests if request.category is not Category.CLEANUP] or requests
     weighted_delays = sorted((request.get_delay_seconds(now), 1 + request.pod_count) for request in counted_requests)
@@ -269,7 +291,9 @@ def _estimate_longest_delay(case: Case) -> float:
     """Return how many seconds a request may have waited, if it met every controller at that controller's slowest.
 
     Each controller adds twice its longest queue wait, since a request passes its queue twice, and once its longest
-    reconcile. One controller with waits of up to 4 s and reconciles of up to 1 s gives 2 x 4 + 1 = 9 s.
+    reconcile. One controller with waits of up to 4 s and reconciles of up to 1 s gives 2 x 4 + 1 = 9 s. The longest
+    wait is taken to be at least twice the mean wait, and the longest reconcile at least the mean one. An unknown figure
+    counts as 0.
     """
     total_seconds = 0.0
     for controller in case.served:

@@ -52,8 +52,10 @@ class RunWindows:
     def find_window(self, run: Incident) -> Window | None:
         """Return the window in which to measure the load behind a run of late requests.
 
-        The window includes any burst that overlaps the run, and ends at the first rollout in the middle of the run. If
-        the operator restarted, the window is the part with one process that has most of the run.
+        The window includes any burst that overlaps the run, and ends at the first rollout in the middle of the run,
+        which means more than 17 s after the run began. If the operator restarted, the window is the part with one
+        process that has most of the run's time. If an episode covers about the same work as that part, the episode's
+        window is returned instead (`fit_to_episode`).
 
         The result is None if that part has fewer than two scrapes. It is also None if the operator was down or starting
         for at least half of that part, unless the requests waited mostly for busy workers all the same.
@@ -70,10 +72,11 @@ class RunWindows:
         return self.fit_to_episode(window)
 
     def _find_part_with_one_process(self, run: Incident) -> Window:
-        """Return the time around a run in which one process of the operator had most of the late requests.
+        """Return the time around a run in which one process of the operator ran, and that overlaps the run longest.
 
-        A rollout in the middle of the run ends that time. The new settings have inherited the backlog, so its delay
-        says nothing about them; they are judged by their throughput instead (see `advisor.advice.trial`).
+        The first rollout that comes more than 17 s after the run began ends that time, even if most of the run follows.
+        The new settings have inherited the backlog, so its delay says nothing about them; they are judged by their
+        throughput instead (see `advisor.advice.trial`).
         """
         around = self._widen_to_scrapes_and_bursts(run)
         # A rollout within the run's first 17 s is not in its middle. The requests may have waited for that restart.

@@ -4,8 +4,10 @@ A load is a piece of work that settings can be judged by. There are four sorts:
 
 - the work behind a *run* of late requests, which is an incident or a series of late requests too mild to be one;
 - a burst of creations that has no such run;
-- any other *episode* (a period of the report with one kind of load) in which objects queued;
-- the ordinary work: the busiest five minutes apart from all bursts and late requests.
+- any other *episode* (a period of the report with one kind of load) in which objects queued, but usually not a start of
+  the operator or a resync (see `LoadFinder._find_queued_windows`);
+- the ordinary work: the five minutes with most creations apart from all bursts, late requests and starts of the
+  operator, unless the operator was idle in them.
 
 The report's episodes alone would not do. A platform with running jobs is never idle, and a burst that is served in time
 hardly shows in the queues. So each load gets its own window, unless an episode covers about the same time.
@@ -46,7 +48,8 @@ from advisor.signals.samples.curves import select_scrapes
 _MIN_LASTING_SECONDS: Final = 600.0
 """A run of late requests, or a time with a queue, is normally taken as a load only when it is over. Once this much of
 it is in the data, it is taken although its beginning or its end is missing. A shorter run fits whole into the 15
-minutes that a watcher holds, together with the calm time that ends it."""
+minutes that a watcher holds, together with the calm time that ends it. If no later analysis follows, a load without an
+end is taken however short it is."""
 _AROUND_BURST_SECONDS: Final = 600.0
 """The operator's writes are also measured for this long before and after a burst. If they were slow or failed then too,
 the API server had a problem of its own, and the burst was not its cause."""
@@ -55,7 +58,8 @@ _CAUSE_KINDS: Final = {
     FindingCode.HOT_KEY: LoadKind.HELD_WORKERS,
     FindingCode.API_SERVER_SLOW: LoadKind.SLOW_API_SERVER,
 }
-"""The kind of a late load that is no burst, by the cause of its late requests. With any other cause it is steady."""
+"""The kind of a late load that is no burst, by the cause of its late requests. With any other cause it is steady. But
+if a few objects occupied the workers, the kind is `HELD_WORKERS` with any cause (`_classify_lasting_load`)."""
 
 
 class Seen(msgspec.Struct, frozen=True, kw_only=True):
@@ -95,7 +99,10 @@ class Sighting:
 
     @property
     def is_ongoing(self) -> bool:
-        """Whether the sighting is provisional and reaches the end of the data, so that the load may still grow."""
+        """Whether the sighting is provisional and reaches the end of the data, so that the load may still grow.
+
+        A window that ends at most one scrape interval before the end of the data counts as reaching it.
+        """
         return self.is_provisional and self.reader.is_near_end(self.window)
 
     @property
@@ -106,8 +113,9 @@ class Sighting:
     def make_model(self, *, may_simulate: bool) -> Load:
         """Return the model of the load, with which it is predicted under other settings.
 
-        The simulator is fitted to the load only if `may_simulate` is true and the sighting has not failed. The model of
-        a provisional sighting is marked as having just begun, so that its size is not trusted.
+        The simulator is fitted to the load only if `may_simulate` is true and the sighting has not failed. Even then,
+        it is not fitted to a mere clean-up, during which starts and repairs met the objective. The model of a
+        provisional sighting is marked as having just begun, so that its size is not trusted.
         """
         model = self.reader.make_model(self.load, self.window, may_simulate=may_simulate and not self.has_failed)
         return replace(model, has_just_begun=model.has_just_begun or self.is_provisional)
@@ -118,6 +126,7 @@ class LoadFinder:
 
     `is_last` means that no later analysis will see these samples, as when a recording is analysed. A load that the end
     of the data cuts off is then taken as it is. Otherwise such a load is left to a later analysis, which sees it whole.
+    The exception is a run of late requests, or a time with a queue, of which ten minutes are in the data already.
     """
 
     def __init__(self, loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *, is_last: bool) -> None:
@@ -137,7 +146,8 @@ class LoadFinder:
         """Return the loads that no earlier analysis has taken, in order of time, and the `Seen` for the next analysis.
 
         `seen` says up to when earlier analyses have taken loads. Unless this is the last analysis, a run of late
-        requests that still goes on is left out until it has lasted for ten minutes.
+        requests that still goes on is left out until ten minutes of it are in the data. A run or a window that turns
+        out to give no load still counts as taken in the returned `Seen`.
         """
         runs = [run for run in self._runs if self._can_be_kept(run) and not self._was_taken(run, seen)]
         bursts = [burst for burst in self._bursts_without_run if burst.start >= seen.bursts]
@@ -164,7 +174,8 @@ class LoadFinder:
     def list_provisional(self, seen: Seen) -> list[Sighting]:
         """Return the loads behind the runs of late requests that no analysis has taken yet, marked as provisional.
 
-        Unlike `list_sightings`, this includes a run that has only just begun, as far as it has come.
+        Unlike `list_sightings`, this includes a run that has only just begun, as far as it has come. A run that reaches
+        less than 80 s beyond the last late request that was taken usually counts as taken (see `_was_taken`).
         """
         sightings = (self._make_late_sighting(run) for run in self._runs if not self._was_taken(run, seen))
         return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting is not None]
@@ -202,7 +213,7 @@ class LoadFinder:
 
     @cached_property
     def _bursts_without_run(self) -> list[Window]:
-        """The times of the complete bursts that are loads of their own, because no run of late requests covers them.
+        """The times of the complete bursts that are loads of their own, because no run of late requests overlaps them.
 
         A burst that coincides with a start of the operator is among them only if it may have been late.
         """
@@ -250,8 +261,9 @@ class LoadFinder:
         """Return the episodes after a Unix time in which objects queued, although no burst or late run overlaps them.
 
         An episode is taken if all of it lies after `since` and it is over, or no later analysis follows. Otherwise its
-        part after `since` is taken if that is at least ten minutes long. Starts of the operator and resyncs are left
-        out, unless theirs is the episode whose findings bound the recommendation.
+        part after `since` is taken if that is at least ten minutes long. Only the part after `since` has to be free of
+        late runs, and of bursts that are loads of their own. Quiet episodes, starts of the operator and resyncs are
+        left out, unless theirs is the episode whose findings bound the recommendation.
         """
         other_loads = [run.window for run in self._runs] + self._bursts_without_run
         windows = []
@@ -274,7 +286,9 @@ class LoadFinder:
         """Return the five minutes of ordinary work after a Unix time that had most creations, as a list of one window.
 
         Work is ordinary outside of bursts, late requests, starts of the operator and gaps in the samples, and from 80 s
-        after each of these on. The list is empty if the data has no five such minutes in a row.
+        after each of these on. The last 80 s of the data are left out too. Each stretch of ordinary work is cut into
+        consecutive windows of five minutes, and only these windows are compared. If several have the most creations,
+        the latest is taken. The list is empty if the data has no five such minutes in a row.
         """
         special_times = [*self._troubled_times]
         if self._diagnosed.measure is not None:
@@ -296,7 +310,11 @@ class LoadFinder:
         return sorted(candidates, key=self._reader.bursts.creations.count)[-1:]
 
     def _describe_ordinary_work(self, window: Window) -> HardLoad | None:
-        """Return the load between a window's first and last scrape; None without two scrapes, or if it was idle."""
+        """Return the load between a window's first and last scrape; None without two scrapes, or if it was idle.
+
+        The operator was idle if fewer than 0.05 workers (by default) were busy on average. The result is also None if
+        loops did most of the work (see `LoadReader.describe`).
+        """
         times = select_scrapes(self._observed.scrapes, window)
         if len(times) < 2:
             return None
@@ -308,8 +326,10 @@ class LoadFinder:
         """Return the load behind a run of late requests; None if the run says nothing about the settings.
 
         Suppose that a backlog has lasted for five minutes when a webhook goes down. The whole run is then spoilt by the
-        outage, but its first five minutes still show that the settings were too low. So if the whole run gives no
-        usable load, and an outage began at least 80 s into the run, the time before the outage is taken instead.
+        outage, but its first five minutes still show that the settings were too low. So if the whole run gives no load,
+        or a failed or disturbed one, and its first outage began at least 80 s into the run, the time before that outage
+        is taken instead. If there is no such time, or it gives no load, the result for the whole run is returned, even
+        if that is failed or disturbed.
         """
         sighting = self._make_sighting_in_window(run, self._windows.find_window(run))
         if sighting is not None and not sighting.has_failed and not sighting.load.worst.is_disturbed:
@@ -342,6 +362,10 @@ class LoadFinder:
         that no setting changes: its objects are stuck, its writes fail, or no finding points to a setting. If that work
         is no burst, the result is None too. If it is a burst, the sighting is returned with `has_failed` set, because
         the burst's own parallel writes may have caused the failures.
+
+        A burst that is not stuck and whose writes do not fail needs no finding that points to a setting. It has not
+        failed if more workers may help it, or if its objects queued while the API server was not refusing API requests
+        with 429.
         """
         if window is None:
             return None
