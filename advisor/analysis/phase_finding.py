@@ -5,9 +5,10 @@ diagnosis of the whole time would mix the causes. A phase is a part of an incide
 settings. The phases are found in four steps:
 
 1. Cut the time at each event that can change the cause abruptly: a rollout of new settings, a start of the operator,
-   and the begin and end of an outage or of failing writes.
+   and the begin and end of an outage or of failing writes. `PhaseFinder._cut_into_parts` says which events make no cut.
 2. Slice the time between two cuts, because the cause of a queue can also change without such an event. The last 90 s
-   are a slice of their own, so that the present cause is found from recent data.
+   are a slice of their own, so that the present cause is found from recent data. A time of less than 180 s is not
+   sliced.
 3. Diagnose each part.
 4. Join neighbouring parts with the same cause. `advisor.diagnosis.phases` does that.
 
@@ -16,7 +17,9 @@ Suppose that jobs are late from second 0 to second 600, and the operator is down
 sliced at 510. That gives six parts. They are joined into three phases: a queue, the outage, and a queue again.
 
 The service analyses an ongoing incident again and again. The past phases then stay as they are. The new analysis begins
-180 s before the time that the last analysis has reached, but not before the present phase.
+180 s before the time that the last analysis has reached, but not before the present phase. If a new rollout is earlier
+than that, the analysis begins with the rollout. The times of 90 s and 180 s in this text are longer if the operator is
+scraped rarely (`PhaseFinder._lasting_seconds`).
 """
 
 import dataclasses
@@ -50,14 +53,17 @@ if TYPE_CHECKING:
     from advisor.signals.observations import Observations
 
 _MAX_CUTS: Final = 20
-"""No further event cuts an incident once it has this many cuts. Rollouts always cut it, and of the other events the
-latest are taken first. Each part costs a diagnosis, so a crash loop of hours must not give hundreds of parts."""
+"""No further event cuts the time that one analysis diagnoses, once that time has this many cuts. Its begin, its end and
+the rollouts count among the cuts. Rollouts always cut it, even beyond this number, and of the other events the latest
+are taken first. Each part costs a diagnosis, so a crash loop of hours must not give hundreds of parts."""
 _MAX_SLICES: Final = 8
-"""The time between two cuts is divided into at most this many slices, plus a slice for its last 90 s. A longer time
+"""The time between two cuts is divided into at most this many slices, plus a last slice of usually 90 s. A longer time
 gets longer slices, so that an incident of any length costs a bounded number of diagnoses."""
 _MIN_PART_SECONDS: Final = 10.0
 """An event that is less than this far from an existing cut makes no further cut. Metrics, log and objects each date the
-same stop of the operator a little differently, and that stop should cut the incident only once."""
+same stop of the operator a little differently, and that stop should cut the incident only once. A rollout is an
+exception, and cuts however close another cut is. `PhaseFinder._list_new_rollouts` allows the same inaccuracy when it
+compares a rollout with the begin of a phase."""
 _MAX_BASELINE_SECONDS: Final = 600.0
 """The writes during an incident are compared with those of up to this much time before the incident."""
 
@@ -82,15 +88,19 @@ class PhaseFinder:
     measure: Measure  # the operator delay, with the waits of the late requests
     reasons: Sequence[Reason]  # the failures that Kubernetes or the operator has stated
     make_case: Callable[[Episode], Case]  # computes the figures that the diagnosis of a time needs
-    min_scrapes: int  # the cause of a queue is only believed if its part has this many scrapes
+    min_scrapes: int  # the cause of a queue is only believed if its part has at least this many scrapes
     has_episodes: bool = True  # whether the report diagnoses the episodes of all the time in `whole`
 
     def add_phases(self, incident: Incident) -> Incident:
         """Return the incident with its phases up to now. Phases that were past in an earlier analysis stay.
 
-        An incident that is analysed for the first time may be returned without phases, and later gets the cause of the
-        report's episode at that time. That happens if the incident is too short to be divided, or if it is over and was
-        one queue with one cause throughout.
+        An incident that has neither a cause nor a past phase yet may be returned without phases, and later gets the
+        cause of the report's episode at that time. That needs ``has_episodes``, and happens in two cases. Either the
+        incident is over, and was one queue with one cause throughout. Or it is not divided into several parts, and is
+        not an ongoing incident with a rollout since its last late request.
+
+        A past phase changes in only two cases. A stop that returns after a short pause continues its earlier phase
+        (`join_parts`), and an incident with more than 30 phases has some of them merged (`limit_phases`).
         """
         *past_phases, present_phase = incident.list_phases()
         is_first_analysis = not past_phases and present_phase.cause is None
@@ -133,7 +143,8 @@ class PhaseFinder:
 
         The first analysis takes the whole incident. A later analysis begins two lasting times (usually 180 s) before
         the time that the last analysis has reached, but not before the present phase. If one of the new ``rollouts`` is
-        earlier than that, the window begins with that rollout.
+        earlier than that, the window begins with that rollout. If the last late request is before the window's begin,
+        the window has no length.
         """
         present_phase = incident.list_phases()[-1]
         start = present_phase.since
@@ -145,8 +156,13 @@ class PhaseFinder:
     def _list_new_rollouts(self, incident: Incident) -> list[float]:
         """Return the times of the rollouts of new settings that have to begin a new phase of an incident.
 
-        Rollouts from before the present phase are left out, and so is the rollout with which that phase began. A
-        rollout in the first minute of the incident is left out too: it is taken as the begin of the incident itself.
+        If the present phase began with a rollout, all rollouts up to 90 s after that begin are left out. Otherwise the
+        rollouts from before the present phase are left out. But a rollout less than 10 s before that phase stays, and
+        gets the time of the phase's begin.
+
+        A rollout in the first minute of the incident is left out too: it is taken as the begin of the incident itself.
+        The exception is a present phase that is a queue with a known cause. A rollout then stays if it is later than
+        the time up to which that phase was judged, and more than 10 s after the incident's begin.
         """
         present_phase = incident.list_phases()[-1]
         if present_phase.is_rollout:
@@ -182,7 +198,11 @@ class PhaseFinder:
         return started_at
 
     def _list_outages(self, incident: Incident) -> list[Window]:
-        """Return the times in which the operator was down for at least a minute. A rollout takes less than that."""
+        """Return the times in which the operator was down for at least a minute. A rollout takes less than that.
+
+        These are the downtimes of the whole observation, and the gaps between scrapes that count as outages. The list
+        is not sorted, and its times may overlap.
+        """
         gaps = self.observed.find_outages([incident.window])
         return [window for window in (*self.measure.downtimes, *gaps) if window.seconds >= USUAL_HANDOVER_SECONDS]
 
@@ -191,6 +211,7 @@ class PhaseFinder:
 
         These are the begin and end of each outage and of each time of failing writes, and each start of a process. A
         stated failure that can stop all requests, such as a broken webhook, adds its begin, and its end if it has one.
+        The times are not limited to those of the incident.
         """
         for window in (*self._list_outages(incident), *self.observed.failing_writes):
             yield window.start
@@ -206,7 +227,8 @@ class PhaseFinder:
 
         The window is cut at each of the ``rollouts``, and wherever the operator or its writes stopped or resumed. A
         stop or resumption makes no cut if another cut is less than 10 s away, or if there are 20 cuts already; the
-        latest are taken first. The time between two cuts is then sliced.
+        latest are taken first. The rollouts and both ends of the window count as cuts. The time between two cuts is
+        then sliced.
         """
         rollout_cuts = [time for time in rollouts if time < window.end]
         cuts = [*rollout_cuts, window.start, window.end]
@@ -223,9 +245,10 @@ class PhaseFinder:
     def _list_slice_bounds(self, start: float, end: float) -> list[float]:
         """Return the bounds of the slices into which the time between two cuts is divided, from ``start`` to ``end``.
 
-        The last slice has the lasting time, usually 90 s. The sampled time before it is divided into at most eight
-        equal slices of at least that length. So 0 to 300 gives [0, 105, 210, 300]. A time with less than 180 s of
-        samples is not divided: 0 to 120 gives [0, 120].
+        The last slice has the lasting time, usually 90 s. The sampled time before it is divided into as many equal
+        slices of at least that length as fit, but at most eight. So 0 to 300 gives [0, 105, 210, 300]. Any time before
+        the first sample is added to the first slice. A time with less than 180 s of samples is not divided: 0 to 120
+        gives [0, 120].
         """
         sampled_start = max(start, self.whole.start)
         last_slice_start = end - self._lasting_seconds
@@ -238,7 +261,7 @@ class PhaseFinder:
         """Diagnose one part of an incident from the samples of its own time, and return it as a candidate for a phase.
 
         The candidate has no cause if the part has no samples, or if its samples are too weak for the cause that they
-        suggest.
+        suggest (`_can_support_cause`).
         """
         window = part.window
         gaps = self.observed.find_outages([incident.window])
@@ -279,7 +302,7 @@ class PhaseFinder:
         Failing writes need a stated error, or at least one write that failed in this time. Metrics assume that failures
         go on until a write succeeds. That assumption may continue a phase, but must not begin one.
 
-        Any other cause, such as an operator that is down, is always supported.
+        Any other phase, in which the operator is down or objects only await their retry, is always supported.
         """
         if phase.kind is PhaseKind.QUEUE:
             return has_enough_scrapes and sampled.seconds >= LASTING_SECONDS / 2.0
@@ -288,7 +311,10 @@ class PhaseFinder:
         return True
 
     def _select_reasons(self, window: Window, sampled: Window, case: Case, incident: Incident) -> list[Reason]:
-        """Return the failures, stated by Kubernetes or the operator, that may explain one part of an incident."""
+        """Return the failures, stated by Kubernetes or the operator, that may explain one part of an incident.
+
+        These are the failures that `select_reasons` chooses, without those for which `_is_minor_back_off` holds.
+        """
         reasons = select_reasons(
             self.reasons,
             window,
@@ -303,7 +329,9 @@ class PhaseFinder:
 
         Suppose that a webhook was down until 10:00, and two objects are still in back-off. Sixty jobs arrive at 10:01
         and wait too. They have never failed, so the back-off cannot be their cause. Return True if such later requests
-        account for more than half of the waiting in the window. Return False while the failure itself goes on.
+        account for more than half of the waiting in the window. A request is a later one if its wait began after the
+        failure ended; waits that were estimated from metrics never are. Return False while the failure itself goes on,
+        and also if none of its objects awaits a retry.
         """
         if reason.resumed_at is None:
             return False
@@ -360,11 +388,13 @@ class PhaseFinder:
         """Return a phase that has just ended, with the explanation that it keeps from now on.
 
         While a queue lasts, its evidence comes from its last minutes. Now the whole phase is diagnosed once more. The
-        result replaces that evidence, unless it finds another cause or no longer names the slow webhook or priority
-        level. The phase keeps its action in either case.
+        result replaces that evidence, unless it finds another cause or none. The evidence also stays if the result no
+        longer names the slow webhook or priority level, although nothing shows that this has become quick. The phase
+        keeps its action in either case. A queue is not diagnosed again if it has no cause, or ended before the first
+        sample.
 
         A stated failure, such as a webhook's error, keeps the wording that it had in the last analysis (``earlier``),
-        when it was still going on. Any other phase is returned as it is.
+        when it was still going on, provided that the cause is still the same. Any other phase is returned as it is.
         """
         is_explained_queue = phase.kind is PhaseKind.QUEUE and phase.cause is not None
         has_samples = phase.until > self.whole.start

@@ -8,9 +8,10 @@ use them, so they all say the same. `make_summary` gives the shortest form, for 
     affected   RayCluster team-a/rc-099, RayCluster team-c/rc-098, RayCluster team-b/rc-097 and 94 more
     next_step  For the next such load, set --reconcile-concurrency from 1 to 10.
 
-A report's findings are ranked, and the summary is about the first finding. If the first finding belongs to an incident
-(a time in which jobs waited too long for the operator), that is the "leading incident". If the first finding follows
-from a failure that Kubernetes or the operator has stated, such as an exceeded quota, that is the "leading reason".
+A report's findings are ranked, and the summary is about the first finding. If the first finding is critical and belongs
+to an incident (a time in which jobs waited too long for the operator), that is the "leading incident". If the first
+finding follows from a failure that Kubernetes or the operator has stated, such as an exceeded quota, that is the
+"leading reason".
 """
 
 from typing import Literal
@@ -41,7 +42,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
 
     state: SummaryState
     severity: Severity
-    label: str  # state and severity in a word or two: "OK", "CRITICAL", "WAS CRITICAL"
+    label: str  # "OK", "UNKNOWN", "WARNING", "CRITICAL", "WAS WARNING" or "WAS CRITICAL"; see `_make_label`
     headline: str  # when the problem happened, who waited how long, and why
     affected: str
     next_step: str  # the action: the line "Do" of the report
@@ -68,9 +69,10 @@ def make_summary(report: Report) -> Summary:
 def _get_state(report: Report) -> SummaryState:
     """Return the state of the report's first finding.
 
-    A finding that belongs to an incident is "ongoing" or "over", as that incident is. Otherwise a finding about missing
-    or misleading data is "unknown", and mere information is "ok". Any other finding is "ongoing" or "over", or
-    "undated" if the data has no times.
+    The first of these rules that applies decides. A critical finding that belongs to an incident is "ongoing" or
+    "over", as that incident is. A finding that is about missing or misleading data, or that refuses advice on settings,
+    is "unknown". Mere information is "ok". Any other finding is "undated" if the data has no times, and otherwise
+    "ongoing" or "over", by whether it lasts to the end of the data.
     """
     incident = get_leading_incident(report)
     if incident is not None:

@@ -8,9 +8,13 @@
 4. why a setting is not changed, or that no setting helps;
 5. what the recommended settings are for, if applying them is not the main action.
 
-Most actions have only the main sentence, such as "Set --reconcile-concurrency from 1 to 10." An action with parts 2
-and 3 reads: "Find out why the reconciles of RayJob a/b take so long. To protect the others, set
---reconcile-concurrency from 1 to 4."
+Most actions have only the main sentence, such as "Set --reconcile-concurrency from 1 to 10." An action that only says
+why the settings stay has none.
+
+Part 2 has two special cases (`_add_holders`). If the action also changes settings, one sentence replaces parts 3 to 5:
+"Find out why the reconciles of RayJob a/b take so long. To protect the others, set --reconcile-concurrency from 1 to
+4." And if the workers are occupied by one large scale-up, there is no part 2. An action that changes settings then ends
+with the warning that these do not speed up the scale-up.
 """
 
 import shlex
@@ -68,7 +72,12 @@ class ActionText(NamedTuple):
 
 
 def describe_action(report: Report) -> ActionText:
-    """Return the line "Do" of a report, such as "Set --reconcile-concurrency from 1 to 10.", and its command."""
+    """Return the line "Do" of a report, such as "Set --reconcile-concurrency from 1 to 10.", and its command.
+
+    The module's docstring has the order of the sentences. If the text asks the reader to look at objects that occupy
+    the workers, the command describes the first of them. Otherwise it is the command that saves the scrapes that the
+    text asks for, or else the action's own command, which may be "".
+    """
     action = decide_action(report)
     sentences = (
         _describe_situation(action, report),
@@ -121,7 +130,8 @@ def _describe_lasting_incident(action: Action, report: Report) -> str:
     """Return the main sentence for an ongoing incident for which neither new settings nor another fix is known.
 
     The sentence tells the reader to wait, to remove what stands in the way of higher settings, or to watch a metric.
-    Return "" if the action is about any other situation.
+    Return "" if the action is about any other situation. That includes a backlog that drains, whose sentence is in
+    `_FIXED_TEXTS`.
     """
     match action.situation:
         case Situation.NO_LONGER_LATE if report.ongoing_incident is not None:
@@ -142,9 +152,13 @@ def _describe_lasting_incident(action: Action, report: Report) -> str:
 def _describe_new_settings(action: Action, report: Report) -> str:
     """Tell the reader to apply the recommended settings, and how urgent that is.
 
-    For an ongoing problem the text is "Set --qps from 5 to 20." During a backlog, a second sentence says whether a
-    restart now is quicker than waiting. For a problem that is over, the text begins with "For the next such load".
-    If nothing is wrong now, the text names the earlier load that was late, or else begins with "Nothing is urgent".
+    The first of these rules that applies decides. If the action names an earlier load that was late, the text begins
+    with "Before the next load like", that load and its time. If the first finding is over, it begins with "For the next
+    such load". If that finding is mere information, it begins with "Nothing is urgent; you may". Otherwise the text is
+    just "Set --qps from 5 to 20."
+
+    During a backlog, a second sentence says whether a restart now is quicker than waiting. That sentence is left out if
+    the first finding is over.
     """
     first_finding = report.findings[0]
     is_over = first_finding.until is not None
@@ -161,7 +175,10 @@ def _describe_new_settings(action: Action, report: Report) -> str:
 
 
 def _describe_bug_fix(bug: KnownBug) -> str:
-    """Name the KubeRay release that fixes a bug, or give the workaround if no release fixes the bug yet."""
+    """Name the KubeRay release that fixes a bug, or give the workaround if no release fixes the bug yet.
+
+    If the running release is not known to have the bug, the request to upgrade ends with "unless you run that already".
+    """
     if not bug.fixed_in:
         return bug.workaround
     unless = "" if bug.is_in_release else ", unless you run that already"
@@ -196,7 +213,8 @@ def _describe_instruction(action: Action, report: Report) -> str:
 def _explain_unchanged_setting(name: str, report: Report) -> str:
     """Say why a setting gets no new value: "Do not change --qps: REASON", or "No value can be given for --qps: REASON".
 
-    A second sentence says what limits the operator instead. It is left out if it would repeat the reason.
+    The first form is for a setting that the advice keeps, and the second for any other. A second sentence says what
+    limits the operator instead. It is left out if that is not known, or if it contains the reason.
     """
     knob: KnobAdvice = getattr(report.advice, name)
     opening = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
@@ -225,7 +243,10 @@ def _add_holders(worded: ActionText, holding: Holding, incident: Incident, repor
     """Add the holders to an action. Holders are the few objects that occupy the reconcile workers, so that others wait.
 
     New settings protect the other objects, but do not remove the cause. So the action first asks the reader to look
-    at the holders, and its command becomes a ``kubectl describe`` of the first holder. The settings come second.
+    at the holders, and its command becomes a ``kubectl describe`` of the first holder. For repeated scale-ups the
+    reader is to find out what scales the holders, and otherwise why their reconciles take so long. If the action
+    changes settings, "To protect the others, set ..." follows, and replaces all of the action's text. Any other action
+    keeps its text, which follows the sentence about the holders.
 
     One large scale-up is ordinary work, so there is nothing to look at. The action then keeps its text and command. If
     it changes settings, it gains the warning that these do not speed up the scale-up itself.
@@ -253,7 +274,11 @@ def _make_describe_command(subject: str) -> str:
 
 
 def make_sentence(text: str) -> str:
-    """Turn "check the quota" into "Check the quota." A text that already ends with "." or "?" gets no full stop."""
+    """Turn "check the quota" into "Check the quota." A text that already ends with "." or "?" gets no full stop.
+
+    The first word gets a capital only if it consists of letters, apart from a comma or colon at its end. So a text that
+    begins with "kube-apiserver" or "--qps" keeps its first character. The rest of the text is never changed.
+    """
     if text.endswith((".", "?")):
         return capitalise(text)
     return f"{capitalise(text)}."
@@ -290,6 +315,9 @@ def _describe_setting_changes(report: Report) -> str:
 
     The settings with a new value come first: "set --qps from 5 to 20". A setting that has to change, but for which no
     value can be given, follows with its reason: "raise the operator's CPU limit (REASON)".
+
+    The values are those that the recommended upgrade allows, if there is one. QPS and burst are left out with such an
+    upgrade, because the newer release has the recommended values by default.
     """
     advice = report.advice
     new_values = []

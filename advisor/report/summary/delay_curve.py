@@ -25,7 +25,8 @@ _MARGIN_FACTOR: Final = 1.08
 """The horizontal axis reaches this factor beyond the lowest and the highest value, so no point lies on its edge."""
 _MIDDLE_PERCENT: Final = 50.0
 _MIN_LABEL_DISTANCE_PERCENT: Final = 8.0
-"""A label of the horizontal axis is left out if it would be closer to another label than this share of the width."""
+"""A label of the horizontal axis is left out if it would be closer to another label than this percentage of the width.
+Of two such labels, the more important one stays (`_draw_setting_axis`)."""
 
 
 class _Scales(NamedTuple):
@@ -39,8 +40,8 @@ def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) ->
     """Draw the predicted delay with its interval, the objective, the measured delays and the recommended value.
 
     Metrics give only a lower bound of a delay, so with ``is_from_metrics`` a measurement is labelled "at least 25 s".
-    Values of zero or less are left out, such as the QPS of -1 that turns the limiter off: a logarithmic axis has no
-    place for them. Return empty markup if no predicted point remains.
+    Values of the setting that are zero or less are left out, such as the QPS of -1 that turns the limiter off: a
+    logarithmic axis has no place for them. Return empty markup if no predicted point remains.
     """
     points = [point for point in curve.points if point.value > 0.0]
     measurements = [measured for measured in curve.measured if measured.value > 0.0]
@@ -75,7 +76,8 @@ def _draw_prediction(points: Sequence[CurvePoint], scales: _Scales) -> Iterator[
     """Yield the SVG paths of the prediction: the band of its interval, its proven line and its unproven line.
 
     The band covers only the proven points, and needs at least two of them. The unproven line begins at the last proven
-    point, so that the two lines are connected.
+    point, so that the two lines are connected. If no point is proven, there is only the unproven line, through all
+    points.
     """
     proven = [point for point in points if not point.is_unproven]
     if len(proven) > 1:
@@ -151,9 +153,10 @@ def _draw_points(
 ) -> Iterator[Markup]:
     """Yield a point for the prediction at the recommended value, and a point for each measured delay.
 
-    If several delays were measured with the same value of the setting, only the latest has a label. The others show
-    their text as a tooltip. If a measurement and the prediction are at the same value, the lower point has its label
-    below it and the upper point above it, so that the labels do not overlap.
+    If several delays were measured with the same value of the setting, only the latest has a label. Every point also
+    shows its text as a tooltip. If a measurement and the prediction are at the same value, the lower point has its
+    label below it and the upper point above it, so that the labels do not overlap. At the same height, the prediction
+    counts as the lower point. The prediction has no point if `_find_recommended_point` finds none.
     """
     in_order_of_time = sorted(measurements, key=lambda measured: measured.time)
     latest_by_value = {measured.value: measured for measured in in_order_of_time}
@@ -197,7 +200,7 @@ def _draw_recommended_point(
     """Draw the point "recommended: 2.4 s", which says "predicted" if the operator already runs with that value.
 
     ``measured`` is the latest measurement at the same value. The label stands below the point, unless that measurement
-    lies below the point.
+    lies below the point. For an unproven point, the label ends with "at best".
     """
     word = "predicted" if curve.recommended == curve.current else "recommended"
     at_best = " at best" if point.is_unproven else ""

@@ -98,7 +98,9 @@ def make_entries(report: Report) -> Iterator[Block]:
 def _make_problem(report: Report) -> Iterator[Block]:
     """Yield the entries on the headline's problem: who is affected, when it will be over, its cause, and known bugs.
 
-    If Kubernetes or the operator has stated the failure, "Cause" quotes that message, and no other evidence is shown.
+    If Kubernetes or the operator has stated the failure, "Cause" quotes that message, and no other evidence is shown. A
+    line of "Affected" is then left out if the headline already contains it. At most two known bugs are shown. An error
+    that the advisor does not recognise may get an entry "Error" (`find_unexplained_error`).
     """
     reason = get_leading_reason(report)
     affected = [line for line in describe_affected(report) if not _is_named_in_headline(line, reason)]
@@ -117,15 +119,22 @@ def _make_problem(report: Report) -> Iterator[Block]:
 
 
 def _is_named_in_headline(objects: str, reason: Reason | None) -> bool:
-    """Whether the summary of a stated failure, which is the headline, already contains the text ``objects``."""
+    """Whether the summary of a stated failure, which is the headline, already contains the text ``objects``.
+
+    Upper and lower case count as the same. The result is False without a stated failure.
+    """
     return reason is not None and objects.lower() in reason.summary.lower()
 
 
 def _make_cause(report: Report) -> Entry:
     """Return the entry with the code and confidence of the first finding, such as "hot-key, high confidence".
 
-    If no cause is proven, up to three possible causes follow. The label is "Cause", or "Finding" if the first finding
-    is no problem and no cause is suspected.
+    A finding that refuses advice on settings is shown without a confidence. The finding's summary follows if
+    `_is_summary_shown` says so. If no cause is proven, up to three possible causes follow, unless the first finding is
+    mere information.
+
+    The label is "Cause" if the first finding names a problem, or if the report has possible causes, shown or not.
+    Otherwise it is "Finding", as for mere information or missing data.
     """
     finding = report.findings[0]
     confidence = "" if finding.refuses else f", {finding.confidence.value} confidence"
@@ -153,9 +162,12 @@ def _is_summary_shown(report: Report) -> bool:
 def _describe_evidence(report: Report) -> str:
     """Return the evidence for the first finding in one line: "reconcile workers busy: 96%; longest wait ...: 22 s".
 
-    If the evidence is from another time than the headline, the line begins with that time: "At 10:15:00 UTC, for 4 min,
-    when it was worst: ...". Return "" without evidence. Also return "" if the finding is about RayClusters that are not
-    ready, and "Affected" already lists their state.
+    A report's figures describe one period of its data. If the evidence comes from that period, but the headline is
+    about another time, the line begins with that period: "At 10:15:00 UTC, for 4 min, when it was worst: ...". Other
+    evidence has no time.
+
+    Return "" without evidence. Also return "" if the finding is about RayClusters that are not ready, and "Affected"
+    already lists their state.
     """
     finding = report.findings[0]
     if rule_for(finding.code).lists_unready_clusters and get_stuck_clusters(report).groups:
@@ -174,7 +186,8 @@ def _select_evidence_texts(report: Report) -> list[str]:
     """Return the first three figures of the first finding that are not zero, and its first three other pieces of text.
 
     A text that only repeats one of the possible causes under "Cause" is left out. So is a time that is summed over many
-    objects: it may be longer than the whole observation, which confuses readers.
+    objects: it may be longer than the whole observation, which confuses readers. What is left out does not count
+    towards the three, and neither does a figure that is unknown.
     """
     all_evidence = wording.select_evidence(report.findings[0])
     usable_evidence = [evidence for evidence in all_evidence if ", summed" not in evidence.text]
@@ -188,8 +201,9 @@ def _select_evidence_texts(report: Report) -> list[str]:
 def _make_action(report: Report, action: ActionText) -> Iterator[Block]:
     """Yield the entry "Do", and the entries that the reader needs to carry it out.
 
-    For a change of settings these are its gain, its risk and the patch. If the report asks for a missing figure
-    instead, an entry "Then" says how to analyse that figure. A web page shows "Do" in its headline, and not here.
+    For a change of settings these are its gain, its risk and the patch. If the action changes no settings and the
+    report asks for a missing figure, an entry "Then" says how to analyse that figure. A web page shows "Do" in its
+    headline, and not here.
     """
     yield Entry("Do", make_action_blocks(action), views=~View.HTML)
     if action.changes_settings:
@@ -241,7 +255,8 @@ def _describe_gain(report: Report) -> str:
 
     A simulated prediction comes with its 80% interval, and a prediction from formulas is only a range. A prediction
     that assumes more of the API server than was ever measured is called "at best" instead, and names its condition.
-    Return "" without a suitable prediction.
+    Each form ends with the unknown settings that it assumes to be high enough, if there are any (`describe_assumed`).
+    Return "" if `_choose_prediction` finds no prediction.
     """
     prediction = _choose_prediction(report)
     if prediction is None:
@@ -324,7 +339,11 @@ def choose_patches(patches: Sequence[Patch]) -> Sequence[Patch]:
 
 
 def make_patch_code(patch: Patch) -> Code:
-    """Return the text of a patch as a block of code, marked as YAML or JSON if it is one of these."""
+    """Return the text of a patch as a block of code, marked with the language of the patch's kind.
+
+    Helm values, Kustomize and configuration files are marked as YAML, and "deployment-args" as JSON. Any other kind,
+    including "deployment-resources", is not marked.
+    """
     return Code(patch.text, _LANGUAGE_BY_PATCH_KIND.get(patch.kind, ""))
 
 
@@ -348,7 +367,11 @@ def _describe_recommendation(report: Report) -> str:
 
     Suppose that the report is about an exceeded quota, and no load was late. "The settings suffice" would then read as
     if the report denied the problem. So return "" unless the report found no problem at all, or some load (such as a
-    burst of jobs) was late. Also return "" if the report has no recommendation, or that has no loads.
+    burst of jobs) was late. Also return "" if the report has no recommendation, or that has no loads. A report that
+    refuses advice, as for too little data, does not count as having found no problem.
+
+    The text goes on with how far the loads may grow, if that is known, and with the reason for the recommendation's
+    last change, if it has ever changed.
     """
     recommendation = report.recommendation
     if recommendation is None or not recommendation.loads:
@@ -367,6 +390,8 @@ def _make_past_phases(incident: Incident, now: float) -> Entry:
     """Return the entry that lists the last four past phases of an incident, and counts the earlier ones.
 
     A phase is a part of an incident with one cause. The label is "Before" while the incident lasts, and then "Phases".
+    The present phase of an ongoing incident is not listed. An incident with a single phase gives an entry without
+    lines, even when it is over.
     """
     phases = list_past_phases(incident, now)
     label = "Before" if incident.until is None else "Phases"
@@ -376,7 +401,8 @@ def _make_past_phases(incident: Incident, now: float) -> Entry:
 def _make_input(report: Report) -> Iterator[Block]:
     """Yield "Input", with the first three notes on problems in reading the data, and "Data", which says what was read.
 
-    "Data" is yielded twice: in a short form for a terminal, and in full for ``--verbose`` and Markdown.
+    Further notes are only counted. "Data" is yielded twice: in a short form for a terminal, and in full for
+    ``--verbose`` and Markdown.
     """
     notes = report.source.notes
     note_lines = [f"{note.where}: {note.message}" for note in notes[:MAX_LISTED]]

@@ -17,16 +17,19 @@ from advisor.report.reason_wording import name_objects
 from advisor.report.summary.headline import describe_past
 
 # If the short report has too many lines for a terminal, it leaves out entries by their rank: first the extra entries,
-# then the useful ones, and then the important ones. An entry without a rank is always shown.
+# then the useful ones, and then the important ones. Within a rank, the last entry goes first. It stops as soon as the
+# rest fits. An entry without a rank is always shown.
 IMPORTANT_RANK: Final = 1
 USEFUL_RANK: Final = 2
 EXTRA_RANK: Final = 3
 
 MAX_LISTED: Final = 3
-"""The short report shows at most this many possible causes, further reasons, or notes on the input."""
+"""The short report shows at most this many items of each of three lists: the possible causes, the ongoing stated
+failures under "Also", and the notes on the input. Further failures and notes are counted, but further causes are
+not."""
 _MAX_MESSAGE_LINES: Final = 2
 """A quoted message keeps its line breaks if it has at most this many lines. A longer message is joined into one line,
-so that the report stays short."""
+so that the report stays short. Empty lines are dropped, and do not count."""
 _MAX_MESSAGE_CHARACTERS: Final = 1200
 """A quoted message is cut after this many characters, or it would push the line "Do" off the screen. ``--verbose``
 shows the whole message."""
@@ -53,7 +56,7 @@ def quote_reason(reason: Reason) -> list[Block]:
 def quote_other_reason(reason: Reason, time: str) -> list[Block]:
     """Return the line "SUMMARY (KIND; TIME):" and the message, for a stated failure that the headline is not about.
 
-    If the failure holds up more than one object, the line also names the first of these objects.
+    If the failure holds up more than one object, the line also names the first three objects, and counts the others.
     """
     objects = f". {name_objects(reason)}" if reason.object_count > 1 else ""
     title = (f"{reason.summary} (", Span(reason.kind.value, "code"), f"; {time}){objects}:")
@@ -63,8 +66,8 @@ def quote_other_reason(reason: Reason, time: str) -> list[Block]:
 def quote_message(reason: Reason) -> Code:
     """Return the message of a stated failure, without empty lines and repeated spaces.
 
-    A message of more than two lines is joined into one line. A message of more than 1,200 characters is cut there, and
-    ends with "[...]".
+    If more than two lines remain, they are joined into one line. If more than 1,200 characters remain, the message is
+    cut there, and ends with "[...]".
     """
     lines = [" ".join(line.split()) for line in reason.message.splitlines() if line.strip()]
     separator = "\n" if len(lines) <= _MAX_MESSAGE_LINES else " "
@@ -79,7 +82,8 @@ def find_unexplained_error(report: Report) -> Reason | None:
 
     A known error is the report's cause, and is quoted there. An unknown error is not: the report then only says that
     the figures show failing reconciles. The reader still needs the message, so it gets its own entry "Error". Return
-    None if the first finding is anything else or is over, or if no unknown error is ongoing.
+    None if the first finding is anything else or is over, or if no unknown error is ongoing. Also return None if the
+    first finding follows from a stated failure. Of several unknown errors, return the first in the report's order.
     """
     first_finding = report.findings[0]
     are_reconciles_failing = first_finding.code is FindingCode.ERROR_RETRIES and first_finding.until is None

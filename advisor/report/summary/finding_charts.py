@@ -1,7 +1,8 @@
 """Builds the pictures that show a report's first finding: tables with bars, and curves over time.
 
-A number alone does not tell the reader whether it is high, so each picture also shows what is usual for this operator.
-For example, the table of an object that is reconciled far too often has these rows:
+A number alone does not tell the reader whether it is high, so a picture also shows what is usual for this operator, if
+the report has anything to compare with. For example, the table of an object that is reconciled far too often has these
+rows:
 
     team-a/loop                    ##############   70%   4,200
     usual: median of the next 9    #                 2%      31
@@ -38,6 +39,10 @@ class _Bar(NamedTuple):
 def make_chart_blocks(report: Report) -> Iterator[Block]:
     """Yield the tables and curves that show the first finding.
 
+    The table of the objects that are held up comes first, if there are any, even if the first finding is about
+    something else. The table of busy objects needs a first finding about a hot object, and figures from the time of
+    that finding.
+
     If the report has samples over time, the last block has all its curves. A page shows that block folded.
     """
     yield from _make_held_objects(report)
@@ -53,8 +58,8 @@ def make_chart_blocks(report: Report) -> Iterator[Block]:
 def _make_held_objects(report: Report) -> Iterator[Block]:
     """Yield a table that counts the objects that cannot start, and for comparison the RayClusters that are ready.
 
-    A note below the table says how long new RayClusters took to get ready, if that is known. Yield nothing if no object
-    is held up.
+    The row of the ready RayClusters is left out if the report knows of no RayCluster at all. A note below the table
+    says how long new RayClusters took to get ready, if that is known. Yield nothing if no object is held up.
     """
     bars = _count_held_objects(report)
     if not bars:
@@ -75,7 +80,8 @@ def _count_held_objects(report: Report) -> list[_Bar]:
     """Return a bar for each ongoing reason that Kubernetes states, such as a quota, with the number of its objects.
 
     A failure of the operator itself gets no bar, because it holds up every object. If no reason gets a bar, the bars
-    count the stuck RayClusters by what they are seen to wait for. The list is empty if there are none of these either.
+    count the stuck RayClusters by what they are seen to wait for. That needs an ongoing first finding about stuck
+    objects (`get_stuck_clusters`). The list is empty if there are none of these either.
     """
     reasons = [reason for reason in report.reasons if reason.is_ongoing and not reason.is_operator]
     if reasons:
@@ -91,7 +97,8 @@ def _make_busy_objects(report: Report) -> Iterator[Block]:
     """Yield a table of the objects that take much of the reconcile workers' time; nothing if no object does.
 
     An object is listed if it takes at least 10% of that time, or was found to be hot (reconciled far too often) for a
-    while. The last row shows what is usual: the median of all the report's objects except the busiest.
+    while. At most five are listed, the busiest first. The last row shows what is usual: the median of all the report's
+    objects except the busiest, whether they are listed or not. That row is left out if the report has only one object.
     """
     named_keys = [key for key in report.keys if key.name]
     bars = []

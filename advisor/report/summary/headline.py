@@ -1,15 +1,17 @@
 """Writes the headline of a report, and the list of who is affected.
 
 The headline is about the report's first finding. It says when the problem happened, who waited, and why. Its form
-depends on what that finding follows from:
+depends on what that finding follows from. The first of these that it has decides:
 
 - An incident, which is a time in which jobs waited too long for the operator: "At 19:31:31 UTC, for 27 s, 97
   RayClusters waited 25 s for the operator: all reconcile workers were busy."
-- A reason that Kubernetes or the operator has stated, such as an exceeded quota. The headline is the reason's summary.
+- A reason that Kubernetes or the operator has stated, such as an exceeded quota. The headline is the reason's summary,
+  with its time.
 - Only figures: "Since 19:31:31 UTC (4 min, ongoing), up to 97 RayClusters wait 5 s on average for each reconcile: all
   reconcile workers are busy."
 
-If the problem began with a change of the settings, a sentence about that change comes first.
+If the problem began with a change of the settings, a sentence about that change comes first. Data without times gives a
+headline without a time. `_describe_problem` has the exceptions, such as a report that has found only a known bug.
 """
 
 from datetime import datetime
@@ -39,15 +41,29 @@ from advisor.report.reason_wording import name_objects
 from advisor.report.summary.incident_wording import describe_incident, name_late_requests
 
 _MIN_NOTICEABLE_WAIT_SECONDS: Final = 0.5
-"""The headline mentions the mean wait in a controller's queue only if that wait is at least this long."""
+"""The headline mentions the mean wait in a controller's queue only if that wait is at least this long.
+
+The limit applies to each controller by itself. If several reach it, `describe_wait` chooses one of them.
+"""
 _MIN_NOTICEABLE_DEPTH: Final = 2.0
-"""The headline mentions the length of a queue only if the queue has at least this many objects on average."""
+"""The headline mentions the length of a queue only if the queue has at least this many objects on average.
+
+Even then, it does so only for data without times and without a proven cause, and only if it mentions no wait.
+"""
 _MIN_NOTICEABLE_START_SECONDS: Final = 2.0
-"""New RayClusters are listed as affected only if they took at least this long on average to get ready."""
+"""New RayClusters are listed as affected only if they took at least this long on average to get ready.
+
+Even then, they are listed only if no other affected objects are known. `_describe_slow_starts` has further conditions.
+"""
 _MIN_STANDOUT_SHARE: Final = 2.0 / 3.0
 """The headline names an object or a namespace that takes at least this share of the reconcile workers' busy time.
 
-Such an object or namespace causes twice as much work as all others together.
+Such an object or namespace causes twice as much work as all others together. The only object, or the only namespace, is
+not named for its share, although that is 100%. If both an object and a namespace reach the share, only the object is
+named. The hot object that the first finding is about is named whatever its share (`_describe_standout`).
+
+No object or namespace is named in this way if the headline is about a stated failure or stuck RayClusters, if it
+already names the objects that occupy the workers, or if the figures are from another problem.
 """
 _MAX_LISTED_GROUPS: Final = 4
 """Stuck RayClusters are grouped by what they wait for. This many groups get a line, and the rest are only counted."""
@@ -68,7 +84,8 @@ def _describe_change(change: CausingChange, now: float) -> str:
     """Say what was changed, when, and how the operator was doing before.
 
     An example is "Concurrency changed from 8 to 1 around 10:15:00 UTC; before that the operator was OK." If the state
-    was already critical before the change, the sentence ends with "during this incident".
+    was already critical before the change, the sentence ends with "during this incident". If it was a warning, the
+    sentence ends with "before that the operator had only a warning".
     """
     what = capitalise(" and ".join(setting.describe() for setting in change.settings))
     clock = format_clock(format_instant(change.time), now)
@@ -83,7 +100,11 @@ def _describe_problem(report: Report) -> str:
     """Describe the report's first finding, with its time if the finding is a problem and the data has times.
 
     The text is the first of these that the report has: a known bug when nothing else was found, the finding's incident,
-    the finding's stated reason, and the finding itself.
+    the finding's stated reason, and the finding itself. The text about a known bug has no time. A reason that a user
+    has pasted has its time in words, at the end.
+
+    A report with samples that an earlier release has stored without a state keeps its stored headline, before all of
+    these.
     """
     # Earlier releases did not store whether a problem is over. The right tense is then unknown, so a report that such a
     # release has stored keeps the headline that it was stored with.
@@ -170,9 +191,16 @@ def get_stuck_clusters(report: Report) -> UnreadyClusters:
 def _describe_finding(report: Report, finding: Finding) -> str:
     """Describe a finding that has neither an incident nor a stated reason, in the form "EFFECT: CAUSE".
 
-    The effect is the number of RayClusters that are stuck, or else the wait in the operator's queue. The text is only
-    "CAUSE" if there is no noticeable effect, if the finding is no problem, or if the report's figures were measured
-    during another problem. A further sentence may name the object or namespace that causes most of the load.
+    If `get_stuck_clusters` gives any RayClusters, their number is the effect, and nothing is added. If the finding only
+    lists such RayClusters, its cause reads "the cause is outside of the operator".
+
+    Otherwise the text is only "CAUSE" if the report's figures were measured during another problem, or if the finding
+    is no problem and the report has no possible causes either.
+
+    In the remaining cases the effect is the wait in the operator's queue (`describe_wait`). The wait is left out for a
+    finding whose waits depend on neither workers nor QPS, such as failing reconciles. Without a wait, a report with
+    possible causes may give the length of the queue (`_describe_queue`). With or without an effect, a further sentence
+    may name the object or namespace that causes most of the load.
     """
     rule = rule_for(finding.code)
     cause = describe_cause(finding)
@@ -214,6 +242,9 @@ def describe_wait(report: Report, *, is_over: bool) -> str:
 
     Only controllers with a mean wait of at least 0.5 s count. Among these, the text is about the controller whose
     objects have waited longest in total. Return "" if no controller has such a wait.
+
+    The number of objects is the peak length of that controller's queue. "up to 97" is left out if the peak is unknown
+    or rounds to less than 2.
     """
     mean_waits = _get_figure_by_controller(report, "queue_wait_seconds_mean")
     total_waits = _get_figure_by_controller(report, "waiting_key_seconds")
@@ -242,9 +273,10 @@ def _name_kind(controller: str) -> str:
 def _describe_standout(report: Report, *, is_over: bool) -> str:
     """Return a sentence that names who causes most of the load, with a space before it; "" if nobody stands out.
 
-    If the first finding is about a hot object (one that is reconciled far too often), the sentence names that object.
-    Otherwise it names an object, or else a namespace, that takes at least two thirds of the workers' busy time:
-    " Namespace team-a causes 80% of the load." An object or namespace that is the only one does not stand out.
+    If the first finding is about a hot object (one that is reconciled far too often), the sentence names that object,
+    with its share of its own controller's load. That holds for any share, and also for the only object. Otherwise it
+    names an object, or else a namespace, that takes at least two thirds of the workers' busy time: " Namespace team-a
+    causes 80% of the load." Here an object or namespace that is the only one does not stand out.
     """
     subject = report.findings[0].subject
     hot_keys = [key for key in report.keys if key.hot_share and key.full_name == subject]
@@ -308,8 +340,11 @@ def describe_affected(report: Report) -> list[str]:
 def _describe_objects_of_reason(reason: Reason) -> list[str]:
     """Return one line with the objects that a stated failure holds up: "RayJob a/x, RayJob b/y, in 2 namespaces".
 
-    A failure of the operator itself affects "every object that the operator manages". The list is empty for a pasted
-    message that names no object.
+    The first three objects are named, and the others are counted. The namespaces are counted only if the known names
+    are in more than one, and with "at least" if the reason has not kept the names of all its objects.
+
+    A failure of the operator itself affects "every object that the operator manages", followed by the operator's Pod if
+    that is known. For any other failure, the list is empty for a pasted message that names no object.
     """
     objects = name_objects(reason)
     if reason.is_operator:
@@ -336,8 +371,8 @@ def _get_namespace(subject: str) -> str:
 def _describe_stuck_groups(groups: tuple[UnreadyGroup, ...]) -> list[str]:
     """Return a line for each of the first four groups of RayClusters that wait for the same thing.
 
-    A line reads "a/x, a/y: WHAT THEY WAIT FOR (not ready for up to 12 min)". If there are more groups, a last line
-    counts their RayClusters.
+    A line reads "a/x, a/y: WHAT THEY WAIT FOR (not ready for up to 12 min)", without "up to" for a single RayCluster.
+    If there are more groups, a last line counts their RayClusters.
     """
     lines = []
     for group in groups[:_MAX_LISTED_GROUPS]:
@@ -353,8 +388,8 @@ def _describe_stuck_groups(groups: tuple[UnreadyGroup, ...]) -> list[str]:
 def _describe_slow_starts(report: Report) -> list[str]:
     """Return the one line "new RayClusters, which took 25 s on average to get ready".
 
-    The list is empty if that time is unknown or under 2 s. It is also empty if the report's first finding is no
-    problem, or if the time was measured during another problem.
+    The list is empty if that time is unknown or under 2 s. It is also empty if the report's first finding is no problem
+    or is about missing data, or if the time was measured during another problem.
     """
     time_until_ready = report.figures.get("demand.ready_seconds_mean")
     if time_until_ready is None or time_until_ready.value < _MIN_NOTICEABLE_START_SECONDS:

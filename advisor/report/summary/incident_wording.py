@@ -7,7 +7,7 @@ requests are late. `describe_incident` gives, for example:
     At 19:31:31 UTC, for 27 s, 97 RayClusters waited 25 s for the operator: all reconcile workers were busy.
 
 Only the watcher sees single requests. If an incident was found in metrics, nothing can be counted or named, and the
-delay is a range: "new requests waited 20 s to 45 s for the operator".
+delay is usually a range: "new requests waited 20 s to 45 s for the operator".
 """
 
 from typing import Final
@@ -28,7 +28,11 @@ _NOUNS: Final = {
 _MAX_NAMED_KINDS: Final = 2
 _MAX_NAMED_OBJECTS: Final = 3
 _MIN_MAIN_SHARE: Final = 0.25
-"""A cause is a main cause of an incident if it accounts for more than this share of the length or of the waiting."""
+"""A cause is a main cause of an incident if it accounts for more than this share of the length or of the waiting.
+
+All phases with that cause count together. The cause of the phase with the most waiting is a main cause whatever its
+share. An ongoing incident names only its present cause (`describe_main_causes`).
+"""
 
 
 def describe_incident(incident: Incident, now: float) -> str:
@@ -49,7 +53,8 @@ def describe_incident(incident: Incident, now: float) -> str:
 def describe_impact(incident: Incident) -> str:
     """Say who waited how long, as in "60 RayJobs waited 39 s for the operator".
 
-    An ongoing incident says "have waited". An incident from metrics has no counts, and says "new requests".
+    The time is the median delay of the late requests (`format_delay`). An ongoing incident says "have waited". An
+    incident from metrics has no counts, and says "new requests".
     """
     who = name_late_kinds(incident) or "new requests"
     verb = "have waited" if incident.until is None else "waited"
@@ -59,8 +64,8 @@ def describe_impact(incident: Incident) -> str:
 def name_late_kinds(incident: Incident) -> str:
     """Count the late requests of an incident by kind, as in "60 RayJobs and 2 scale-ups".
 
-    Three or more kinds are counted together, as in "65 requests". Return "" for an incident that was found in metrics,
-    which do not show single requests.
+    Three or more kinds are counted together, as in "65 requests". Repairs and clean-ups are kinds of their own. Return
+    "" for an incident that was found in metrics, which do not show single requests.
     """
     if len(incident.kinds) > _MAX_NAMED_KINDS:
         return _format_count(incident.request_count or 0, "request")
@@ -76,8 +81,8 @@ def count_requests(count: int, kind: RequestKind, category: Category = Category.
 def format_delay(incident: Incident) -> str:
     """Return the median delay of an incident's late requests, such as "39 s".
 
-    Metrics give only a range, such as "20 s to 45 s". If the median request was already waiting when it was first
-    seen, its real delay is unknown, and the text is "at least 39 s".
+    Metrics give only a range, such as "20 s to 45 s", or one time if both ends read the same. If the median request was
+    already waiting when it was first seen, its real delay is unknown, and the text is "at least 39 s".
     """
     low = format_age(incident.delay_seconds)
     if incident.is_lower_bound:
@@ -89,9 +94,10 @@ def format_delay(incident: Incident) -> str:
 def describe_cause(incident: Incident) -> str:
     """Return the cause of an incident as a part of a sentence, such as "all reconcile workers are busy".
 
-    That is the present cause of an ongoing incident. For an incident that is over, it is the cause under which requests
-    waited most, in the past tense. The past tense is also used for an operator that was down and serves requests again,
-    although the incident goes on.
+    That is the present cause of an ongoing incident. For an incident that is over, it is the cause of the one phase in
+    which requests waited most, in the past tense. A phase without a known cause is only taken if no phase has one, and
+    the back-off after failing writes counts for those writes. The past tense is also used for an operator that was down
+    and serves requests again, although the incident goes on.
     """
     is_cause_over = incident.until is not None or incident.has_resumed
     return describe_phase_cause(incident.leading_phase, is_over=is_cause_over)
@@ -101,9 +107,10 @@ def describe_main_causes(incident: Incident) -> str:
     """Name the main causes of an incident in order of time, as in "FIRST CAUSE; then SECOND CAUSE".
 
     Suppose that the operator was down for five minutes, and then needed ten minutes for the backlog. Requests waited
-    most during the backlog, but a title that named only the backlog would mislead. So the text names the cause with the
-    most waiting, and every other cause with more than a quarter of the incident's length or of its waiting. A cause
-    that came back later is named once.
+    most during the backlog, but a title that named only the backlog would mislead. So the text names the cause that
+    `describe_cause` gives, and every other cause with more than a quarter of the incident's length or of its waiting. A
+    cause that came back later is named once, in its first place, and its phases count together. Phases without a known
+    cause are skipped. If no phase has a cause, the text is "the cause is not proven".
 
     An ongoing incident gives only its present cause.
     """
@@ -143,8 +150,8 @@ def _has_main_cause(phase: IncidentPhase, incident: Incident) -> bool:
 def describe_cost(incident: Incident) -> str:
     """Say what an incident cost its users: "The longest wait was 3 min, and all waits add up to 2 h".
 
-    The sum is not known from metrics, or if requests were already waiting when they were first seen. The text is then
-    only "The longest wait was at least 3 min."
+    The sum is not known from metrics, or if the median request was already waiting when it was first seen. The text is
+    then only "The longest wait was at least 3 min."
     """
     longest = format_age(incident.longest_seconds)
     if incident.total_seconds is None or incident.is_lower_bound:
@@ -157,6 +164,10 @@ def name_late_requests(incident: Incident) -> str:
 
     An example is "RayJob a/b, RayJob a/c, RayJob a/d and 57 more; 12 still waiting". The last part is left out if no
     request waits, or if the incident has an outlook, which has its own count of the waiting requests.
+
+    The number after "and" is that of all late requests minus that of the names, and is left out if it is 0. So an
+    object with two late requests is named once, and its second request is among the "more". An incident from metrics
+    gives "".
     """
     named_objects = incident.objects[:_MAX_NAMED_OBJECTS]
     text = ", ".join(named_objects)
@@ -189,7 +200,8 @@ def describe_delay(delay: Delay) -> str:
     Usually the first sentence is "3% of 100 requests were in time, with a median operator delay of 24.8 s." Starts,
     repairs and clean-ups must each meet the objective. If there are several of these categories and one has missed it,
     the sentence names the worst: "50% of 2 repairs were in time, and 99% of all requests." Metrics show no single
-    requests, so they give a share of the time: "The metrics show late requests for 92% of the time."
+    requests, so they give a share of the time: "The metrics show late requests for 92% of the time." If that share is
+    0, the sentence is "The metrics show no late request."
     """
     objective = f"The objective is {describe_objective(delay.objective)}."
     if delay.origin is DelayOrigin.METRICS:
@@ -222,7 +234,7 @@ def name_holders(incident: Incident) -> str:
 
 
 def describe_account(incident: Incident) -> str:
-    """Say where the time of an incident went; "" if that is not known.
+    """Say where the time of an incident went, and which objects occupy the workers; "" if neither is known.
 
     If a few objects hold up all others, the text begins with them: "RayJob a/b occupies the reconcile workers."
     """
@@ -247,9 +259,9 @@ def name_counted(share: CategoryShare) -> str:
 
 
 def format_share(ratio: float) -> str:
-    """Format a ratio as a percentage, rounded down to a tenth: 0.9499 gives "94.9%".
+    """Format a ratio as a percentage, rounded down to a tenth: 0.9499 gives "94.9%", and 0.95 gives "95%".
 
-    Ordinary rounding would give "95%", and a missed objective of 95% would then look met.
+    Ordinary rounding would give "95%" for both, and a missed objective of 95% would then look met.
     """
     return f"{_round_percent_down(ratio):g}%"
 

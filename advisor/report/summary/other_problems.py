@@ -35,8 +35,10 @@ from advisor.report.summary.incident_wording import describe_incident
 def make_simultaneous_problems(report: Report) -> Iterator[Block]:
     """Yield the entries "Also": the other problems that go on, or that ended together with the headline's problem.
 
-    Up to three ongoing failures that Kubernetes or the operator has stated are quoted, each in its own entry. A last
-    entry lists the other findings, and counts the stated failures that were not quoted.
+    Up to three ongoing failures that Kubernetes or the operator has stated are quoted, each in its own entry. The
+    failure that "Cause" or "Error" already quotes is not among them. A last entry lists all other findings for which
+    `_is_listed_beside` holds, and counts the ongoing failures beyond the three. A stated failure that is over never
+    appears here, whenever it ended.
     """
     shown_reason = get_leading_reason(report) or find_unexplained_error(report)
     reasons = [reason for reason in report.reasons if reason.is_ongoing and reason is not shown_reason]
@@ -69,7 +71,8 @@ def make_past_problems(report: Report, changes: str) -> Iterator[Block]:
     """Yield an entry for the worst problem of another time, and an entry for the first stated failure that is over.
 
     ``changes`` describes recommended settings that the line "Do" does not mention, such as "set --qps from 5 to 20". It
-    is "" if there are none. These settings are shown below the other problem, since they are meant for such a load.
+    is "" if there are none. These settings are shown below the other problem, since they are meant for such a load. If
+    there is no other problem, they get an entry "Also" of their own.
     """
     yield from _make_worst_other_problem(report, changes)
     yield from _make_past_reason(report)
@@ -77,6 +80,9 @@ def make_past_problems(report: Report, changes: str) -> Iterator[Block]:
 
 def _make_worst_other_problem(report: Report, changes: str) -> Iterator[Block]:
     """Yield one entry on the incident with the most waiting, apart from the incident of the headline.
+
+    Incidents are compared by the sum of their waits. An incident from metrics has no such sum, and its longest wait is
+    compared instead. The remaining incidents are only counted.
 
     Without such an incident, the entry is about a past period of the data that has a problem. Without that either, the
     entry only gives the ``changes`` of settings. If these are "" too, nothing is yielded.
@@ -104,6 +110,8 @@ def _make_past_reason(report: Report) -> Iterator[Block]:
 
     Yield nothing if there is no such failure. The headline itself may be about a failure that is over, as when a user
     has pasted an old message. That failure is not repeated here.
+
+    "First" is by the report's order, and not by time. A failure whose objects have failed for good counts as over here.
     """
     leading_reason = get_leading_reason(report)
     past_reasons = [reason for reason in report.reasons if not reason.is_ongoing and reason is not leading_reason]
@@ -129,7 +137,8 @@ def _describe_periods(report: Report, periods: Sequence[EpisodeReport]) -> Parag
     """Describe the first of some past periods with a problem, and count the others.
 
     The text is "At 09:10:00 UTC, for 4 min, all reconcile workers were busy (workers-saturated)." The report has the
-    figures of only one period. If that is the first period, the text also says how long objects waited.
+    figures of only one period. If that is the first period, the text also says how long objects waited, unless
+    `describe_wait` finds no noticeable wait.
     """
     period = periods[0]
     finding = period.findings[0]
@@ -144,11 +153,12 @@ def _describe_periods(report: Report, periods: Sequence[EpisodeReport]) -> Parag
 def _list_other_periods(report: Report) -> list[EpisodeReport]:
     """Return the periods of the data whose problem is over, and is not described elsewhere in the short report.
 
-    The period that the report's figures are about comes first. The others follow by the waiting that they caused, the
-    longest first.
+    Only the first finding of a period is looked at, and it must name a problem. A period that lasts to the end of the
+    data is left out. The period that the report's figures are about comes first. The others follow by the waiting that
+    they caused, the longest first.
 
-    Objects that are stuck now were usually stuck in earlier periods too. Such a period is left out, because its problem
-    is not over.
+    Objects that are stuck now were usually stuck in earlier periods too. So a period is left out if the report still
+    has an ongoing finding with the same code about stuck objects or a stated failure.
     """
     codes_still_stuck = {finding.code for finding in report.findings if _is_still_stuck(finding)}
     periods = []
@@ -162,7 +172,7 @@ def _list_other_periods(report: Report) -> list[EpisodeReport]:
 
 
 def _is_still_stuck(finding: Finding) -> bool:
-    """Whether a finding is ongoing, and is about stuck objects or about a failure that Kubernetes has stated."""
+    """Whether a finding is ongoing, and is about stuck objects or follows from a stated failure."""
     is_about_stuck_objects = finding.is_stated or rule_for(finding.code).is_about_stuck_objects
     return finding.until is None and is_about_stuck_objects
 

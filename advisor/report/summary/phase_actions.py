@@ -1,7 +1,8 @@
 """Stores an action in each phase of a report's incidents, where pages and notices read it.
 
 A phase is a part of an incident that has one cause and one set of settings. The action is the line "Do" of a report.
-Each analysis writes its action into the present phase, so a past phase shows what was advised last during that phase.
+While requests wait, each analysis writes its action into the present phase, so a past phase shows what was advised last
+during that phase.
 
 Suppose that the workers are saturated from 10:00, and the action is "Set --reconcile-concurrency from 1 to 10." At
 10:05 a webhook begins to refuse all Pods, which starts a second phase. The second phase gets the action of the new
@@ -21,9 +22,13 @@ from advisor.report.summary.action_wording import ActionText, describe_action, m
 def add_phase_actions(report: Report) -> Report:
     """Return the report with an action (the line "Do") stored in the phases of its incidents.
 
-    While requests wait, the present phase gets the report's action. Any other phase keeps the action that it already
-    has. A phase without an action gets the report's action if the report is about that phase, and otherwise the first
-    instruction of the phase's own finding.
+    The present phase is the last phase of an ongoing incident. While late requests wait, it gets the report's action.
+    In all other cases a phase keeps the action that it already has; so does the present phase once no late request
+    waits.
+
+    A phase without an action gets the report's action if it is the present phase. It also does if the report's first
+    finding is about a past incident, and this is that incident's leading phase (the explained phase with the most
+    waiting). Any other phase without an action gets the first instruction of its own finding.
     """
     return replace(report, incidents=tuple(_add_to_incident(incident, report) for incident in report.incidents))
 

@@ -29,8 +29,9 @@ def describe_phase_cause(phase: IncidentPhase, *, is_over: bool) -> str:
     """Return the cause of a phase of an incident as a part of a sentence, such as "all reconcile workers are busy".
 
     If Kubernetes or the operator has stated a reason, the text is that reason. Otherwise it is the title of the
-    finding, in the past tense if ``is_over``. A phase without a known cause gives "the cause is not proven". An ongoing
-    phase that has just begun with a rollout says instead that the effect of the new settings is not known yet.
+    finding, in the past tense if ``is_over``. A phase without a known cause gives "the cause is not proven". But if
+    that phase began with a rollout, has been judged for less than three minutes, and is not ``is_over``, the text says
+    that the effect of the new settings is not known yet.
     """
     if phase.is_new_rollout and not is_over:
         return "new settings were rolled out, and their effect is not known yet"
@@ -48,7 +49,8 @@ def list_past_phases(incident: Incident, now: float) -> list[str]:
     """Describe each phase of an incident that is over: "11:33:05 UTC, for 6 min: all reconcile workers were busy".
 
     The last phase of an ongoing incident is not over, and is left out. An incident with a single phase gives an empty
-    list even when it is over, because the description of the incident already says the same.
+    list even when it is over, because the description of the incident already says the same. An incident without phases
+    gives an empty list too. A phase that began with a rollout has ", after a rollout" before the colon.
     """
     timed_phases = list(zip(incident.phases, incident.list_phase_windows(), strict=False))
     if len(timed_phases) == 1:
@@ -74,7 +76,9 @@ def describe_outlook(outlook: Outlook | None) -> str:
     """Say how many requests wait for the operator, how fast they are served, and when the backlog will be gone.
 
     An example is "120 requests wait; 40 a minute are served and 10 arrive, so it clears in about 4 minutes." While the
-    operator is down or retries failed writes, the text gives neither rates nor an end.
+    operator is down or retries failed writes, the text gives neither rates nor an end. At other times it also says how
+    many of several requests wait only for their status, and may go on with the rates around a rollout
+    (`_describe_rollout`) and with the objects that a restart has put last (`_describe_starved`).
 
     Return "" without an outlook. Also return "" if the operator is down and only its metrics are known, since a stopped
     operator does not report its queue.
@@ -105,7 +109,8 @@ def _describe_waiting_count(outlook: Outlook) -> str:
 def _describe_rollout(outlook: Outlook) -> str:
     """Compare the rates around a recent rollout: "Before the rollout 10 a minute were served, and 40 since".
 
-    Return "" if the outlook has no rate from before a rollout.
+    An outlook from metrics says "reconciled" instead of "served". Return "" if the outlook has no rate from before a
+    rollout.
     """
     if outlook.served_before_per_minute is None:
         return ""
@@ -135,7 +140,8 @@ def _describe_starved(outlook: Outlook) -> str:
 def _describe_rates(outlook: Outlook) -> str:
     """Return "40 a minute are served and 10 arrive".
 
-    An outlook from metrics gives only the difference of the two rates: "that is 30 fewer each minute".
+    An outlook from metrics gives only the difference of the two rates: "that is 30 fewer each minute". It says "more"
+    instead of "fewer" if at least as many arrive as are served.
     """
     served = outlook.served_per_minute
     arriving = outlook.arriving_per_minute
@@ -164,5 +170,5 @@ def _describe_trend(outlook: Outlook) -> str:
 
 
 def _format_rate(per_minute: float) -> str:
-    """Format a rate as a whole number. A rate below 1 keeps one digit, so that 0.3 does not read as 0."""
+    """Format a rate as a whole number. A rate below 1 keeps one significant digit, so that 0.03 does not read as 0."""
     return f"{per_minute:,.0f}" if per_minute >= 1.0 else f"{per_minute:.1g}"

@@ -25,7 +25,8 @@ _ASSUMED_SETTING_NAMES: Final = {"qps": "QPS", "cpu_cores": "the CPU limit"}
 def describe_status(recommendation: Recommendation) -> str:
     """Say which settings to change, or why to change nothing, and whether the objective is then met.
 
-    An example is "Set concurrency 1 -> 10. That meets the objective on the hardest load." The text is never empty.
+    An example is "Set concurrency 1 -> 10. That meets the objective on the hardest load." The text is never empty. It
+    may end with a reminder to check a CPU limit that the data does not show (`_describe_unseen_cpu_limit`).
     """
     sentences = (_describe_what_to_set(recommendation), _describe_unseen_cpu_limit(recommendation))
     return " ".join(filter(None, sentences))
@@ -56,8 +57,9 @@ def _describe_unseen_cpu_limit(recommendation: Recommendation) -> str:
 def _describe_what_to_set(recommendation: Recommendation) -> str:
     """Say which settings to change, or else why no change is recommended.
 
-    Two reasons for waiting come before all other reasons: a finding forbids the values that the loads need, or new
-    settings still need time to show their effect on a backlog. The text then begins with "Change nothing yet".
+    A recommendation with the status `CHANGE` always gives that change. For any other status, two reasons for waiting
+    come first, in this order: a finding forbids the values that the loads need, or new settings still need time to show
+    their effect on a backlog. The text then begins with "Change nothing yet".
     """
     if recommendation.status is Status.CHANGE:
         return _describe_change(recommendation)
@@ -101,8 +103,9 @@ def _describe_change(recommendation: Recommendation) -> str:
 def _describe_sufficient_settings(recommendation: Recommendation) -> str:
     """Say that the present settings "suffice", if every load was seen to be in time with them or with lower settings.
 
-    If that is only predicted for some load, the settings "are expected to suffice", and the sentence ends with the
-    conditions of the prediction.
+    A load that has also been late with the present settings is no such proof; `is_served_with` has the details. If the
+    proof is missing for some load, the settings "are expected to suffice", and the sentence ends with the conditions of
+    the prediction, if it has any.
     """
     present_values = get_present_values(recommendation.advice)
     loads = _name_loads(recommendation)
@@ -115,9 +118,9 @@ def _describe_sufficient_settings(recommendation: Recommendation) -> str:
 def _describe_missed_objective(recommendation: Recommendation) -> str:
     """Say that the present settings do not meet the objective, although no better settings are known.
 
-    The miss is only a prediction as long as no load has been late with these settings, and no load has reached the API
-    server's capacity. The text then says that the settings "may still miss" the objective, and that the next load will
-    tell. Otherwise the text states the miss, and says what limits the operator.
+    The miss is only a prediction as long as no load has been late with these settings, and no load or backlog has
+    reached the API server's capacity. The text then says that the settings "may still miss" the objective, and that the
+    next load will tell. Otherwise the text states the miss, and says what limits the operator.
     """
     advice = recommendation.advice
     present_values = get_present_values(advice)
@@ -138,7 +141,12 @@ def _describe_missed_objective(recommendation: Recommendation) -> str:
 
 
 def _explain_unknown_status(recommendation: Recommendation) -> str:
-    """Say why the data cannot tell whether the present settings suffice, for example because it has no load yet."""
+    """Say why the data cannot tell whether the present settings suffice, for example because it has no load yet.
+
+    The text gives the first of these reasons that holds: the objective is missed for an unknown reason; requests are
+    late now; there is no load yet; the last run of some load was disturbed, as by slow writes. If none holds, the text
+    says that a burst came close to the objective's limit.
+    """
     if recommendation.meets_objective is False:
         return "The present settings miss the objective, and the data leaves open whether one of them is the reason."
     if recommendation.state is RecommendationState.LATE:
@@ -159,9 +167,12 @@ def _explain_unknown_status(recommendation: Recommendation) -> str:
 def _describe_effect(recommendation: Recommendation) -> str:
     """Say whether the recommended values meet the objective, as in "That meets the objective on the hardest load".
 
-    Values for a backlog that still lasts promise nothing; the text says that their result decides the next step. A
-    prediction that holds only under a condition, such as "if writes stay at 30 ms", is called unproven. Return "" if
-    there is neither evidence nor such a prediction.
+    Values for a backlog that still lasts promise nothing; the text says that their result decides the next step. That
+    comes before all other cases.
+
+    Values that meet the objective are said to do so, with any conditions of the prediction. For values that miss it,
+    the text says so, with the delay that remains and what limits the operator. If neither is known, a prediction that
+    holds under a condition, such as "if writes stay at 30 ms", is called unproven. Without such a condition, return "".
     """
     if recommendation.is_provisional:
         return "That is a step for the present work. Its result decides the next, within three minutes of the rollout."
@@ -182,7 +193,9 @@ def _name_loads(recommendation: Recommendation) -> str:
 def _describe_conditions(recommendation: Recommendation) -> str:
     """Return what a prediction depends on, as the end of a sentence; "" if it depends on nothing.
 
-    An example is " if writes stay at 30 ms, unless the CPU limit (unknown) is too low".
+    An example is " if writes stay at 30 ms, unless the CPU limit (unknown) is too low". Either part may stand alone.
+    The condition begins with a space: " if writes stay at 30 ms". The part on unknown settings begins with a comma, and
+    has no space before that: ", unless QPS (unknown) is too low". The text has no full stop.
     """
     assumed = describe_assumed(recommendation)
     if recommendation.condition:
@@ -206,8 +219,10 @@ def _describe_remaining_delay(recommendation: Recommendation) -> str:
 def is_offer(recommendation: Recommendation) -> bool:
     """Whether the recommended change is optional: it would save time, but no load has missed the objective.
 
-    A change is not optional if a load was found to need other values, if the memory limit has to change, or if nothing
-    shows that the loads are in time. A recommendation that changes nothing is no offer either.
+    A change is never optional if a load was found to need other values, or if the memory limit has to change. A
+    recommendation that changes nothing is no offer either. Any other change is optional in two cases: the recommended
+    settings are known to meet the objective, or there are loads and each has been proven to be in time with the present
+    settings.
     """
     if recommendation.status is not Status.CHANGE:
         return False
@@ -225,7 +240,8 @@ def describe_assumed(recommendation: Recommendation | None) -> str:
     """Return ", unless the CPU limit (unknown) is too low", as the end of a sentence with a prediction.
 
     If the data does not show the QPS or the CPU limit, the prediction assumes that this setting does not slow the
-    operator down, and the reader has to be told. Return "" if nothing is assumed, or without a recommendation.
+    operator down, and the reader has to be told. The setting is named "QPS" or "the CPU limit"; both give ", unless QPS
+    or the CPU limit (unknown) is too low". Return "" if nothing is assumed, or without a recommendation.
     """
     if recommendation is None:
         return ""
@@ -238,8 +254,10 @@ def describe_assumed(recommendation: Recommendation | None) -> str:
 def describe_headroom(recommendation: Recommendation) -> str:
     """Say how far the loads may grow with the recommended settings: "... can handle about 3 times these loads".
 
-    A factor of 1 or less gives a warning that there may be no room. Return "" if the factor is unknown, or if the
-    settings are not known to meet the objective.
+    The sentence begins with "These settings" if a change is recommended, and otherwise with "The present settings". It
+    ends with the unknown settings that are assumed to be high enough (`describe_assumed`). A factor of 1 or less gives
+    only a warning that there may be no room. Return "" if the factor is unknown, or if the settings are not known to
+    meet the objective.
     """
     factor = recommendation.headroom
     if factor is None or not recommendation.meets_objective:

@@ -1,8 +1,10 @@
 """Follows the delay of one operator from reading to reading, and finds its incidents. It has no clock and no store.
 
 A request is something that a user waits for the operator to do, such as starting a job. A request that waits longer
-than the objective allows has a "late wait". Late waits count towards an incident if, in the five minutes before, more
-requests were late than the objective allows. An incident ends after a "calm time" of 80 s without a late wait.
+than the objective allows has a "late wait". Late waits count towards an incident if, within five minutes, more requests
+were late than the objective allows. They become an incident only if they are serious enough; `advisor.delay.measure`
+has these rules. An incident ends after a "calm time" of 80 s without a late wait. Only observed time counts as calm,
+and metrics that are scraped rarely need a longer calm time.
 
 A reading is either the watcher's list of recent requests, or an estimate of the delay from metrics. Each reading shows
 only the recent past, but an incident may last for days. So the follower carries the late waits from one reading to the
@@ -16,7 +18,8 @@ Suppose that two RayJobs wait from second 0 to second 50, and two others wait fr
 - At 430, the first two waits ended 380 s ago, and are settled. The incident still counts four requests.
 - At 680, no request has been late for 80 s. The incident is closed, and its end is 600.
 
-Each reading gives one `Entry`. The entry includes the follower's own state, so that a restarted service can go on.
+Each reading gives one `Entry`, except for an estimate that adds nothing (`Follower.add_estimate`). The entry includes
+the follower's own state, so that a restarted service can go on.
 """
 
 import dataclasses
@@ -52,20 +55,22 @@ _SETTLING_SECONDS: Final = MIN_OBSERVED_SECONDS + CALM_SECONDS
 """A late wait is measured again with each reading until it has been over for this long (380 s), and is then final.
 
 Whether a wait counts towards an incident depends on the share of late requests in the minutes around it. That share is
-known only after this time.
+known only after this time. For the same reason, the last 380 s of an estimate from metrics are provisional. And the
+source's clock counts as set back only if a reading is more than this far behind the record.
 """
 CONTEXT_SECONDS: Final = MAX_BACKOFF_SECONDS + _SETTLING_SECONDS + CALM_SECONDS
 """How far back data can still change the verdict on a wait that is not settled (1,460 s).
 
 The time is this long because the operator may retry a failed request only after its longest back-off, 1,000 s. Metrics
-are read from this far back, and a finished request is forgotten after this time.
+are read from at least this far back (`Follower.needs_metrics_from`). A finished request is forgotten when its last wait
+has been over for longer than this. So is a settled wait, unless an incident is ongoing.
 """
 MAX_NAMED_REQUESTS: Final = 500
 """An incident keeps this many of its late requests by name: those that waited longest. It only counts the others."""
 _MAX_REPEATED_SECONDS: Final = 3600.0
 """If the source's clock is set back during an incident by up to this much, the incident waits until the clock has
 caught up. The end of the incident, and its next phase, are then noticed late by as much. If the clock is set back
-further, the incident is closed immediately."""
+further, the incident is closed immediately. A clock that is at most 380 s behind does not count as set back at all."""
 _ROUNDING_SECONDS: Final = 0.001
 """The times of an incident are rounded to milliseconds, so comparisons with unrounded times allow this difference."""
 
@@ -94,7 +99,8 @@ class MeasuredIncident(NamedTuple):
 
     incident: Incident
     is_end_observed: bool = True  # False if the source had no data when the incident ended
-    # The late requests that waited longest. None if this reading names none; the record then keeps those that it has.
+    # The late requests that waited longest, at most 500. None if this reading names none; the record then keeps those
+    # that it has.
     requests: tuple[Request, ...] | None = None
     teams: Mapping[str, int] = {}  # the number of late requests by namespace, the largest number first
 
@@ -148,7 +154,10 @@ class Follower:
 
     @property
     def observed_until(self) -> float:
-        """The Unix time up to which the operator's delay has been read; 0 before the first data."""
+        """The Unix time up to which the operator's delay has been read; 0 before the first data.
+
+        That is the end of the last observed time, or the last late wait of the ongoing incident if that is later.
+        """
         last_late = 0.0 if self.ongoing is None else self.ongoing.last_late
         return max((last_late, *(window.end for window in self._progress.observed)))
 
@@ -162,8 +171,8 @@ class Follower:
         """Whether the watcher has only just started, and it is too early to say that there is no incident.
 
         A watcher that has just started may not know how long the open requests have waited. So the result is True in
-        its first 80 s, if a request is late or was already waiting when the watcher started. It is False after that
-        time, and whenever an incident is ongoing.
+        its first 80 s, if a request is late, or is still in a wait that began no later than the watcher's start. It is
+        False after that time, and whenever an incident is ongoing.
         """
         watched_since = self._progress.watched_since
         has_watched_long_enough = self.observed_until - watched_since >= CALM_SECONDS
@@ -180,8 +189,9 @@ class Follower:
     def needs_metrics_from(self) -> float:
         """The Unix time from which the next estimate has to read metrics, so that the record goes on without a gap.
 
-        That is usually 1,460 s before the end of the data so far. A wait that is not settled, such as a long outage, is
-        measured again from its begin. The time is then five minutes before that begin, if that is earlier.
+        That is usually 1,460 s before the end of the data so far. A wait from metrics that is not settled, such as a
+        long outage, is measured again from its begin. The time is then five minutes before that begin, if that is
+        earlier.
         """
         before_unsettled_waits = (wait.since - MIN_OBSERVED_SECONDS for wait in self._progress.estimated_waits)
         return min((self.observed_until - CONTEXT_SECONDS, *before_unsettled_waits))
@@ -190,7 +200,8 @@ class Follower:
         """Take the watcher's list of the requests since `answered_at`, and return what it adds to the record.
 
         If metrics have stood in for the watcher until now, their estimates become final. If the watcher's clock was set
-        back, the requests of this answer are ignored.
+        back by more than 380 s, the requests of this answer are ignored (`_handle_clock_set_back`). An operator that is
+        down can give an incident even if no request waits.
         """
         now = recent.time
         clock_entry = self._handle_clock_set_back(now)
@@ -232,7 +243,8 @@ class Follower:
         delay is counted for charts only up to ``until``; a caller that fills a gap of the record passes the gap's end.
 
         Return None if the metrics reach no further than the record does, or if they cannot judge an ongoing incident
-        that the watcher has found.
+        that the watcher has found. Metrics that end more than 380 s before the record are the exception. Their clock
+        counts as set back, and they give the entry of `_handle_clock_set_back`.
         """
         now = measure.now
         clock_entry = self._handle_clock_set_back(now)
@@ -269,7 +281,9 @@ class Follower:
     def has_lost_trace(self, now: float) -> bool:
         """Whether an incident is ongoing, but there has been no sign of its operator for six hours.
 
-        The end of such an incident will probably never be seen, so the caller closes the incident with `give_up`.
+        The end of such an incident will probably never be seen, so the caller closes the incident with `give_up`. The
+        six hours count from the end of the data (`observed_until`). If the operator counts as down only because it is
+        missing in the metrics, they count from its last trace there, although the data goes on.
         """
         last_trace_at = self._progress.vanished_at or self.observed_until
         return self.ongoing is not None and now - last_trace_at >= MAX_BLIND_SECONDS
@@ -336,8 +350,8 @@ class Follower:
 
         An observed time without late waits ends an incident. But metrics miss some delays that the watcher sees. So
         suppose that the watcher has found an incident, and then stops answering. Metrics may end that incident only if
-        they have shown it too, up to its last 80 s, and if its requests had no error. Requests with an error may be
-        waiting for their retry, which metrics do not show.
+        they have shown it too, up to its last 80 s, and if at most half of its requests had an error. Requests with an
+        error may be waiting for their retry, which metrics do not show.
 
         Otherwise the metrics can only continue the incident. If they show a late wait that goes on, return the times of
         their late waits. If they show none, return no time at all.
@@ -367,7 +381,10 @@ class Follower:
         return intervals
 
     def _measure_requests(self) -> Measure | None:
-        """Measure the delay of the remembered requests, as of the watcher's last answer; None if none has waited."""
+        """Measure the delay of the remembered requests, as of the watcher's last answer; None if none has waited.
+
+        Requests whose wait has a final verdict (`KnownRequest.is_judged`) are left out.
+        """
         return measure_requests(self._requests.list_unjudged(), -math.inf, self._progress.answered_at, self.objective)
 
     def _make_empty_measure(self, now: float) -> Measure:
@@ -380,6 +397,9 @@ class Follower:
 
         Both groups have only the waits that count towards an incident. Waits that ended by ``already_settled_until``
         were handled by an earlier reading, and are skipped. Without a measure, the list is empty.
+
+        A settled wait is dropped if its request has a counting wait in this reading, so that no request counts twice.
+        And if a wait has been late for 380 s and does not count, its request is set aside until it begins another wait.
         """
         if measure is None:
             return []
@@ -434,8 +454,10 @@ class Follower:
     def _forget_old_data(self, now: float) -> None:
         """Forget the settled waits and the observed times that no incident can need any more.
 
-        An ongoing incident keeps all its waits. Without an incident, a wait is kept for 1,460 s, since it may still
-        become part of a new incident. Observed times are kept for six hours, the longest gap that an incident outlasts.
+        An ongoing incident keeps all its waits. Without an incident, a wait is kept for 1,460 s after its end, since it
+        may still become part of a new incident. But the waits of a past incident, and those that ended within 80 s
+        after it, are forgotten immediately. Beyond the 500 longest waits, similar waits are joined (`condense_waits`).
+        Observed times are kept for six hours, the longest gap that an incident outlasts.
         """
         progress = self._progress
         kept_waits = self._drop_waits_of_past_incidents(progress.settled_waits, now)
@@ -463,8 +485,9 @@ class Follower:
     def _record_incident(self, group: Sequence[LateWait], measure: Measure) -> MeasuredIncident:
         """Return the incident that a group of late waits forms, and remember it as the operator's latest incident.
 
-        The incident is closed if a calm time without late waits has been observed since. Its end counts as observed if
-        the source had data at any moment of the calm time that directly follows the last late wait.
+        The incident is closed if a calm time without late waits has been observed since, or six hours after its last
+        late wait even without data. Its end counts as observed if the source had data at any moment of the calm time
+        that directly follows the last late wait.
         """
         incident = self._make_open_incident(group, measure)
         late_seen_at = max(wait.until for wait in group)
@@ -487,7 +510,8 @@ class Follower:
         """Return the times and figures of the incident that a group of late waits forms, without an end.
 
         If the group has waits of real requests, the figures come from these alone, because metrics only estimate the
-        delay. If all waits of the ongoing incident were taken back, that incident keeps its earlier figures.
+        delay. The begin and the last late wait still come from all waits of the group. If all waits of the ongoing
+        incident were taken back, that incident keeps its earlier figures.
         """
         ongoing = self.ongoing
         waits = [wait for wait in group if math.isfinite(wait.weight)]  # without the placeholder wait
@@ -503,7 +527,8 @@ class Follower:
         """Return the Unix time at which the incident of a group of late waits began.
 
         An ongoing incident keeps its begin, which identifies it. A new incident begins with its first wait. If that
-        wait began during the previous incident, the new incident begins at the previous end, so the two do not overlap.
+        wait began before the end of the previous incident, the new incident begins at the previous end, so the two do
+        not overlap. That needs ``last_late``, the new incident's last late wait, to be after the previous end.
         """
         if self.ongoing is not None:
             return self.ongoing.since

@@ -5,7 +5,7 @@ interval. Percentiles of several intervals cannot be added up, but histograms ca
 requests in logarithmic buckets, eight for each doubling of the delay.
 
 The intervals exist at four resolutions, and each request is counted once at each resolution. A reader takes the finest
-resolution at which its time range has at most 480 intervals.
+resolution that reaches back far enough with 480 intervals, or else the coarsest (`choose_resolution_seconds`).
 
 Suppose that a RayJob waited 40 s, and its wait ended at second 1,000. It is counted in the interval of 15 s that starts
 at 990, in that of 2 minutes at 960, in that of 10 minutes at 600, and in that of an hour at 0. Its bucket is number 43,
@@ -33,13 +33,16 @@ rows of an hour, and does not have to add up 80,000 rows of 15 s."""
 MAX_INTERVALS: Final = 480
 """A chart takes the finest resolution that gives at most this many intervals.
 
+A chart that reaches back more than 80 hours takes intervals of an hour, however many these are. The timeline that is
+kept with an incident is made coarser when it has more than this many intervals (`timelines.join_timelines`).
+
 The record also keeps only this many intervals of each resolution except the coarsest. So intervals of 15 s reach back
 2 hours, those of 2 minutes 16 hours, and those of 10 minutes 80 hours.
 """
 _BUCKETS_PER_DOUBLING: Final = 8
 """With eight buckets for each doubling of the delay, a percentile is within 4.5% of its true value."""
 _MIN_BUCKET_SECONDS: Final = 0.001
-"""A shorter delay is counted as one millisecond, because a delay of zero has no logarithm."""
+"""A shorter delay is counted in the bucket of one millisecond, because a delay of zero has no logarithm."""
 _MIXED_LIMITS: Final = (0.0, 0.0)
 """The `Interval.limits` of an interval whose requests were judged by different objectives. No objective allows a delay
 of 0 s, so such an interval never passes as judged by the present objective."""
@@ -71,6 +74,8 @@ class Interval(msgspec.Struct, omit_defaults=True):
         """Add another interval, or another part of the same interval, to this one.
 
         Counts and lengths of time are summed. Of the longest delay and the range from metrics, the larger values stay.
+        If the two intervals were judged by different objectives, `limits` becomes (0, 0). An interval whose `limits`
+        are None takes those of the other.
         """
         if other.limits is not None:
             has_other_objective = self.limits is not None and self.limits != other.limits
@@ -91,6 +96,9 @@ class Interval(msgspec.Struct, omit_defaults=True):
         If the interval has any request, the result is the share of its requests that were in time, and metrics are
         ignored. Otherwise it is the share of the time in which, by the metrics, a request would have been in time.
         Return None if the interval has neither requests nor metrics.
+
+        Requests that only still waited at the interval's end (`waiting`) do not count as requests here. The counts of
+        late requests are taken as they were stored, and are not judged again by ``objective``.
         """
         request_count = sum(self.requests.values())
         if request_count:
@@ -163,6 +171,10 @@ class IntervalCounter:
         It is counted with its delay up to that interval's end. A request that waits from second 5 to second 40 is thus
         in the intervals that end at 15 and at 30, with 10 s and 25 s. Otherwise a chart would show no delay during an
         outage, in which no wait ends.
+
+        The delay includes the request's earlier waits. But after its longest wait, the delay counts from 0 again. An
+        interval that ends exactly at the end of the wait or of ``window`` is not counted. `_add_waiting_turn` has a
+        limit for very long waits.
         """
         turns = request.list_turns(window.end)
         if not turns:
@@ -182,7 +194,8 @@ class IntervalCounter:
         """Count one wait of a request at each end of an interval that lies in both that wait and ``window``.
 
         ``earlier_seconds`` is the delay of the request's earlier waits, which is added. Of a very long wait, only the
-        last 480 intervals of each resolution are counted.
+        last 480 intervals of each resolution are counted. An interval's end counts if it is exactly at the begin of the
+        wait or of ``window``, but not if it is exactly at the end of either.
         """
         for resolution in RESOLUTIONS_SECONDS:
             counted_since = max(turn.start, window.start, turn.end - MAX_INTERVALS * resolution)
@@ -201,7 +214,8 @@ class IntervalCounter:
 
         ``late`` has the times in which a request would have been late. ``ranges`` has the lowest and the highest
         possible delay between each two scrapes. Each interval gets the seconds that were observed, the seconds that
-        were late, and the highest delay.
+        were late, and the highest delay. Both ends of that delay are at least the time for which a wait in ``late`` had
+        lasted by the end of the interval, or by its own end if that is sooner.
         """
         for interval, part in self._split_by_interval(window):
             waits = [wait for wait in late if wait.since < part.end and wait.until > part.start]
@@ -289,8 +303,9 @@ def _count_served_and_waiting(interval: Interval) -> Mapping[int, int]:
 def sum_judged(by_start: Mapping[int, Interval], objective: Objective) -> tuple[Interval, int | None]:
     """Add up the intervals since the objective was last changed.
 
-    Return their sum, and the start of the last interval that another objective has judged. If there is no such
-    interval, return the sum of all intervals and None.
+    Find the last interval that another objective has judged, wholly or in part. Return the sum of the intervals after
+    it, and its start. If there is no such interval, return the sum of all intervals and None. An objective that differs
+    only in its ratio, such as 95%, counts as the same objective.
 
     The earlier intervals cannot be judged again by the present objective. Whether a request is late depends on its
     number of Pods, and an interval does not keep that number.
@@ -310,7 +325,7 @@ def make_history(chart: DelayChart, by_start: Mapping[int, Interval], objective:
     """Return a chart of the delay together with its totals: the share of requests in time, and the 95th percentile.
 
     If the objective was changed within the chart's time, the totals cover only the intervals after that change. The
-    chart itself stays whole.
+    chart itself stays whole. A change of only the objective's ratio, such as 95%, does not count (`sum_judged`).
     """
     total, last_other_start = sum_judged(by_start, objective)
     objective_since = None
@@ -344,6 +359,9 @@ def _find_percentile(counts: Mapping[int, int], share: float, longest_seconds: f
 
     ``counts`` has the number of requests by bucket. The result is the middle of the percentile's bucket, but never more
     than ``longest_seconds``, the longest delay that really occurred. Return None for an empty histogram.
+
+    The percentile's bucket is the first with which more than ``share`` of the requests are reached. So the median of
+    two requests is the longer delay, and a ``share`` of 1 gives None.
     """
     remaining_count = share * sum(counts.values())
     for bucket in sorted(counts):

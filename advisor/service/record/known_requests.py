@@ -35,7 +35,7 @@ class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
     # Start and end of the waits for the operator that the watcher has forgotten in a restart.
     earlier_turns: tuple[tuple[float, float], ...] = ()
     # When a restarted watcher first reported it, as long as that watcher has no evidence on whose fault the wait is.
-    # The blame from before the restart applies meanwhile. None at all other times.
+    # The blame from before the restart applies meanwhile, for at most 1,000 s. None for any other open request.
     inherited_at: float | None = None
     # The start of a late wait that is finally known not to count towards an incident; None if it has no such wait.
     judged_since: float | None = None
@@ -72,11 +72,13 @@ class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
     def is_continued_by(self, request: Request, is_restart: bool) -> bool:
         """Whether a newly reported request of the same object and kind is this request, and not a later one.
 
-        Normally the two must have the same identity. Even then, a request whose first wait begins after this request's
-        last finished wait is a new request.
+        Normally the two must have the same identity. Even then, a request whose first wait begins after the end of this
+        request's last finished wait is a new request. If this request has no finished wait, or the reported one has no
+        wait at all, the identity alone decides.
 
         The identity can change while the watcher is down. So after a restart, a request that was waiting is continued
-        whatever the new identity is. A request that was not waiting still needs the same identity.
+        whatever the new identity is. A request that was not waiting still needs the same identity. The times of the
+        waits play no part after a restart.
         """
         has_same_identity = request.identity == self.reported.identity
         if is_restart:
@@ -99,7 +101,9 @@ class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
 
         A restarted watcher may call a wait "unexplained", because it has not seen the failure behind that wait. It sees
         that failure at the next reconcile, which back-off can put off for up to 1,000 s. For that long, the request
-        keeps the blame and the quoted error from before the restart.
+        keeps the blame and the quoted error from before the restart, and counts as waiting for the operator. That needs
+        the request to have been waiting for the same step before, and ends with the first report that has another step
+        or blame. Until then, each report is treated like the first report after the restart.
         """
         inherited_at = now if is_restart else self.inherited_at
         if inherited_at is None:
@@ -134,6 +138,9 @@ class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
         Suppose that the request was still waiting then. If a restart has made the watcher lose the request, that wait
         counts up to ``seen_at``. A watcher that has run all the time has dropped the request on purpose, so the
         unfinished wait does not count at all.
+
+        A request that still has its blame from before a restart (`inherited_at`) counts as lost in that restart, even
+        without ``is_restart``. Finished waits stay in all cases.
         """
         is_lost_in_restart = is_restart or self.inherited_at is not None
         earlier_turns = self.request.list_turns(seen_at) if is_lost_in_restart else self.earlier_turns
@@ -233,6 +240,9 @@ def _has_missed_begin(recent: RecentRequests, known: KnownRequest, seen_at: floa
 
     For that request the change of watchers counts as a restart. A gap between the two watchers is not needed: in a
     rolling update the new watcher starts before the old watcher stops, but it still has not seen the request's begin.
+
+    A request begins with its first wait for the operator. If it has had none, the time of the previous answer
+    (``seen_at``) is taken instead.
     """
     is_other_watcher = recent.observed_since != watched_since
     if not is_other_watcher:

@@ -1,11 +1,12 @@
 """Keeps the list of an incident's late waits small, and free of requests that are counted twice.
 
 A late wait is the wait of a request that took longer than the objective allows. The follower keeps all late waits of an
-ongoing incident, and stores them with each reading. An incident of days would make that list huge. So only the longest
-waits are kept singly, and similar waits among the rest are joined into one wait with a weight.
+ongoing incident, and stores them with each reading. An incident of days would make that list huge. So only the 500
+longest waits are kept singly, and similar waits among the rest are joined into one wait with a weight.
 
-Suppose that two RayJobs of one namespace waited 32 s and 32.5 s. They become one wait of 32.25 s with the weight 2. The
-number of late requests and the sum of their delays stay the same. A third RayJob that waited 40 s stays apart.
+Suppose that two RayJobs of one namespace waited 32 s and 32.5 s, and that 500 other requests waited longer. The two
+become one wait of 32.25 s with the weight 2. The number of late requests and the sum of their delays stay the same. A
+third RayJob that waited 40 s stays apart.
 """
 
 import math
@@ -27,6 +28,9 @@ def condense_waits(waits: Iterable[LateWait], single_count: int) -> list[LateWai
 
     Waits are similar if they have about the same length, and their requests have the same kind, category and namespace.
     The joined wait has the sum of their weights, so the counts of an incident by kind and by team stay right.
+
+    Two lengths are about the same if 8 * log2(seconds) rounds to the same number. Waits from metrics have no request,
+    and are joined only with each other.
     """
     longest_first = sorted(waits, key=attrgetter("seconds"), reverse=True)
     similar_waits: dict[object, list[LateWait]] = {}
@@ -39,7 +43,10 @@ def condense_waits(waits: Iterable[LateWait], single_count: int) -> list[LateWai
 
 
 def _join_waits(waits: Sequence[LateWait]) -> LateWait:
-    """Return one wait that stands for several: it spans all their times, and has their mean delay and total weight."""
+    """Return one wait that stands for several: it spans all their times, and has their mean delay and total weight.
+
+    In the mean, each wait counts by its weight. All other fields, such as the request, are those of the first wait.
+    """
     weight = sum(wait.weight for wait in waits)
     return waits[0]._replace(
         since=min(wait.since for wait in waits),

@@ -4,13 +4,16 @@ The service reads an operator's delay at short intervals. Such a reading is chea
 the cause, but costs too much to follow every reading. So the readings are watched for signs that the incident has
 entered a new phase, which is a time with another cause or other settings. Each sign schedules analyses:
 
-    the operator goes down                        immediately
+    the operator has been down for a minute       immediately
     a new process of the operator starts          immediately, after 90 s and after 150 s
     writes begin to fail                          immediately and after 45 s
     the served requests a minute double           after 90 s
     the served requests a minute halve            after 60 s
-    the backlog does not drain                    every 2 minutes
+    the backlog grows or stays                    every 2 minutes
     the present phase has no known cause          whenever its age has doubled
+
+Most signs have further conditions, which the methods of `PhaseWatch` give. For example, failing writes schedule nothing
+if the present phase is already one of failing writes, and exactly twice the served requests is not yet a change.
 
 Suppose that a user rolls out more workers, and the reading at second 300 shows the new process. The analysis at 300
 begins a new phase. The analysis at 390 has enough data to name the cause of the remaining queue. The analysis at 450
@@ -27,13 +30,17 @@ from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
 from advisor.model.signal import Window
 
 _PACE_FACTOR: Final = 2.0
-"""The number of requests served in a minute must rise or fall by more than this factor to count as a change."""
+"""The number of requests served in a minute must rise or fall by more than this factor to count as a change.
+
+The difference must also be larger than chance would explain (`_MIN_PACE_DEVIATIONS`).
+"""
 _MIN_PACE_DEVIATIONS: Final = 2.0
 """A change in the number of requests served in a minute must also be at least this many standard deviations. Small
 counts double by chance: from 4 to 11 is no change, but from 4 to 12 is."""
 _REASON_DUE_SECONDS: Final = 45.0
 """When writes begin to fail, the incident is analysed a second time after this long. If the failures go on, their
-reason is known by then."""
+reason is known by then. Neither analysis is scheduled if writes also failed in the last 80 s, or if the present phase
+is already one of failing writes."""
 _TRIAL_DUE_SECONDS: Final = TRIAL_SECONDS + 30.0
 """This long after a new process of the operator has started (150 s), the effect of its settings can be measured. The
 process first waits for its lease, and the measurement then needs two busy minutes."""
@@ -60,7 +67,7 @@ class PhaseWatch:
 
         ``present`` is the phase that the incident is known to be in. The signs of a change are that the operator has
         gone down or restarted, that writes have begun to fail, or that far more or far fewer requests are served. The
-        last sign is only looked at while requests wait and no analysis is scheduled.
+        last sign is only looked at while requests wait and no analysis is scheduled, not even by this reading.
         """
         work = measure.measure_work(Window(measure.now - MINUTE_SECONDS, measure.now), present.worker_time)
         self._follow_downtime(measure, present, now)
@@ -70,7 +77,11 @@ class PhaseWatch:
             self._follow_pace(work.served_count, present, now)
 
     def _follow_downtime(self, measure: Measure, present: IncidentPhase, now: float) -> None:
-        """Schedule an analysis for now if the operator has just gone down, unless the present phase already says so."""
+        """Schedule an analysis for now if the operator has just gone down, unless the present phase already says so.
+
+        A reading shows the operator as down only once it has been down for 60 s. So the analysis is scheduled by the
+        first such reading, and a shorter downtime schedules none.
+        """
         has_gone_down = measure.is_down and not self._was_down
         if has_gone_down and present.kind is not PhaseKind.DOWN:
             self._due_times.append(now)
@@ -91,8 +102,8 @@ class PhaseWatch:
     def _follow_failures(self, failure_count: float, present: IncidentPhase, now: float) -> None:
         """Schedule analyses for now and in 45 s, if writes fail after more than 80 s without a new failure.
 
-        A rise of ``failure_count`` since the previous reading means new failures. Nothing is scheduled if the present
-        phase is already one of failing writes.
+        A rise of ``failure_count`` since the previous reading means new failures, and so does any count above 0 in the
+        first reading. Nothing is scheduled if the present phase is already one of failing writes.
         """
         if failure_count > self._failure_count:
             is_after_calm_time = now - self._last_failure_at > CALM_SECONDS
@@ -105,8 +116,12 @@ class PhaseWatch:
         """Schedule an analysis if the requests served in the last minute have more than doubled, or more than halved.
 
         A queue with a new cause is served at another pace, and so are requests after an outage has ended. The count is
-        compared with the count at the last such change. The analysis waits until the new pace has lasted 90 s, since it
-        needs that much data. A slower pace matters only if the present phase is a queue.
+        compared with the count at the last such change, or else with the first count, which schedules nothing. The
+        difference must also be larger than chance would explain (`_is_clear_change`).
+
+        The analysis waits until the new pace has lasted 90 s, since it needs that much data. So a faster pace is
+        analysed in 90 s. A slower pace is already 30 s old when it shows, and is analysed in 60 s, but only if the
+        present phase is a queue. Either count becomes the one to compare with, even if it schedules nothing.
         """
         if self._usual_served_count is None:
             self._usual_served_count = served_count
@@ -124,8 +139,8 @@ class PhaseWatch:
         """Schedule an analysis for now if a backlog grows or stays, and the last analysis is at least two minutes old.
 
         Each analysis computes the recommended settings for the backlog again. A backlog that has begun to drain gets
-        one more analysis, and then none while it drains. Nothing is scheduled without an outlook, or while the operator
-        is down or retries failed writes.
+        one more analysis, also two minutes after the last at the earliest, and then none while it drains. Nothing is
+        scheduled without an outlook, or while the operator is down or retries failed writes.
         """
         if outlook is None or outlook.trend not in (BacklogTrend.GROWS, BacklogTrend.STEADY, BacklogTrend.DRAINS):
             return
@@ -141,7 +156,8 @@ class PhaseWatch:
 
         That is so when the time of a scheduled analysis has come. It is also so when the present phase has no known
         cause, and has twice as much data as at the last analysis. A phase that was analysed in vain when it was 30 s
-        old is thus analysed again at 60 s, 120 s, 240 s and so on.
+        old is thus analysed again at 60 s, 120 s, 240 s and so on. A phase without a cause is due immediately if there
+        has been no analysis since it began.
         """
         if any(due_time <= now for due_time in self._due_times):
             return True

@@ -6,7 +6,8 @@ with every new report.
 
 Suppose that the kept timeline has the values 1, 2 and 3 for the intervals that start at seconds 1000, 1010 and 1020. A
 new report has 8 and 9 from second 1010 on. The new report replaces the time that it covers, which gives 1, 8 and 9. If
-the new report began only at 1035, the result would be 1, 2, 3, an interval without a value, 8 and 9.
+the new report began only at 1035, the result would be 1, 2, 3, an interval without a value, 8 and 9. `join_timelines`
+says which intervals are used, and how a long timeline is made coarser.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -44,9 +45,11 @@ def get_chart_window(incident: Incident) -> Window:
 def join_timelines(earlier: Timeline | None, later: Timeline | None, incident: Incident) -> Timeline | None:
     """Extend the timeline that is kept with an incident (``earlier``) by the timeline of a new report (``later``).
 
-    Only the intervals of ``later`` from two minutes before the incident to two minutes after it are used. ``earlier``
-    supplies the time before these. A gap between the two becomes an interval without values. If that gives more than
-    480 intervals, neighbouring intervals are joined and keep their largest values.
+    Only the intervals of ``later`` that overlap the time from two minutes before the incident to two minutes after it
+    are used, and each is used whole. ``earlier`` supplies the time before these. Its other intervals are dropped, even
+    those after the end of ``later``. A gap between the two becomes an interval without values. If that gives more than
+    480 intervals, neighbouring intervals are joined and keep their largest values. The result has only the length of
+    the queue, the busy workers and their limit.
 
     Return ``earlier`` unchanged, which may be None, if ``later`` has nothing about the incident's time.
     """

@@ -1,7 +1,8 @@
 """The values that the record stores and returns: incidents, charts of the delay, and deliveries of notices.
 
 An incident is a time in which jobs waited too long for the operator. It consists of phases, each with one cause. Its
-"leading phase" is the present phase while the incident lasts, and afterwards the phase with the most waiting.
+"leading phase" is the present phase while the incident lasts, and afterwards the phase with the most waiting among
+those that have a cause (`advisor.model.phase.find_costliest`).
 
 For example, the page ``/incidents/7`` is made from the `RecordedIncident` with the id 7, its `IncidentDetails`, and a
 `Delivery` for each notice and receiver. All times are Unix seconds.
@@ -30,8 +31,8 @@ class Ending(enum.StrEnum):
 class Explanation(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """A copy of the cause and the action of an incident's leading phase.
 
-    The leading phase is the present phase while the incident lasts, and afterwards the phase with the most waiting.
-    Earlier releases do not know phases, and read this copy after a rollback.
+    The leading phase is the present phase while the incident lasts, and afterwards the phase with the most waiting
+    among those that have a cause. Earlier releases do not know phases, and read this copy after a rollback.
     """
 
     finding: Finding | None = None
@@ -51,7 +52,8 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     teams: dict[str, int] = {}  # the number of late requests by namespace, the largest number first
     announced_as: FindingCode | None = None  # the code in the notice of its begin, which the notice of its end repeats
     announced_phases: tuple[float, ...] = ()  # the `since` of each phase that has had a notice, except the first phase
-    # Whether it was already over when the service first saw it, and still needs the notice on missed incidents.
+    # Whether it was already over when the service first saw it, and still needs the notice on missed incidents. An
+    # incident that ended before the operator's first stored report gets no such notice.
     awaits_summary: bool = False
     is_fixed: bool = False  # whether it is final: it is over and has a cause, so later analyses no longer change it
 
@@ -103,7 +105,8 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
         recorded phase begins, or if it has found no cause at all while the record has a cause.
 
         The outlook (when the backlog will be gone) depends on the present phase. So the analysis's outlook is taken if
-        its present phase is new to the record. Otherwise the recorded outlook stays, which each reading renews.
+        its present phase is new to the record. Otherwise the recorded outlook stays, which each reading renews. An
+        incident that is over has no outlook in either case.
         """
         recorded = self.incident
         reported_phases = reported.list_phases()
@@ -165,8 +168,8 @@ class IncidentDetails(msgspec.Struct, frozen=True, kw_only=True):
     All fields are empty for an incident of an earlier release that did not keep them.
     """
 
-    requests: tuple[Request, ...] = ()  # the late requests that waited longest, the longest first
-    delay: DelayChart | None = None
+    requests: tuple[Request, ...] = ()  # up to 500 late requests that waited longest, longest first; none from metrics
+    delay: DelayChart | None = None  # None while the incident lasts
     timeline: Timeline | None = None  # the length of the queue, the busy workers and their limit
 
 
