@@ -84,6 +84,7 @@ class Work(NamedTuple):
         served_count: the number of requests that were served.
         status_count: how many of the waiting requests have their Pods already, and need only a short turn.
         failure_count: a count of failures. Only its rise has a meaning, which is that there are new failures.
+        counts_keys: whether this is an estimate from metrics, which count all keys of the queue instead of requests.
     """
 
     controller: str = POD_CONTROLLER
@@ -98,6 +99,7 @@ class Work(NamedTuple):
     served_count: float = 0.0
     status_count: int = 0
     failure_count: float = 0.0
+    counts_keys: bool = False
 
     @property
     def waiting_count(self) -> int:
@@ -121,11 +123,14 @@ class Work(NamedTuple):
     def clearing_seconds(self) -> float | None:
         """The time until nothing waits any more, if work keeps being served and arriving at the present rates.
 
-        It is None unless serving exceeds arriving by more than chance. It is also None if the regular reconciles of
-        running objects alone fill the queue.
+        It is None unless serving exceeds arriving by more than chance. An estimate from metrics counts the polled
+        objects among those that wait, so it is also None if polls alone fill the queue. Requests that a watcher has
+        measured can drain from such a queue, since their rates already allow for the time that the polls take.
         """
+        if self.counts_keys and self.is_filled_by_polls:
+            return None
         spare_workers = self.serving_workers - self.arriving_workers
-        if spare_workers <= self.chance_workers or self.is_filled_by_polls:
+        if spare_workers <= self.chance_workers:
             return None
         return self.waiting_seconds / spare_workers
 

@@ -64,8 +64,10 @@ def test_one_object_can_use_only_one_worker():
     assert measure_work(requests, Window(0.0, 120.0), TIME).count_clearing_workers(120.0) == pytest.approx(3.35)
 
 
-@pytest.mark.parametrize(("running_count", "has_end"), [(2, True), (40, False)])
-def test_queue_that_polls_fill_has_no_end(running_count, has_end):
+@pytest.mark.parametrize(
+    ("running_count", "counts_keys", "has_end"), [(2, True, True), (40, True, False), (40, False, True)]
+)
+def test_queue_that_polls_fill_has_no_end_but_the_requests_in_it_have(running_count, counts_keys, has_end):
     polls = PollLoad(
         controller="rayjob",
         running_count=running_count,
@@ -77,7 +79,7 @@ def test_queue_that_polls_fill_has_no_end(running_count, has_end):
     time = WorkerTime(controller="rayjob", workers=1.0, busy_workers=1.0, polls=polls)
     served = [ask(turns=((0.0, end),)) for end in range(1, 200)]
     work = measure_work([*served, ask(waiting_since=0.0)], Window(0.0, 200.0), time)
-    assert (work.clearing_seconds is not None) is has_end
+    assert (work._replace(counts_keys=counts_keys).clearing_seconds is not None) is has_end
 
 
 OLD = [ask(waiting_since=50.0)] * 20

@@ -107,7 +107,7 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
 
     1. No late requests wait in a backlog, or the concurrency, QPS and the CPU limit all stay: "".
     2. The settings have fewer workers or a lower QPS: "", or only the warning that is described below.
-    3. The polls of running objects alone fill the workers: "Restart now".
+    3. The polls of running objects alone fill the workers, and the backlog has no estimated end: "Restart now".
     4. No end of the backlog is in sight: "Restart now", followed by the warning if it applies.
     5. A restart saves at least 30 s: the text says by how much a restart is quicker than waiting.
     6. The operator's present process has worked on the backlog for less than two minutes: "".
@@ -132,7 +132,7 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     lowers_workers_or_qps = not chosen.is_at_least(current.with_value("cpu_cores", 0.0))
     if lowers_workers_or_qps:
         return warning
-    if demand.work.is_filled_by_polls:
+    if demand.work.is_filled_by_polls and backlog.clearing_seconds is None:
         return "Restart now: the polls of running objects keep the reconcile workers full."
 
     # Pages show this sentence until the next analysis, beside an estimate of the backlog's end that is updated more

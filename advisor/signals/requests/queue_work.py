@@ -98,7 +98,7 @@ def _estimate_queue(controller: ControllerSeries, times: Sequence[float], poll_s
     window = Window(times[0], times[-1])
     depth = controller.depth.get(window.end) or 0.0
     served_count = increase(controller.gets, window) or 0.0
-    counted = Work(controller.name, waiting=(Waiting(depth, 0.0),), served_count=served_count)
+    counted = Work(controller.name, waiting=(Waiting(depth, 0.0),), served_count=served_count, counts_keys=True)
     if (reconciles := _list_reconciles(controller, _skip_time_without_queue(controller, times))) is None:
         return counted
 
