@@ -122,8 +122,8 @@ def _suspect_from_indirect_signs(case: Case) -> Candidate | None:
        started to work: weight EVEN.
     2. The operator has restarted, and that does not look like a rollout or a node drain (`_is_usual_restart`): EVEN.
     3. KubeRay has a limit, which is less than the 512 MiB of its chart, and the queue wait is unknown: LIKELY.
-    4. The limit is known, even if it is 0, which means that there is no limit: SLIGHT.
-    5. Otherwise: None.
+    4. The container has a limit: SLIGHT.
+    5. The limit is unknown, or it is 0, which means that there is no limit: None.
     """
     signals = case.signals
     if signals.absent_series and not signals.controllers:
@@ -133,10 +133,9 @@ def _suspect_from_indirect_signs(case: Case) -> Candidate | None:
         return Candidate(_PAGE.code, EVEN, "a kill for memory is a common reason for restarts", _DECIDING_FIGURES)
 
     limit_bytes = signals.process.memory_limit_bytes.value
-    if limit_bytes is None:
+    if not limit_bytes:
         return None
-    has_limit = limit_bytes != 0.0
-    is_below_chart = has_limit and signals.profile.is_kuberay and limit_bytes < CHART_MEMORY_LIMIT_BYTES
+    is_below_chart = signals.profile.is_kuberay and limit_bytes < CHART_MEMORY_LIMIT_BYTES
     if is_below_chart and not case.waiting_is_known:
         reason = f"the memory limit of {format_value(limit_bytes, 'bytes')} is below that of KubeRay's chart"
         return Candidate(_PAGE.code, LIKELY, reason, _DECIDING_FIGURES, Support.SETTING)

@@ -1,5 +1,6 @@
 import pytest
 
+from advisor.diagnosis.engine import rule_for
 from advisor.model.finding import Confidence, FindingCode, Severity
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
@@ -75,3 +76,9 @@ def test_an_operator_that_dies_before_it_works_is_diagnosed() -> None:
 
 def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(controller(), process())) is None
+
+
+@pytest.mark.parametrize(("limit", "is_suspected"), [(LIMIT, True), (0.0, False)])
+def test_unknown_use_makes_memory_a_possible_cause_only_with_a_limit(limit: float, is_suspected: bool) -> None:
+    candidate = rule_for(CODE.value).suspect(case(saturated(), memory(used=None, limit=limit)))
+    assert (candidate is not None) == is_suspected
