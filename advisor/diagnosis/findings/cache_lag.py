@@ -70,7 +70,8 @@ def _find_skipped_groups(case: Case) -> Finding | None:
     even against the log (`_do_missing_pods_show_skips`). If they were not observed, the log decides: it must show a
     worker group that was skipped for at least 30 s, and that is enough even if many reconciles fail.
 
-    The finding is always a warning. Its confidence is high if the log shows such a skip, and medium otherwise.
+    The finding is always a warning. Its confidence is high if the log shows such a skip, and medium otherwise. The
+    summary calls the operator free of errors only if the figures rule out that many reconciles fail.
     """
     demand = case.signals.demand
     are_workers_busy = case.busy_workers >= case.thresholds.idle_workers
@@ -87,12 +88,13 @@ def _find_skipped_groups(case: Case) -> Finding | None:
         return None
 
     are_failures_excluded = causes.errors_dominate(case) is False
+    operator_state = "idle and free of errors" if are_failures_excluded else "idle"
     return finding(
         case,
         _PAGE,
         confidence=Confidence.HIGH if is_skip_logged else Confidence.MEDIUM,
         summary=(
-            "Clusters lack Pods although the operator is idle and free of errors: it waits until its cache shows Pods "
+            f"Clusters lack Pods although the operator is {operator_state}: it waits until its cache shows Pods "
             "that it created or deleted, and skips their groups until then."
         ),
         shown=_list_evidence_of_skips(case, is_skip_logged=is_skip_logged),

@@ -129,3 +129,16 @@ def test_creation_surplus_needs_its_threshold(rate: float | None, given: Given, 
 def test_looser_surplus_setting_or_backlog_rules_out_cache_lag() -> None:
     assert examine(CODE, case(IDLE, *creation_batch(), thresholds=adjusted(surplus_ratio=1.0))) is None
     assert examine(CODE, case(saturated(), *creation_batch())) is None
+
+
+@pytest.mark.parametrize(
+    ("operator", "is_free_of_errors"),
+    [
+        pytest.param(IDLE, True, id="no failures"),
+        pytest.param(controller(busy_workers_mean=0.01, errors_per_second=0.5), False, id="many failures"),
+        pytest.param(unknown_controller(), False, id="unknown failures"),
+    ],
+)
+def test_summary_says_free_of_errors_only_if_failures_are_ruled_out(operator: object, is_free_of_errors: bool) -> None:
+    finding = must_find(CODE, case(operator, log(blocked_seconds_peak=90.0)))
+    assert ("free of errors" in finding.summary) == is_free_of_errors
