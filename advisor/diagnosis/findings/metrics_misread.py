@@ -75,12 +75,11 @@ def _find_harmless_limiter_waits(case: Case) -> _Misreading | None:
     """Return a misreading if at least 25% of the API requests wait in the rate limiter while the workers are idle.
 
     The workers are idle if less than half a worker is busy on average in all controllers together, and no object is
-    known to wait for a worker. An unknown number of busy workers counts as 0 here. In any other case the result is
-    None.
+    known to wait for a worker. They do not count as idle if the busy workers are unknown for every controller, or for a
+    controller that has work (`Case.idle`). In any other case the result is None.
     """
     limited_share = case.signals.client.limited_share
-    are_workers_idle = case.busy_workers < case.thresholds.idle_workers and not case.backlogged
-    if not are_workers_idle or not limited_share.at_least(case.thresholds.limited_requests_share):
+    if not case.idle or not limited_share.at_least(case.thresholds.limited_requests_share):
         return None
     return _Misreading(
         "API requests wait in the limiter, but reconcile workers are idle: other callers sent them",

@@ -85,3 +85,10 @@ def test_thresholds_are_configurable() -> None:
 
 def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller(), client(limited_share=None))) is None
+
+
+def test_limiter_waits_are_not_called_harmless_if_busy_workers_are_unknown() -> None:
+    limited = client(limited_share=0.9)
+    assert examine(CODE, case(unknown_controller(), limited)) is None
+    unmeasured = unknown_controller("rayjob", reconciles_per_second=5.0)
+    assert examine(CODE, case(controller(), unmeasured, limited)) is None
