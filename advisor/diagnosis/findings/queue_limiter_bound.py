@@ -15,6 +15,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.knowledge.defaults import RETRY_BUCKET_PER_SECOND
 from advisor.model.finding import Confidence, Finding, FindingCode
 
 _PAGE = Page(
@@ -57,6 +58,7 @@ def _examine(case: Case) -> Finding | None:
     controller = next(limited_controllers, None)
     if controller is None:
         return None
+    bucket_rate = controller.retry_qps.value or RETRY_BUCKET_PER_SECOND
     is_classic_queue = case.signals.queue == "classic"
     if case.signals.profile.is_kuberay:
         newer_release = "KubeRay 1.7"
@@ -67,7 +69,8 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         confidence=Confidence.HIGH if is_classic_queue else Confidence.MEDIUM,
         summary=(
-            f"Adds of {controller.controller} come at ten a second, the most that the queue's retry bucket allows."
+            f"Adds of {controller.controller} come at {bucket_rate:g} a second, "
+            "the most that the queue's retry bucket allows."
         ),
         shown=(
             evidence("adds", controller.adds_per_second),

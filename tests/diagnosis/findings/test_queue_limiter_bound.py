@@ -109,3 +109,10 @@ def test_tolerance_is_configurable() -> None:
 
 def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller(), queue="classic")) is None
+
+
+@pytest.mark.parametrize(("stated_rate", "rate"), [(None, 10.0), (50.0, 50.0)])
+def test_summary_names_the_rate_of_the_bucket(stated_rate: float | None, rate: float) -> None:
+    finding = examine_retrying(retry_qps=stated_rate, adds_per_second=rate, delayed_adds_per_second=rate)
+    assert finding is not None
+    assert f"at {rate:g} a second" in finding.summary
