@@ -36,7 +36,12 @@ from advisor.diagnosis.causes.failures import (
     writes_mostly_fail,
 )
 from advisor.diagnosis.causes.hot_keys import MIN_LOOP_SECONDS, find_hot_key, get_key_rate, one_key_decides, others_wait
-from advisor.diagnosis.causes.limiter import batch_seconds_at_qps, is_limiter_bound, throttled_in_log
+from advisor.diagnosis.causes.limiter import (
+    batch_seconds_at_qps,
+    do_requests_hardly_wait,
+    is_limiter_bound,
+    throttled_in_log,
+)
 from advisor.diagnosis.causes.long_reconciles import (
     MANY_WRITES,
     are_workers_held,
@@ -77,6 +82,7 @@ __all__ = [
     "cpu_share",
     "describe_timer_demand",
     "do_others_queue",
+    "do_requests_hardly_wait",
     "does_flag_reach",
     "errors_dominate",
     "excess_share",

@@ -71,6 +71,11 @@ def is_limiter_bound(case: Case) -> bool | None:
     return False if _is_rate_below_qps(case) else None
 
 
+def do_requests_hardly_wait(case: Case) -> bool:
+    """Whether the figures show that waits in the rate limiter are too short or too rare to matter; False if unknown."""
+    return _is_wait_negligible(case) or _is_waiting_rare(case)
+
+
 def _is_wait_negligible(case: Case) -> bool:
     """Whether API requests pass the rate limiter in less than 0.5 ms on average, and hardly any of them waits longer.
 

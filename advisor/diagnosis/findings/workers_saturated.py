@@ -251,7 +251,7 @@ def _describe_limiter_wait(case: Case) -> str | Evidence:
 
     Usually that is the limiter's share of the busy time. If that share is only a rough estimate, the mean wait of an
     API request is shown instead. If the share is unknown but the limiter is ruled out, the answer is in words: that the
-    limiter is off or, whatever else has ruled it out, that fewer API requests are made than QPS allows.
+    limiter is off, that API requests hardly wait in it, or else that fewer API requests are made than QPS allows.
     """
     limiter_share = case.signals.budget.client_limiter
     if limiter_share.is_rough:
@@ -261,6 +261,8 @@ def _describe_limiter_wait(case: Case) -> str | Evidence:
         return evidence("limiter share of busy time", limiter_share)
     if case.signals.settings.limiter_off:
         return "it is off"
+    if causes.do_requests_hardly_wait(case):
+        return "API requests hardly wait in it"
     return "fewer API requests are made than QPS allows"
 
 

@@ -6,6 +6,7 @@ from advisor.model.signal import Quality, measured
 from tests.diagnosis.builders import (
     Given,
     adjusted,
+    budget,
     case,
     classic_client,
     controller,
@@ -270,3 +271,18 @@ def test_estimated_evidence_gives_medium_confidence() -> None:
 
 def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller())) is None
+
+
+@pytest.mark.parametrize(
+    ("waits", "answer"),
+    [
+        pytest.param({"limited_share": 0.01}, "API requests hardly wait in it", id="rare waits"),
+        pytest.param({"limiter_wait_seconds_mean": 0.0004}, "API requests hardly wait in it", id="negligible waits"),
+        pytest.param({"post_requests_per_second": 20.0}, "fewer API requests are made than QPS allows", id="low rate"),
+    ],
+)
+def test_limiter_check_says_what_ruled_the_limiter_out(waits: Given, answer: str) -> None:
+    at_qps: Given = {"requests_per_second": 100.0, "post_requests_per_second": 100.0}
+    episode = case(saturated(), classic_client(**at_qps | waits), settings(concurrency=1.0, qps=100.0), budget())
+    limiter_check = must_find(CODE, episode).checks[0]
+    assert (limiter_check.refuted, limiter_check.answer) == (False, answer)
