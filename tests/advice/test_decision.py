@@ -163,3 +163,20 @@ def test_values_for_an_old_load_date_from_their_choice_and_give_way_to_going_bac
     assert "would miss" in predicted.recommendation.why
     back = decide([load], lowered, predicted, findings=later, harmful=blame(("qps", 150, 5)))
     assert get_changes(back.advice) == {"qps": 150}
+
+
+@pytest.mark.parametrize(
+    ("factor", "words"),
+    [
+        (1.0, "may leave no room"),
+        (1.04, "may leave no room"),
+        (1.06, "about 1.1 times"),
+        (3.0, "about 3 times"),
+        (99.7, "about 100 times"),
+        (1234.0, "about 1,200 times"),
+    ],
+)
+def test_headroom_is_a_plain_number_with_two_digits(factor, words):
+    load = load_of(saturated(), loaded_client())
+    recommendation = replace(decide([load]).recommendation, headroom=factor, meets_objective=True)
+    assert words in describe_headroom(recommendation)

@@ -255,17 +255,18 @@ def describe_headroom(recommendation: Recommendation) -> str:
     """Say how far the loads may grow with the recommended settings: "... can handle about 3 times these loads".
 
     The sentence begins with "These settings" if a change is recommended, and otherwise with "The present settings". It
-    ends with the unknown settings that are assumed to be high enough (`describe_assumed`). A factor of 1 or less gives
-    only a warning that there may be no room. Return "" if the factor is unknown, or if the settings are not known to
-    meet the objective.
+    ends with the unknown settings that are assumed to be high enough (`describe_assumed`). The factor is rounded to two
+    significant digits. If that gives 1 or less, as 1.04 does, the sentence only warns that there may be no room. Return
+    "" if the factor is unknown, or if the settings are not known to meet the objective.
     """
     factor = recommendation.headroom
     if factor is None or not recommendation.meets_objective:
         return ""
     settings = "These settings" if recommendation.status is Status.CHANGE else "The present settings"
-    if factor <= 1.0:
+    rounded_factor = float(f"{factor:.2g}")
+    if rounded_factor <= 1.0:
         return f"{settings} may leave no room for larger loads, if the forecast's worst case holds."
-    return f"{settings} can handle about {factor:.2g} times these loads{describe_assumed(recommendation)}."
+    return f"{settings} can handle about {rounded_factor:,g} times these loads{describe_assumed(recommendation)}."
 
 
 def describe_last_change(recommendation: Recommendation) -> str:
