@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from advisor import Options, RecordingSource, analyse
 from advisor.model.finding import FindingCode, Severity
 from advisor.report.summary import make_summary
+from advisor.report.summary.incident_wording import name_late_requests
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.incident_notices import describe_turn
 from tests.analysis.report_examples import example, make_ongoing
@@ -71,3 +72,18 @@ def test_objects_that_hold_up_the_others_come_before_the_setting_that_protects()
     assert "RayJobs a/first and b/$(second) occupy" in summary.headline
     assert summary.next_step.index("a/first and b/$(second)") < summary.next_step.index("--reconcile-concurrency")
     assert summary.command == "kubectl describe rayjob/first --namespace=a"
+
+
+@pytest.mark.parametrize(
+    ("names", "request_count", "text"),
+    [
+        ("b", 2, "RayJob a/b"),
+        ("bcd", 6, "RayJob a/b, RayJob a/c, RayJob a/d"),
+        ("bcde", 4, "RayJob a/b, RayJob a/c, RayJob a/d and 1 more"),
+        ("bcdef", 60, "RayJob a/b, RayJob a/c, RayJob a/d and 57 more"),
+    ],
+)
+def test_more_late_requests_are_counted_only_if_an_object_is_not_named(names, request_count, text):
+    objects = tuple(f"RayJob a/{name}" for name in names)
+    incident = replace(example().incidents[0], objects=objects, request_count=request_count)
+    assert name_late_requests(incident) == text

@@ -165,14 +165,15 @@ def name_late_requests(incident: Incident) -> str:
     An example is "RayJob a/b, RayJob a/c, RayJob a/d and 57 more; 12 still waiting". The last part is left out if no
     request waits, or if the incident has an outlook, which has its own count of the waiting requests.
 
-    The number after "and" is that of all late requests minus that of the names, and is left out if it is 0. So an
-    object with two late requests is named once, and its second request is among the "more". An incident from metrics
-    gives "".
+    An incident lists up to five objects. So if it lists at most three, all are named, and there is no "and 1 more" even
+    if an object had two late requests. Otherwise the number after "and" is that of all late requests minus that of the
+    names, because an incident does not count its objects. An incident from metrics gives "".
     """
     named_objects = incident.objects[:_MAX_NAMED_OBJECTS]
     text = ", ".join(named_objects)
     unnamed_count = (incident.request_count or 0) - len(named_objects)
-    if unnamed_count > 0:
+    has_unnamed_objects = len(incident.objects) > len(named_objects)
+    if has_unnamed_objects and unnamed_count > 0:
         text += f" and {unnamed_count:,} more"
     return text + count_waiting(incident)
 
