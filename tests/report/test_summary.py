@@ -6,8 +6,10 @@ import pytest
 from msgspec.structs import replace
 
 from advisor import Options, RecordingSource, analyse
+from advisor.model.advice import Patch
 from advisor.model.finding import FindingCode, Severity
 from advisor.report.summary import make_summary
+from advisor.report.summary.entries import make_patch_code
 from advisor.report.summary.incident_wording import name_late_requests
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.incident_notices import describe_turn
@@ -87,3 +89,8 @@ def test_more_late_requests_are_counted_only_if_an_object_is_not_named(names, re
     objects = tuple(f"RayJob a/{name}" for name in names)
     incident = replace(example().incidents[0], objects=objects, request_count=request_count)
     assert name_late_requests(incident) == text
+
+
+def test_patch_of_resources_is_marked_as_yaml():
+    patch = Patch(kind="deployment-resources", title="kubectl patch", text="kind: Deployment\n")
+    assert make_patch_code(patch).language == "yaml"

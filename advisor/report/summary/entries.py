@@ -58,6 +58,7 @@ _LANGUAGE_BY_PATCH_KIND: Final = {
     "helm-values": "yaml",
     "kustomize": "yaml",
     "configuration": "yaml",
+    "deployment-resources": "yaml",
     "deployment-args": "json",
 }
 _FLAG: Final = re.compile(r"(--[a-z-]{1,30})")
@@ -341,8 +342,8 @@ def choose_patches(patches: Sequence[Patch]) -> Sequence[Patch]:
 def make_patch_code(patch: Patch) -> Code:
     """Return the text of a patch as a block of code, marked with the language of the patch's kind.
 
-    Helm values, Kustomize and configuration files are marked as YAML, and "deployment-args" as JSON. Any other kind,
-    including "deployment-resources", is not marked.
+    Helm values, Kustomize, configuration files and "deployment-resources" are marked as YAML, and "deployment-args" as
+    JSON. Any other kind is not marked.
     """
     return Code(patch.text, _LANGUAGE_BY_PATCH_KIND.get(patch.kind, ""))
 
