@@ -28,3 +28,8 @@ def test_occurrence_has_its_time_and_what_is_known_of_delay_and_settings():
     bare = describe_occurrence(make_hard(seen), replace(seen, delay_seconds=None, settings={}))
     assert bare.endswith("1970-01-02 00:00 UTC")
     assert all(part in whole for part in (bare, "40 s", "concurrency 4, QPS 100"))
+
+
+def test_occurrence_has_no_brackets_if_none_of_its_known_settings_is_shown():
+    seen = replace(occur(4, day=1, delay_seconds=40.0), settings={"burst": 200.0})
+    assert describe_occurrence(make_hard(seen), seen).endswith("40 s")

@@ -62,11 +62,12 @@ def format_values(values: Mapping[str, float]) -> str:
 def describe_occurrence(load: HardLoad, occurrence: Occurrence) -> str:
     """Say which load came at what time, how long its requests waited, and which settings the operator had.
 
-    The wait and the settings are left out if they are unknown.
+    The wait is left out if it is unknown. The settings are left out if none of concurrency, QPS and CPU limit is known.
     """
     text = f"{name_load(load)} at {format_time(occurrence.since)}"
     if occurrence.delay_seconds is not None:
         text += f", when requests waited {format_value(occurrence.delay_seconds, Unit.SECONDS)}"
-    if occurrence.settings:
-        text += f" ({format_values(occurrence.settings)})"
+    shown_settings = format_values(occurrence.settings)
+    if shown_settings:
+        text += f" ({shown_settings})"
     return text
