@@ -131,3 +131,9 @@ def test_cpu_limit_that_binds_rises_beyond_the_highest_usual_value():
     brief = saturated(queue_wait_seconds_mean=2.0, oldest_wait_seconds_peak=2.0)
     episode = case(brief, process(cpu_cores=2.0, cpu_limit_cores=2.0, cpu_throttled_ratio=0.5))
     assert advise(make_diagnosis(LIMITED, of=episode)).cpu_cores.value >= 4.0
+
+
+@pytest.mark.parametrize(("used", "mebibytes"), [(890.0, 1728), (900.0, 1728), (990.0, 1920)])
+def test_memory_limit_for_more_workers_does_not_fall_as_the_use_rises(used, mebibytes):
+    knob = resources.advise_memory(1000 * MEBIBYTE, [use_memory(used)], POLICY, has_more_workers=True)
+    assert knob.value / MEBIBYTE == mebibytes

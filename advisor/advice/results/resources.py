@@ -59,8 +59,8 @@ def advise_memory(
     limit is kept in all other cases, also if the limit is unknown, or if the use is unknown and there was no kill.
 
     The use is the highest among the `loads`. The new limit is 1.5 times the need, rounded up to a multiple of 64 MiB.
-    After a kill, the need is the limit, or the use if that is more. Without a kill, the need is the use itself from 90%
-    on, even with more workers. Below 90%, it is the use plus a quarter.
+    After a kill, the need is the limit, or the use if that is more. Without a kill, the need is the use plus a quarter
+    if more workers are recommended, and otherwise the use itself.
     """
     if not current:
         return keep_setting(current, "no memory limit is known")
@@ -75,11 +75,11 @@ def advise_memory(
 
     reason = f"{used_bytes / current:.0%} of the limit is in use"
     nearly_full_bytes = policy.memory_used_ratio * current
-    if used_bytes >= nearly_full_bytes:
-        return _raise_memory(current, used_bytes, policy, reason)
     grown_bytes = used_bytes * policy.memory_growth
     if has_more_workers and grown_bytes >= nearly_full_bytes:
         return _raise_memory(current, grown_bytes, policy, f"{reason}, and more reconcile workers need more")
+    if used_bytes >= nearly_full_bytes:
+        return _raise_memory(current, used_bytes, policy, reason)
     return keep_setting(current, reason)
 
 
