@@ -1,7 +1,7 @@
 import pytest
 
 from advisor.advice.results import resources
-from advisor.model.advice import Direction
+from advisor.model.advice import Direction, raise_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy
 from tests.advice.built_loads import build_advice, build_load, list_figures
@@ -137,3 +137,19 @@ def test_cpu_limit_that_binds_rises_beyond_the_highest_usual_value():
 def test_memory_limit_for_more_workers_does_not_fall_as_the_use_rises(used, mebibytes):
     knob = resources.advise_memory(1000 * MEBIBYTE, [use_memory(used)], POLICY, has_more_workers=True)
     assert knob.value / MEBIBYTE == mebibytes
+
+
+@pytest.mark.parametrize(
+    ("qps", "burst", "fanout_pods", "reason"),
+    [
+        (100.0, None, 0.0, "follows QPS: 3 x its value, or the largest number of Pods that one reconcile creates"),
+        (100.0, 500.0, 400.0, "already covers the largest fan-out and 3 x the advised QPS"),
+        (100.0, 1000.0, 9000.0, "already reaches the cap of 10 x the advised QPS"),
+        (100.0, 9000.0, 9000.0, "already covers the largest fan-out and 3 x the advised QPS"),
+        (100.0, 30.0, 9000.0, "largest fan-out, capped at 10 x the advised QPS"),
+        (-1.0, 30.0, 9000.0, "the advised QPS turns the client limiter off"),
+    ],
+)
+def test_reason_for_burst_names_the_configured_factor_and_the_cap(qps, burst, fanout_pods, reason):
+    knob = resources.advise_burst(burst, raise_setting(20.0, qps, ""), fanout_pods, Policy(burst_of_qps=3.0))
+    assert knob.reason == reason

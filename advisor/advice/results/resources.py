@@ -34,18 +34,33 @@ def advise_burst(current: float | None, qps: KnobAdvice, fanout_pods: float, pol
     needs twice that value, or `fanout_pods` (the most Pods that one reconcile creates) if that is more, but at most ten
     times QPS. A `current` Burst that is high enough already is kept, and so is any known Burst if the new QPS turns the
     client limiter off. If the new QPS or the current Burst is unknown, the result is to raise Burst, without a value.
+
+    If the cap of ten times QPS leaves Burst below the fan-out, the reason names the cap.
     """
     if not qps.should_change:
         value = current if qps.direction is Direction.KEEP else None
         return KnobAdvice(direction=qps.direction, current=current, value=value, reason=qps.reason)
     if qps.value is None or current is None:
-        reason = "follows QPS: twice its value, or the largest number of Pods that one reconcile creates"
+        reason = (
+            f"follows QPS: {policy.burst_of_qps:g} x its value, "
+            "or the largest number of Pods that one reconcile creates"
+        )
         return raise_setting(current, None, reason)
+    if qps.value < 0.0:
+        return keep_setting(current, "the advised QPS turns the client limiter off")
+
+    usual_burst = policy.burst_of_qps * qps.value
+    uncapped_burst = max(usual_burst, fanout_pods)
     needed_burst = size_burst(qps.value, fanout_pods, policy)
-    if needed_burst <= current:
-        return keep_setting(current, "already covers the largest fan-out and twice the advised QPS")
-    is_for_fanout = fanout_pods > policy.burst_of_qps * qps.value
-    reason = "largest fan-out" if is_for_fanout else f"{policy.burst_of_qps:g} x the advised QPS"
+    usual_text = f"{policy.burst_of_qps:g} x the advised QPS"
+    cap_text = f"{policy.largest_burst_of_qps:g} x the advised QPS"
+    if current >= uncapped_burst:
+        return keep_setting(current, f"already covers the largest fan-out and {usual_text}")
+    if current >= needed_burst:
+        return keep_setting(current, f"already reaches the cap of {cap_text}")
+    reason = "largest fan-out" if fanout_pods > usual_burst else usual_text
+    if needed_burst < uncapped_burst:
+        reason += f", capped at {cap_text}"
     return raise_setting(current, float(needed_burst), reason)
 
 
