@@ -212,3 +212,10 @@ def test_better_reason_replaces_the_old_one_without_a_revision(old, loads, state
 )
 def test_revision_says_why_the_values_have_changed(advice, loads, given, fact):
     assert fact in follow(EIGHT, advice, *loads, **given).why
+
+
+def test_withdrawal_names_no_run_with_higher_settings_than_the_present_ones():
+    load = keep(occur(1), in_time(workers=2, day=1), in_time(workers=16, day=2))
+    why = follow(EIGHT, KEEP, load).why
+    assert why.startswith("Lower settings")
+    assert "concurrency 2," in why

@@ -28,6 +28,7 @@ from advisor.advice.results.choice import Choice, SizingMethod
 from advisor.advice.results.curve import add_measured
 from advisor.advice.values import (
     get_values,
+    is_at_least,
     leaves_setting_open,
     list_moves,
     lowers_workers,
@@ -326,8 +327,8 @@ def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
     for 14 days.
 
     If kept loads have been late, only the hardest of them is looked at. If its runs prove that the present settings
-    serve it, the sentence names its last run that was in time. Otherwise it says that no other values would gain
-    noticeably.
+    serve it, the sentence names its last run that was in time with these settings or lower ones. Otherwise it says that
+    no other values would gain noticeably.
     """
     late_load = next((kept.load for kept in inputs.loads if kept.load.worst.is_late), None)
     if late_load is None:
@@ -337,4 +338,5 @@ def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
     if not is_served_with(late_load, inputs.present):
         return "No other values within the limits of the advice would gain noticeably."
     timely_trials = [trial for trial in late_load.trials if not trial.is_late]
-    return f"Lower settings have met the objective: {describe_occurrence(late_load, timely_trials[-1])}."
+    lower_trials = [trial for trial in timely_trials if is_at_least(inputs.present, trial.settings)]
+    return f"Lower settings have met the objective: {describe_occurrence(late_load, lower_trials[-1])}."
