@@ -219,3 +219,9 @@ def test_withdrawal_names_no_run_with_higher_settings_than_the_present_ones():
     why = follow(EIGHT, KEEP, load).why
     assert why.startswith("Lower settings")
     assert "concurrency 2," in why
+
+
+def test_backlog_stays_the_reason_after_the_rollout_while_no_late_load_is_kept():
+    rolled_out = {"target": build_target(concurrency=8.0), "needed": {"concurrency": 8.0}}
+    made = follow(EIGHT, KEEP, old={"is_provisional": True}, **rolled_out)
+    assert (made.revision, made.since, made.why) == (3, 1.0, "as before")

@@ -147,12 +147,16 @@ def _keep_revision(new: Recommendation, previous: Recommendation) -> Recommendat
     """Return the new recommendation with the previous revision, and usually with the previous time and reason.
 
     In two cases the new time and reason are used, because the previous reason is out of date: it said that no load has
-    missed the objective and the new reason does not, or the previous recommendation was only a first step for a backlog
-    (`is_provisional`) and the new one is not.
+    missed the objective, or the previous recommendation was only a first step for a backlog (`is_provisional`) and the
+    new one is not.
+
+    But "No load has missed the objective" never replaces another reason here. Right after a rollout, the backlog may
+    not be among the kept loads yet, although its requests were late a moment ago.
     """
-    is_first_miss = previous.why == _NEVER_MISSED and new.why != _NEVER_MISSED
+    has_new_event = new.why != _NEVER_MISSED
+    had_no_event = previous.why == _NEVER_MISSED
     is_no_longer_provisional = previous.is_provisional and not new.is_provisional
-    if is_first_miss or is_no_longer_provisional:
+    if has_new_event and (had_no_event or is_no_longer_provisional):
         return replace(new, revision=previous.revision)
     return replace(new, revision=previous.revision, since=previous.since, why=previous.why)
 
