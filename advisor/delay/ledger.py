@@ -145,17 +145,18 @@ class Ledger:
         """Continue with an operator that has another release, other watched namespaces or another environment.
 
         The owed steps of all families are derived again. Open requests in a namespace that the operator no longer
-        watches are dropped, and never reported as finished. A paused ledger only stores the new behaviour. It drops no
-        request, so `resume` finishes the requests of such a namespace like any others.
+        watches are dropped, and never reported as finished. A paused ledger drops these requests too, but leaves it to
+        `resume` to derive the owed steps.
         """
-        previous = self._behaviour
-        self._behaviour = behaviour
-        if self._blind_since is not None or previous == behaviour:
+        if behaviour == self._behaviour:
             return
-        for top in self._families.list_tops():
+        self._behaviour = behaviour
+        # During a pause, a request stays open even if its family has been deleted.
+        for top in dict.fromkeys((*self._families.list_tops(), *self._open)):
             if behaviour.namespaces and top.namespace not in behaviour.namespaces:
                 self._forget(top)
-            self._update(top, now, is_found=True)
+            if self._blind_since is None:
+                self._update(top, now, is_found=True)
 
     def pause(self, since: float = -math.inf) -> None:
         """Stop judging, because object changes from the time ``since`` on may be missing or may arrive late.

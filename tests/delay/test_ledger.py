@@ -4,8 +4,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.delay.blame import OperatorActivity
+from advisor.delay.ledger import Ledger
+from advisor.delay.steps import Behaviour
 from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
 from advisor.model.inputs.source_data import DeletionPolicy, JobPlan, ObjectChange, Setup
+from advisor.reasons.matching import find_fault
 from tests.delay.changes import QUOTA, RUNNING, WEBHOOK, cluster, failure, follow, get_ready, job, pod, ray, terminating
 
 
@@ -245,3 +249,15 @@ def test_turns_are_in_order_and_nothing_stays_open_when_all_is_deleted(makers):
         assert times == sorted(times)
         assert request.waiting_since is None
         assert request.held_since is None
+
+
+@pytest.mark.parametrize("is_deleted_meanwhile", [False, True])
+def test_request_is_dropped_if_its_namespace_stops_being_watched_during_a_pause(is_deleted_meanwhile):
+    ledger = Ledger(OperatorActivity(find_fault), Behaviour())
+    ledger.add_change(job(100, "ADDED"))
+    ledger.pause(since=110)
+    if is_deleted_meanwhile:
+        ledger.add_change(job(115, "DELETED"))
+    ledger.set_behaviour(Behaviour(namespaces=frozenset({"other"})), now=120)
+    ledger.resume(now=130)
+    assert (ledger.take_finished(), ledger.list_open(now=130)) == ([], [])
