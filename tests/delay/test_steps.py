@@ -87,3 +87,13 @@ def test_changed_service_waits_for_its_first_step(version, fields, steps):
 def test_job_with_a_selector_is_deleted_by_some_releases(version, is_owed):
     finished = job(0, state="Complete", is_cluster_selected=True, plan=JobPlan(deletions=((DeletionPolicy.SELF, 0),)))
     assert list_steps(None, owner=finished, version=version) == [OperatorStep.DELETE_JOB] * is_owed
+
+
+@pytest.mark.parametrize(("deletes_surplus", "pod_count"), [(False, 1), (True, 3), (None, 3)])
+def test_scale_down_counts_no_surplus_pod_that_is_known_to_stay(deletes_surplus, pod_count):
+    groups = (NodeGroup(name=HEAD_GROUP), NodeGroup(name="g", pods=0, to_delete=("w1",)))
+    latest = cluster(0, workers=0, state="ready", scaling=Scaling(groups=groups, has_autoscaler=True))
+    pods = (*PODS, pod(0, "w2", group="g"), pod(0, "w3", group="g"))
+    family = Family(latest.id, None, {"a": Cluster.from_objects(latest, pods)})
+    (owed,) = list_owed(family, Behaviour(deletes_surplus=deletes_surplus))
+    assert (owed.step, owed.pod_count) == (OperatorStep.DELETE_PODS, pod_count)

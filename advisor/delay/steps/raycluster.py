@@ -350,7 +350,7 @@ def _list_shrinking(latest: ObjectChange, differences: Sequence[_Difference], be
     unknown in two cases: the data lacks the spec's groups, or the RayCluster has an autoscaler and the value of the
     variable is unknown.
 
-    The ``pod_count`` of the step always includes the surplus Pods, even if KubeRay deletes only the named Pods.
+    The ``pod_count`` of the step includes the surplus Pods, unless KubeRay is known not to delete them.
     """
     oversized_groups = [group for group in differences if group.unwanted_count or group.surplus_count]
     if not oversized_groups:
@@ -365,7 +365,7 @@ def _list_shrinking(latest: ObjectChange, differences: Sequence[_Difference], be
     unwanted_count = sum(group.unwanted_count for group in oversized_groups)
     if not unwanted_count and deletes_surplus is False:
         return
-    surplus_count = sum(group.surplus_count for group in oversized_groups)
+    surplus_count = 0 if deletes_surplus is False else sum(group.surplus_count for group in oversized_groups)
     is_certain = bool(unwanted_count or deletes_surplus)
     owed = owe_cleanup(OperatorStep.DELETE_PODS, latest, get_spec_time(latest), is_certain=is_certain)
     yield owed._replace(
