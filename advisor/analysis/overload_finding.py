@@ -12,7 +12,7 @@ out:
 
 import math
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from typing import Final, NamedTuple
 
 from advisor.advice.loads.backlog import Overload
@@ -38,6 +38,8 @@ _PEAK_SHARE: Final = 1.0 / 3.0
 _MIN_PEAKS: Final = 2
 _MAX_CHANCE: Final = 0.01
 _MIN_TIMEOUTS: Final = 5
+_SERVICES_PER_OBJECT: Final = 2
+"""A RayCluster gets a head Service, and may get a second Service for Serve or for its workers."""
 _TIMEOUT_CODES: Final = ("500", "504")
 """The API server answers 500 if a webhook times out, and 504 if the whole request does."""
 
@@ -60,7 +62,7 @@ class _Span(NamedTuple):
 
     @property
     def is_overloaded(self) -> bool:
-        """Whether some Pods timed out while others got through. Each failure creates an Event, which is a creation."""
+        """Whether some Pods timed out, and more was created than the Events of those failures can explain."""
         return 0.0 < self.timeout_count < self.created_count / SAME_FACTOR
 
 
@@ -89,7 +91,10 @@ def _find_lasting(
     if len(times) < 3 or times[-1] - times[0] < MIN_RATE_SECONDS:  # two halves have three ends
         return None
     halves = _list_spans((times[0], times[len(times) // 2], times[-1]), controller, observed)
-    if not all(half.is_overloaded for half in halves) or _count_timeouts(halves) < _MIN_TIMEOUTS:
+    if not all(half.timeout_count for half in halves) or _count_timeouts(halves) < _MIN_TIMEOUTS:
+        return None
+    have_both_halves_pods = all(half.is_overloaded for half in halves)
+    if not have_both_halves_pods and not _have_pods_kept_passing(scrapes, controller, observed):
         return None
     minute = Window(times[0], times[-1])
     writes = _measure_timeouts(minute, observed, diagnosed)
@@ -99,6 +104,27 @@ def _find_lasting(
     if were_workers_full or writes.failed_share >= _MIN_LASTING_SHARE:
         return Overload(writes)
     return None
+
+
+def _have_pods_kept_passing(scrapes: Sequence[float], controller: ControllerSeries, observed: Observations) -> bool:
+    """Whether Pods have got through ever since the timeouts began, even if most attempts time out.
+
+    Metrics count the creations of Pods, Services and Events together. Behind a webhook that hangs, a new object still
+    gets its Services, and the first failure of each object creates an Event. A repeated failure only updates that
+    Event. So if 150 objects exist, 50 of them new, then at most 150 + 2 x 50 = 250 creations were no Pods. Clearly more
+    creations than that show Pods, unless their rate has lately fallen by half.
+    """
+    spans = _list_spans(_select_span_ends(scrapes), controller, observed)
+    failing = list(takewhile(lambda span: span.timeout_count > 0.0, reversed(spans)))
+    object_counts = [gauge.get(scrapes[-1]) for gauge in observed.select_series().object_counts]
+    object_count = sum(count or 0.0 for count in object_counts)
+    if not failing or not object_count:
+        return False
+    window = Window(failing[-1].window.start, failing[0].window.end)
+    new_count = sum(observed.count_new_objects(window).values())
+    most_other_count = min(_count_timeouts(failing), object_count) + _SERVICES_PER_OBJECT * new_count
+    has_rate_held = 2.0 * failing[0].created_per_second >= _count_creations(failing) / window.seconds
+    return has_rate_held and _count_creations(failing) >= SAME_FACTOR * most_other_count
 
 
 def _find_at_peaks(

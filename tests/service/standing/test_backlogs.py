@@ -127,6 +127,16 @@ def test_timeouts_at_the_peaks_of_a_stream_end_after_one_step_back(has_sidecar):
         assert webhook.failures == failures
 
 
+@pytest.mark.parametrize(("seconds", "steps_back"), [(0.9, True), (5.0, False)], ids=["overloaded", "hangs"])
+def test_webhook_at_which_most_pods_time_out_leads_back_only_if_some_get_through(seconds, steps_back):
+    webhook = AdmissionQueue(Webhook(seats=2, seconds=seconds, timeout_seconds=2.0))
+    with open_behind(webhook, workers=16) as platform:
+        platform.watcher.options = UNSIMULATED
+        made = platform.run(5.25, arrivals=make_random_stream(SEED, 400.0, per_minute=45.0))
+        assert webhook.failures > 1000
+        assert (made.state is State.STEPPING_BACK) is steps_back
+
+
 class DroppingWebhook:
     """A webhook with room, which lets one Pod in thirty time out whatever the load."""
 
