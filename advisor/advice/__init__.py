@@ -2,7 +2,8 @@
 
 The modules of this package share these words:
 
-- The *backlog* is the work that fills the operator's reconcile workers right now.
+- The *backlog* is the work that fills the operator's reconcile workers right now. Usually requests are late because of
+  it. But lasting work that has nearly filled the workers for six minutes is a backlog too.
 - A *load* is a period of hard work that may come again, such as a nightly burst of 60 RayJobs. The advisor keeps the
   few hardest loads of the last two weeks. Settings are chosen for the backlog and for these loads.
 - A *request* is what a user waits for, such as a new job, a scale-up or a deletion (see `advisor.delay`). The HTTP

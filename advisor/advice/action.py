@@ -270,6 +270,10 @@ def _are_settings_on_trial(report: Report) -> bool:
     """Whether an incident lasts, new settings still get time for its backlog, and no further change is recommended.
 
     Only the incident that the first finding causes counts.
+
+    Settings get time for a backlog that began before the last restart or outage, and for any backlog while the last
+    rollout is less than two minutes old. They get two minutes of work, and after that more time only if the backlog
+    will be gone within five minutes (`Backlog.awaits_effect`).
     """
     recommendation = report.recommendation
     if recommendation is None or get_lasting_incident(report) is None:
@@ -288,15 +292,20 @@ def _are_settings_forbidden(report: Report) -> bool:
 def _is_server_full(report: Report) -> bool:
     """Whether an incident lasts, higher settings would gain little, and the report can name the limit that remains.
 
-    That limit is usually the API server's capacity. The result is False if the advice has no sentence on the limit.
-    Only the incident that the first finding causes counts.
+    Higher settings would gain little if the recommendation's state is `AT_CAPACITY`, or if the advice is marked as
+    settled (`Advice.is_settled`). The remaining limit is usually the API server's capacity. The result is False if the
+    advice has no sentence on the limit. Only the incident that the first finding causes counts.
     """
     would_gain_little = has_state(report, RecommendationState.AT_CAPACITY) or report.advice.is_settled
     return get_lasting_incident(report) is not None and would_gain_little and bool(report.advice.next_limit)
 
 
 def _is_backlog_draining(report: Report) -> bool:
-    """Whether the first finding's incident lasts, and its backlog is served clearly faster than new work arrives."""
+    """Whether the first finding's incident lasts, and its backlog is served clearly faster than new work arrives.
+
+    That is so if the incident's outlook has the trend `DRAINS`: a late request still waits, and a time can be estimated
+    at which the backlog will be gone. The result is False if the incident has no outlook.
+    """
     incident = get_lasting_incident(report)
     return incident is not None and incident.outlook is not None and incident.outlook.trend is BacklogTrend.DRAINS
 
@@ -307,7 +316,11 @@ def _does_incident_last(report: Report) -> bool:
 
 
 def _do_settings_stay(report: Report) -> bool:
-    """Whether the report can say why the setting for its first finding stays, or that no setting helps against it."""
+    """Whether the report can say why the setting for its first finding stays, or that no setting helps against it.
+
+    One of `must_explain_setting` and `is_beyond_settings` has to be True. Both are False if the first finding is only
+    information, is about missing data, or refuses advice on settings.
+    """
     return must_explain_setting(report) or is_beyond_settings(report)
 
 

@@ -32,7 +32,8 @@ _SETTING_OF_RESOURCE: Final = {
 """For each value of `Rule.fixed_by`, the name of the setting in `Advice`."""
 _MIN_REPEATED_RECONCILES: Final = 10
 """A RayCluster that holds a worker by creating Pods is taken to be scaled again and again from this many reconciles on.
-KubeRay creates all Pods of one scale-up in one reconcile, and needs only a few more reconciles for the status."""
+That applies only if it got more Pods than it had reconciles; otherwise its reconciles just count as slow. KubeRay
+creates all Pods of one scale-up in one reconcile, and needs only a few more reconciles for the status."""
 
 
 def get_fixing_setting(report: Report) -> str:

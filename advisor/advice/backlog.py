@@ -27,7 +27,8 @@ from advisor.advice.search import choose_at_least
 _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
 """The workers that a backlog needs are rounded up to one of these numbers: 4, 6, 8, 12, 16, 24 and so on. Small changes
 of the work then change no advice. The recommended number can still be another one: a backlog that needs more workers
-gets at least ten by default, and a ceiling or the bound of one step may cut the number."""
+gets at least ten by default, and at least 1.5 times the present workers. A ceiling or the bound of one step may cut the
+number."""
 
 
 def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
@@ -73,7 +74,8 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
         if rulings.get(name).may_help:
             values[name] = choose_at_least(allowed[name], least)
     if current.cpu_cores == math.inf and values.get("cpu_cores") == allowed["cpu_cores"][0]:
-        del values["cpu_cores"]  # the limit is not known, but the operator has been seen to get this much
+        # The limit is not known, and the operator is assumed to have the lowest allowed limit already.
+        del values["cpu_cores"]
     raised = {name: value for name, value in values.items() if value != current.get(name)}
     is_only_unknown_limit = raised.keys() == {"cpu_cores"} and current.cpu_cores == math.inf
     if is_only_unknown_limit and not inputs.may_be_at_unknown_limit(backlog.used_cores):
@@ -98,7 +100,8 @@ def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInput
         # Idle workers cost almost nothing, but a step that is too small costs a second restart, and its trial
         # could not tell its effect from chance.
         return max(least_workers, choose_at_least(_WORKERS, max(needed_workers, CLEAR_FACTOR * workers)))
-    # The first seconds of a backlog do not show how much will arrive. But that it arose shows that workers lack.
+    # The first seconds of a backlog do not show how much will arrive. But a backlog that arose under the present
+    # settings shows that they have too few workers. An inherited backlog does not show that.
     return workers if backlog.is_inherited else max(least_workers, workers)
 
 

@@ -27,8 +27,9 @@ from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.inputs.policy import Policy
 
 _MIN_RAISE_FACTOR: Final = 2.0
-"""A QPS or CPU limit that binds is at least doubled, because a smaller change would not be worth its restart. It rises
-by less only if the policy's limit or a ceiling allows no more. For a simulated load, the simulation may show that the
+"""A QPS or CPU limit *binds* if a finding shows that it was too low for a load, and it has not been raised since. Such
+a limit is at least doubled and then rounded up, because a smaller change would not be worth its restart. It rises by
+less only if the policy's limit or a ceiling allows no more. For a simulated load, the simulation may show that the
 limit can stay, or that a smaller rise of QPS is enough. An unknown CPU limit gets no value at all if twice the
 operator's use of CPU would reach the policy's limit."""
 
@@ -130,7 +131,8 @@ def _drop_needless_limit(chosen: Sizing, allowed: Mapping[str, Sequence[float]],
 
     The operator's own metrics do not show its CPU limit, so nothing proves that the limit binds now. A limit is
     recommended only if other settings rise too, and would then need more CPU than the operator is known to get. That
-    limit is never below one that was recommended before, because the operator may have the earlier one by now.
+    limit is never below one that was recommended before and counts as applied, because the operator may have the
+    earlier one by now.
 
     Settings without a CPU limit have an infinite one. What the operator is known to get is the lowest ``allowed``
     limit. If the present limit is known, ``chosen`` is returned unchanged.
@@ -171,7 +173,7 @@ def _list_values(name: str, models: Sequence[LoadModel], target: Target, policy:
     `_list_qps` and `_list_cores` have the rules for each setting.
     """
     current = Sizing.from_settings(target.settings)
-    # A cautious policy raises a setting that nothing lacks only together with the workers.
+    # A cautious policy raises a setting only if a load lacks this setting, or lacks workers.
     lacks_it_or_workers = _is_short_of(name, models, current) or _is_short_of("concurrency", models, current)
     may_rise = lacks_it_or_workers or not policy.cautious
     if name == "concurrency":
@@ -213,7 +215,8 @@ def _count_most_objects(models: Sequence[LoadModel]) -> float:
 
     Two workers never reconcile the same object. So five RayServices can keep at most five workers busy.
 
-    The result is also infinite if no queue was full, or if the number of objects is unknown for even one full queue.
+    A queue was full if its objects waited noticeably for a worker, or if its steady work needs more workers. The result
+    is also infinite if no queue was full, or if the number of objects is unknown for even one full queue.
     """
     if any(model.load.has_just_begun for model in models):
         return math.inf

@@ -4,7 +4,8 @@ Suppose that 32 workers got no more Pods through than 6 would, and that Pods tim
 It is the ceiling of later recommendations, unless polls of running objects need more workers. The 32 workers step back
 to it. If the user goes back to 1 worker instead, the same capacity leads up to 6 again, unless the load has been in
 time with 1 worker. If the operator has 8 workers and nothing fails, it keeps them: a restart would cost more than the
-two spare workers do. `find_capacity_ceiling`, `_must_step_back` and `_has_gone_back_too_far` have the details.
+two spare workers do. After such timeouts, the step back is made from twice the capacity on, which is 12 workers.
+`find_capacity_ceiling`, `_must_step_back` and `_has_gone_back_too_far` have the details.
 """
 
 import math
@@ -22,7 +23,8 @@ from advisor.advice.step import count_lasting_workers
 from advisor.model.advice import Capacity
 
 _FAR_FACTOR: Final = 2.0
-"""Two numbers of workers are far apart if one is at least twice the other. Measured capacities vary by less."""
+"""Two numbers of workers are far apart if one is at least twice the other. Measured capacities vary by less. The
+workers that polls may get above a capacity are also bounded by this factor: to half of the workers that did harm."""
 
 
 def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
@@ -46,9 +48,10 @@ def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> 
     """Return the settings whose workers just reach a learnt capacity; None if the present workers can stay.
 
     Only the workers change, to the ceiling of `find_capacity_ceiling`. Fewer workers than that step up only if they are
-    far too few (`_has_gone_back_too_far`). More workers step back only if that is worth a restart (`_must_step_back`),
-    and a similar number that is recommended already then stays (`_choose_fewer_workers`). The result is None if no
-    capacity is known, or if the present number of workers is unknown.
+    at most two thirds of the writes that the server serves at a time, and a late load may need more
+    (`_has_gone_back_too_far`). More workers step back only if that is worth a restart (`_must_step_back`), and a
+    similar number that is recommended already then stays (`_choose_fewer_workers`). The result is None if no capacity
+    is known, or if the present number of workers is unknown.
     """
     capacity = inputs.capacity
     ceiling = find_capacity_ceiling(inputs)

@@ -2,10 +2,10 @@
 
 Each load has a ruling on each setting (`loads/rulings.py`). If the ruling is that more would do harm, the value with
 which that load ran is the setting's *ceiling*. Suppose that the API server answered 429 while the operator ran with 4
-workers and a QPS of 100. Then the ceilings are 4 workers and a QPS of 100, and no recommendation raises a setting above
-them. A setting that is above its ceiling already is not lowered for that reason alone. A capacity of the API server
-that was learnt from a step is a ceiling on the workers too (`capacity_step.py`). `list_forbidden` says when a ruling no
-longer counts.
+workers and a QPS of 100. Then the ceilings are 4 workers and a QPS of 100, and no chosen value raises a setting above
+them. Only the recommendation to undo a harmful change is not checked against these ceilings. A setting that is above
+its ceiling already is not lowered for that reason alone. A capacity of the API server that was learnt from a step is a
+ceiling on the workers too (`capacity_step.py`). `list_forbidden` says when a ruling no longer counts.
 """
 
 import math

@@ -4,9 +4,9 @@ The advisor changes nothing itself, so a user's rollout is the only experiment t
 
 A change that made things worse sets a *ceiling*, so that the same values are not recommended again. Suppose that going
 from 8 to 32 workers did worse. If 16 workers or more are wanted later, the concurrency is held at 8. (Settings act by
-their ratios, so 16 is halfway between 8 and 32.) The ceiling ends when a later rollout of such values does better. A
-change that also installed another release sets no ceiling. `find_ceilings` and `AdviceInputs.valid_changes` have the
-details.
+their ratios, so 16 is halfway between 8 and 32.) The ceiling ends when a later rollout of such values does better, or
+when the change is forgotten, by default after 30 days. A change that also installed another release sets no ceiling.
+`find_ceilings` and `AdviceInputs.valid_changes` have the details.
 
 The errors of earlier predictions correct the next one. Suppose that a delay of 0.9 s was predicted, and 3.9 s were
 measured. With 0.1 s added to both for noise, that is four times as long. One noisy run should not count in full, so the
@@ -40,8 +40,9 @@ _MAX_CORRECTING_CHANGES: Final = 5
 quantity, and among the changes that were predicted by the same method (simulator or formulas). With the extra error of
 1, each of five changes weighs a sixth. That is about the simulator's own error on real runs, which is 15%."""
 _MAX_ERROR_FACTOR: Final = 4.0
-"""One change counts as at most four times slower, or four times quicker, than predicted. A larger error usually means
-that the load was different, not that the model is wrong."""
+"""One change counts as at most four times slower, or four times quicker, than predicted. The bound applies after 0.1 s
+has been added to both times for noise. A larger error usually means that the load was different, not that the model is
+wrong."""
 _NOISE_SECONDS: Final = 0.1
 """This is added to the measured and to the predicted time before they are divided. Otherwise 40 ms instead of 10 ms
 would count as an error of a factor of four, although people do not notice a difference below 0.1 s."""
@@ -63,7 +64,7 @@ class HarmfulChange(NamedTuple):
     time: float  # Unix time at which it took effect
     settings: Sequence[ChangedSetting]
     # True if the ongoing problem began with this change. False if the change was only measured to do worse than the
-    # settings before it, and requests are still late.
+    # settings before it, and the latest comparison still shows a longer delay and a late load.
     is_blamed: bool
 
     def list_lowered(self) -> set[str]:
@@ -80,7 +81,10 @@ class HarmfulChange(NamedTuple):
 
 
 class Ceiling(NamedTuple):
-    """The highest value that may be recommended for a setting, and the reason that the user is given for this bound."""
+    """The highest value that may be recommended for a setting, and the reason that the user is given for this bound.
+
+    A setting that is above its ceiling already does not rise, but is not lowered for that reason alone.
+    """
 
     value: float
     reason: str

@@ -7,15 +7,17 @@ methods that applies gives the values for the kept loads:
 1. `CAPACITY`: if a step has passed the API server's capacity, the workers step back to that capacity. They step up to
    it if the user has gone back too far (`capacity_step.py`). The backlog then adds nothing.
 2. `MEASURED`: if higher settings have served these loads in a trial, those settings are chosen again.
-3. `WAIT`: once a step is applied, only its result can call for another step for these loads. A load that deserves a try
+3. `WAIT`: once a step is applied, these loads get no further step until one of them has been late or doubtful with the
+   new settings. (A run is doubtful if its data leaves open whether it was in time.) A load that deserves a try (item 5)
    does not wait.
 4. `SEARCH`: the cheapest values are chosen with which the loads go about as well as they can within one step.
 5. `TRY`: a load that is late behind slow writes gets a step without a forecast (`slow_writes.py`), but only if the
    search has changed nothing.
 
 For example, a nightly sweep is late with 1 worker, and the search chooses 8. The user applies them, and the method is
-`WAIT` until the next night. The sweep is then in time. If the operator is later reset to 1 worker, the 8 are chosen as
-`MEASURED`, without a search. If a backlog needs 12 workers on that day, the result is 12, and the method `FIRST_STEP`.
+`WAIT`. In the next night the sweep is in time, and the method stays `WAIT`. If the operator is later reset to 1 worker,
+the 8 are chosen as `MEASURED`, without a search. If a backlog is given 10 workers on that day, the result is 10, and
+the method `FIRST_STEP`.
 
 A value that was recommended and is not applied yet stays, until a trial shows that the present settings suffice, a
 ceiling forbids the value, or the method `CAPACITY` or `MEASURED` replaces it. `_find_values_for_loads` and
@@ -163,7 +165,8 @@ def _find_values_for_loads(
     """Return the values for the kept loads, and the method that found them. The first rule that applies decides.
 
     1. Higher settings have served the late loads in a trial: those settings, as `MEASURED`.
-    2. The result of the last step is awaited, and no load deserves a try: the present settings, as `WAIT`.
+    2. All needed values are applied, no load has been late or doubtful with them (`_awaits_result`), and no load
+       deserves a try of more workers behind slow writes: the present settings, as `WAIT`.
     3. The search changes nothing, and a late burst was too short to be sized (`_find_missed_burst`): one whole step, as
        `FIRST_STEP`.
     4. The search changes nothing, and a load deserves a try: one whole step, as `TRY`.
@@ -274,7 +277,7 @@ def _awaits_result(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
     applied = inputs.current
     if "cpu_cores" in inputs.applied:
         # A load that ran with an unknown CPU limit counts as having had an infinite one. The limit that was then
-        # recommended and applied must not look like a cut.
+        # recommended and applied must not look like a cut, so it counts as infinite too.
         applied = applied.with_value("cpu_cores", math.inf)
     return all(model.was_late and applied.is_at_least(model.measured) for model in models)
 
@@ -291,7 +294,8 @@ def _search(
     if inputs.planned is None and are_all_fixed:
         return standing
     # Each load costs simulations of its own, and settings that serve the large loads mostly serve the small ones too.
-    # So the search begins with the large loads, and is repeated with all loads only if a small one would be late.
+    # So the search begins with the large loads, and is repeated with all loads only if a small one would be late. A
+    # load is small if a simulated load with the same settings lost more than twice as much time.
     simulated_loads = [model.load for model in models if model.simulated]
     large = [model for model in models if not is_minor(model.load, simulated_loads)]
     chosen = search_within(large, ceilings, standing, inputs)

@@ -1,8 +1,8 @@
 """The decision on an operator's settings. Every command and channel calls `advise`, and nothing edits its result.
 
-1. The last recommendation is all that is remembered, apart from the last choice, which saves simulations. It has a
-   state, and the values that the loads were found to *need*. A load is the work of one stretch of time, such as 60
-   RayJobs that were submitted together.
+1. Of earlier decisions, only the last recommendation is remembered, and the last choice, which saves simulations. The
+   recommendation has a state, and the values that the loads were found to *need*. A load is the work of one stretch of
+   time, such as 60 RayJobs that were submitted together.
 2. `choosing.py` chooses values for the present backlog and for the kept loads. Its `SizingMethod` says how it did so.
 3. That choice, the trials of the loads and the last change of settings give the `Trigger`s of this analysis. From those
    triggers, `states.py` finds the next `RecommendationState`.
@@ -41,7 +41,8 @@ class Decision(NamedTuple):
 
     recommendation: Recommendation
     predictions: tuple[Prediction, ...]
-    calibration: dict[str, float]  # by quantity, the factor by which measured changes corrected the predictions
+    # By quantity, the factor by which measured changes corrected the predictions. A factor of 1 is left out.
+    calibration: dict[str, float]
     choice: Choice
 
     @property
@@ -55,7 +56,9 @@ class Previous:
     """What earlier decisions for the same operator have left. Both are None for the first decision."""
 
     recommendation: Recommendation | None = None  # the last recommendation that was published
-    choice: Choice | None = None  # is used again while its inputs stay the same, which saves the simulations
+    # The last choice of values. `earlier_choice.reuse_choice` says when it is used again, which saves the simulations.
+    # Usually that is while there are kept loads and the inputs stay the same.
+    choice: Choice | None = None
 
 
 def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
@@ -145,9 +148,10 @@ def _list_earlier_steps(unapplied: Mapping[str, float], inputs: AdviceInputs) ->
 def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
     """Return the present backlog if settings should be sized for it, and otherwise None.
 
-    A backlog with late requests always counts. Work that only keeps the workers nearly full counts if it is rising.
-    While any needed value is not applied yet, such work also counts if it is not rising. Otherwise the recommendation
-    would come and go with each analysis.
+    A backlog with late requests always counts. Work that only keeps the workers nearly full counts if it is rising: the
+    workers' busy time has grown by at least 15% over three periods of two minutes, and has not fallen in between. While
+    any needed value is not applied yet, such work also counts if it is not rising. Otherwise the recommendation would
+    come and go with each analysis.
     """
     backlog = inputs.backlog
     if backlog is None:
@@ -183,8 +187,9 @@ def _list_next_needed(state: RecommendationState, advice: Advice, inputs: Advice
     """Return the values that the recommendation needs in its next state.
 
     Values that have been applied stay needed, so that the next load is known to be their trial. Values that are not
-    applied yet stay while a finding forbids them or no settings can be seen, although ``advice`` does not have them
-    then. The values of an offer are never needed, because all loads are in time without them.
+    applied yet stay if the next state is `HELD` (a finding forbids them) or the concurrency cannot be seen, although
+    ``advice`` does not have them then. The values of an offer are never needed, because all loads are in time without
+    them.
 
     In every state but `OFFERED`, the new values of ``advice`` are needed too, and replace earlier values of the same
     settings. The memory limit is never among the needed values.
@@ -225,7 +230,11 @@ def _must_go_back(choice: Choice, advice: Advice, last: Recommendation | None, i
 
 
 def _overloads_server(values: Mapping[str, float], inputs: AdviceInputs) -> bool:
-    """Whether some settings have at least as many workers as have done harm at the API server."""
+    """Whether some settings have at least as many workers as have done harm at the API server.
+
+    That number is the workers with which the latest known capacity was met. The result is False if no capacity is
+    known, if that capacity is not marked as harmful, or if ``values`` has no concurrency.
+    """
     capacity = inputs.capacity
     if capacity is None or not capacity.is_harmful:
         return False

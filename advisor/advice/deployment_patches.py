@@ -28,7 +28,9 @@ from advisor.model.advice import Patch
 from advisor.model.inputs.placement import Placement
 
 _PLAIN_YAML_NAME: Final = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][a-z0-9.-]*")
-"""Matches the names that YAML reads as text without quotes, such as `kuberay-operator`, but not `no` or `123`."""
+"""Matches the names that YAML reads as text without quotes, such as `kuberay-operator`, but not `no` or `123`. A name
+has to begin with a lower-case letter, and may have only lower-case letters, digits, dots and hyphens. The words y, n,
+yes, no, on, off, true, false and null do not match."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +42,9 @@ class Deployment:
     container: str
     command_line: tuple[str, ...]  # the container's `command` followed by its `args`; empty if unknown
     # For flags that the command line has already: the flag's index among the words after the program, and whether that
-    # word also has the value. In `/manager --qps=5 --burst 10`, "--qps" has (0, True) and "--burst" has (1, False).
+    # word also has the value. In `/manager --qps=5 --burst 10`, "--qps" has (0, True) and "--burst" has (1, False). For
+    # KubeRay, a flag after the first argument that is no flag is left out, since Go ignores it. For other operators,
+    # only the flags that are to be set are listed.
     flag_places: Mapping[str, tuple[int, bool]]
 
     def can_patch(self, flags: Sequence[tuple[str, str]]) -> bool:
@@ -74,7 +78,12 @@ def make_deployment_patches(
 
 
 def _format_patch_command(deployment: Deployment) -> str:
-    """Return `kubectl ... patch deployment NAME`. An unknown namespace is written as the placeholder NAMESPACE."""
+    """Return the start of the kubectl command that patches the Deployment, without the patch and its type.
+
+    An example is `kubectl --context prod --namespace ray patch deployment kuberay-operator`. The options before
+    `--namespace` are those with which the user has selected the cluster, if there are any. An unknown namespace is
+    written as the placeholder NAMESPACE.
+    """
     namespace = deployment.placement.namespace or "NAMESPACE"
     words = ("--namespace", namespace, "patch", "deployment", deployment.name)
     return f"{deployment.placement.kubectl} {shlex.join(words)}"

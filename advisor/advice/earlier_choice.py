@@ -1,10 +1,10 @@
 """Uses the choice of the last analysis again, because a new choice costs seconds of simulation.
 
-Each choice stores its *basis*, a digest of everything that it follows from. The service analyses every five minutes,
-but a nightly sweep comes once a day. So of 288 analyses a day, all but a few have the same basis, and simulate nothing.
-During a backlog, each analysis has a new basis.
+Each choice stores its *basis*, a digest of the inputs that it follows from (`make_basis`). The service analyses every
+five minutes, but a nightly sweep comes once a day. So of 288 analyses a day, all but a few have the same basis, and
+simulate nothing. During a backlog, each analysis has a new basis. Without kept loads, the basis is not compared.
 
-An incident starts a *quick* analysis, which may not simulate at all, so that its notice is not held up. A quick
+An incident starts a *quick* analysis, which is not allowed to simulate, so that its notice is not held up. A quick
 analysis has only formulas. Unless it sees a backlog or timeouts of Pods, those must not overrule what the simulator
 said of the same settings. `reuse_choice` and `add_earlier_forecasts` have the details.
 """
@@ -61,7 +61,7 @@ def add_earlier_forecasts(choice: Choice, earlier: Choice, inputs: AdviceInputs)
 
 
 def _is_quick_without_news(inputs: AdviceInputs) -> bool:
-    """Whether the analysis may not simulate, and has found neither a backlog nor timeouts of Pods.
+    """Whether the analysis is quick (it must not simulate), and has found neither a backlog nor timeouts of Pods.
 
     A kept load that has only just begun counts as a backlog here.
     """

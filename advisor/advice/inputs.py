@@ -37,35 +37,54 @@ class AdviceInputs:
     findings: Findings
     objective: Objective
     policy: Policy
-    # The source of the simulator's random numbers. If it is None, all loads are predicted by formulas.
+    # The source of the simulator's random numbers. If it is None, all loads are predicted by formulas. Formulas are
+    # also used in a quick analysis, and for a load that the simulator has not reproduced (`LoadModel.simulated`).
     random: "RandomSource | None" = None
     # The hardest loads that were seen, the hardest first. They may have run with other settings than the present ones.
     loads: Sequence[KeptLoad] = ()
     # The model of a load that the user describes for a what-if run. Such a load was never measured.
     planned: Model | None = None
-    # For each setting, the only values that the search may try, in rising order. If empty, the policy decides.
+    # For each setting, the only values that the search may try, in rising order. Only what-if runs give such values.
+    # For a setting that has none, the policy and the size of one step decide (`bounds.list_allowed`).
     candidates: Mapping[str, Sequence[float]] = field(default_factory=dict)
-    # Earlier changes of the settings with their measured effects, the newest first.
+    # Earlier changes of the settings with their measured effects, the newest first. A change whose effect has not been
+    # measured yet is left out, and so is one that is more than 30 days old (by default).
     changes: Sequence[MeasuredChange] = ()
-    # The last change of the settings, if it did harm.
+    # The last change of the settings, if the ongoing problem began with it, or if it was measured to do worse and the
+    # latest comparison still shows a longer delay and a late load. Otherwise None.
     harmful: HarmfulChange | None = None
-    # How well the objective was met on each of the last days.
+    # How well the objective was met on each day, the oldest day first. The days are only passed on to the
+    # recommendation, and decide nothing.
     days: tuple[Day, ...] = ()
     # The values that the last recommendation needed are divided between the next two fields. The operator has reached
     # those in `applied`, and has not yet reached those in `unapplied`. `advise` fills in both fields.
     # A setting can be in both: if the user has raised the workers to 10 for a late load and 16 are needed now,
-    # `applied` has the 10 and `unapplied` has the 16.
+    # `applied` has the 10 and `unapplied` has the 16. A setting that cannot be seen counts as applied once the needed
+    # values that can be seen are all reached, provided that there is such a value. Both fields stay empty if the
+    # objective has changed since the last recommendation, and `unapplied` stays empty if that was to go back.
     applied: dict[str, float] = field(default_factory=dict)
     unapplied: dict[str, float] = field(default_factory=dict)
-    # The work that fills the reconcile workers now; None if they have room.
+    # The work that fills the reconcile workers now: late requests queue behind it, or it has nearly filled the workers
+    # for six minutes. It is None without such work, and also while requests are late because the operator is down or
+    # its writes fail. If nothing is late, `advise` keeps the backlog only if it is rising, or if a needed value is not
+    # applied yet.
     backlog: Backlog | None = None
-    # The creations of Pods before and after the last rollout; None unless that rollout happened during a backlog.
+    # The creations of Pods before and after a rollout that happened during a backlog. The caller passes the trial of
+    # the last rollout, or None if that rollout met no backlog or its result is not known yet. Before any value is
+    # chosen, `advise` puts the last recommendation's trial here, unless the caller's trial is newer. So a trial stays
+    # for 14 days, even if later rollouts met no backlog.
     trial: RolloutTrial | None = None
-    # Recent timeouts of Pods; None unless the operator's own workers cause them.
+    # Timeouts of Pods in the last ten minutes of the operator's present process. It is None unless their pattern shows
+    # that the operator's own workers cause them: they last through a minute while other Pods get through, or they come
+    # at the peaks of the load (`advisor.analysis.overload_finding`).
     overload: Overload | None = None
     # The API server's capacity that `trial.py` has learnt from `backlog`, `trial` and `overload`, now or earlier.
+    # `advise` fills it in. It is None if no capacity was learnt, or if the capacity has been refuted or is more than 14
+    # days old.
     backlog_capacity: Capacity | None = None
-    # Whether to skip all simulations and searches. They take seconds, which would hold up the report of an incident.
+    # Whether to skip all simulations and searches. They take seconds, which would hold up the report of an incident. A
+    # backlog still gets its values, which come from a formula. Settings that have served a load, a step to the API
+    # server's capacity and a try need no search either.
     is_quick: bool = False
 
     @classmethod
@@ -119,7 +138,11 @@ class AdviceInputs:
 
     @property
     def capacity(self) -> Capacity | None:
-        """The most recent limit of the API server that a backlog or a burst has run into; None if none has."""
+        """The most recent limit of the API server that a backlog or a burst has run into; None if none is known.
+
+        It is the newest of `backlog_capacity` and the capacities of the kept loads, even if an older one is lower. A
+        capacity that has been refuted or forgotten no longer counts.
+        """
         load_capacities = [kept.load.capacity for kept in self.loads]
         return find_latest([self.backlog_capacity, *load_capacities])
 

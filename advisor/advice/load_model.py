@@ -6,10 +6,10 @@
    were tried: whether the load is late with them, and its present delay. The search compares many settings, so it
    always asks one of the two models below.
 2. The simulator (`loads/simulated_predictions.py`), if it has reproduced the load with the recorded settings.
-3. Formulas (`loads/calculated_predictions.py`). They need only a few means, and give a range that includes no gain at
-   all.
+3. Formulas (`loads/calculated_predictions.py`). They need only a few means, and give a range that reaches from their
+   result to the unchanged delay.
 
-Callers do not see which source answers, so the search, the forecast and the chart cannot disagree about a load.
+The search, the forecast and the chart all ask `LoadModel`, so they use the same source for a load.
 
 Suppose that a burst was late with one worker. Its requests waited 4 s on average, so the formulas give its slowest
 request 8 s of the 10 s that the objective allows. That is a *strain* of 0.8, which would mean that the burst was in
@@ -47,7 +47,7 @@ _LATE_STRAIN: Final = 1.05
 """If a load was measured to be late but its model says that it was in time, the model is scaled up until the slow
 requests take 1.05 times their allowed time. The model then just misses the objective, as the real load did. A model
 between 1 and 1.05 is scaled up to 1.05 too. The factor is at most 2.1, so a model that gives the slow requests less
-than half of their allowed time does not reach 1.05."""
+than half of their allowed time does not reach 1.05. (`search.Outcome` says which requests are the slow ones.)"""
 _MIN_LATE_STRAIN: Final = 0.5
 """A model of a late load should give the slow requests at least half of their allowed time. A model with less lacks
 whatever held the real requests up. Such a simulation is replaced by formulas if these can size the load, and if the
@@ -94,7 +94,8 @@ class LoadModel:
         # What the load's past runs say about the present settings. All three are false if the runs say nothing.
         # The load is late if any undisturbed run with exactly these settings was late. It is served if none was, and a
         # run with these or lower settings proves them sufficient (`is_served_with`). It is doubtful if its last run
-        # with these settings leaves open whether they suffice; it can then be late or served as well.
+        # with these settings leaves open whether they suffice; it can then be late or served as well. A setting that is
+        # unknown, now or in the run, is not compared.
         self.is_late_now = kept is not None and is_late_with(kept.load, inputs.present)
         self.is_served_now = kept is not None and is_served_with(kept.load, inputs.present)
         self.is_doubtful_now = kept is not None and is_doubtful_with(kept.load, inputs.present)
@@ -186,6 +187,7 @@ class LoadModel:
     def _bottlenecks(self) -> list[Queue]:
         """The queues of the controllers that need more workers, the longest total wait first.
 
+        A controller needs more workers if its objects waited noticeably for a worker, or if its steady work needs more.
         Only controllers whose workers the concurrency flag sets are included.
         """
         return [queue for queue in self.queues if queue.is_bottleneck]
@@ -194,7 +196,9 @@ class LoadModel:
     def main_queue(self) -> Queue | None:
         """The queue of the controller that lacked workers most; None if no controller lacked workers.
 
-        Only controllers whose workers the concurrency flag sets are considered.
+        A controller lacked workers if its objects waited noticeably for a worker, or if its steady work needs more. Of
+        several, the one with the longest total wait counts. Only controllers whose workers the concurrency flag sets
+        are considered.
         """
         return next(iter(self._bottlenecks), None)
 
@@ -210,8 +214,9 @@ class LoadModel:
     def is_unfinished(self) -> bool:
         """Whether the load is a young backlog that needs higher settings, but that no model can predict yet.
 
-        Formulas cannot predict a backlog that may still grow, and the simulator has not reproduced it. The settings for
-        such a load come from `advisor.advice.backlog` instead.
+        A backlog is young if it was less than five minutes old and still there when its data ended. The present backlog
+        counts as young at any age. Formulas cannot predict a backlog that may still grow, and the simulator has not
+        reproduced it. The settings for such a load come from `advisor.advice.backlog` instead.
         """
         return self.load.has_just_begun and self.load.can_size and self.simulated is None
 
@@ -328,9 +333,9 @@ class LoadModel:
         """Whether the client limiter may be why the load is late, although no metric shows a wait there.
 
         KubeRay before 1.7 does not measure that wait. The limiter is suspected if the load is late with the present
-        settings, it created at least as many objects a second as QPS allows, and no finding rules out a higher QPS. The
-        result is always false if the time of a write without the limiter's wait is known, since that wait is then
-        measured.
+        settings, it created at least as many objects a second as QPS allows, and its findings say that a higher QPS is
+        needed or may help. The result is always false if the time of a write without the limiter's wait is known, since
+        that wait is then measured.
         """
         if self.kept is None or not self.is_late_now:
             return False
@@ -406,8 +411,9 @@ class LoadModel:
         """Return what a change from the ``current`` to the ``chosen`` settings is predicted to do to the load.
 
         The result is empty where no model can know the effect: for a young backlog that was not simulated, and for a
-        try of more workers behind slow writes. If the load is late and the change cannot help it, the forecast only
-        repeats the measured delay.
+        try of more workers behind slow writes. If the load was late with the present settings, and nothing changes
+        except increases that cannot help it (`_drop_useless_increases`), there are no single predictions, and the
+        forecast only repeats the present delay.
         """
         sizing = self._drop_useless_increases(chosen)
         is_try = self.load.rulings.concurrency.is_untried and chosen.concurrency > self.measured.concurrency
@@ -479,7 +485,8 @@ class LoadModel:
             return Effects(predictions, notes, None)
 
         seconds = self.get_delay_seconds(sizing)
-        # The API server may have a limit that the formulas do not know. So the range reaches to the unchanged delay.
+        # The API server may have a limit that the formulas do not know. So the range reaches to the delay that they
+        # give for the settings with which the load was measured.
         low_seconds, high_seconds = sorted((seconds, self.get_delay_seconds(self.measured)))
         forecast = DelayForecast(
             now_seconds=self._get_present_delay(current),

@@ -14,8 +14,9 @@ with 1 core and 7 s with half a core, so the limit becomes 1 core. Fewer workers
 makes a load miss the objective.
 
 Each allowance is a number of seconds or a fraction of the delay, whichever is more (`_get_tolerance`). Beyond ten
-workers, a load that is served with room to spare asks for no more workers, even if it would gain (`_lower_setting`).
-And the present settings stay if no load would gain noticeably from the result (`search_settings`).
+workers, a load whose slow requests use at most half of their allowed time asks for no more workers, even if it would
+gain (`_lower_setting`). And the present settings stay if no load would gain noticeably from the result
+(`search_settings`).
 """
 
 import math
@@ -38,7 +39,8 @@ _COARSE_VALUES: Final = {
     "cpu_cores": _POWERS_OF_TWO,
 }
 """The round values that the search prefers: 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; 0.5, 1, 2, ... cores.
-They are far apart, so that two measurements which differ only by chance lead to the same recommendation."""
+The search also tries the lowest and the highest allowed value, which need not be round. The round values are far apart,
+so that two measurements which differ only by chance lead to the same recommendation."""
 _ROUNDING_ERROR: Final = 1e-9
 """A calculated value that exceeds a round value by less than this fraction, such as 8.000000001, is not rounded up."""
 _QPS_RATIO_FACTOR: Final = 2.0
@@ -49,8 +51,9 @@ _QPS_SECONDS_FACTOR: Final = 3.0
 """However short the delay is, a lower QPS may add three times the seconds that a lower CPU limit may: by default 1.5 s
 instead of 0.5 s. If the allowed fraction of the delay (by default 20%) is more, that counts instead."""
 _MAX_AMPLE_STRAIN: Final = 0.5
-"""A load whose slow requests use at most half of their allowed time would still be in time at twice its size. Once a
-load is served this well by more workers than a first step has (10 by default), it asks for no further workers."""
+"""A load whose slow requests use at most half of their allowed time would still be in time at twice its size.
+(`Outcome` says which requests are the slow ones.) Once a load is served this well by more workers than a first step has
+(10 by default), it asks for no further workers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,11 +112,15 @@ class Outcome(NamedTuple):
     """How a load goes with certain settings. For both figures, lower is better.
 
     ``seconds`` is the mean operator delay of the load's requests. If the operator also polls running RayJobs or
-    RayServices, the queue wait of one poll is added.
+    RayServices, the queue wait of one poll is added. For a kept load of clean-ups, `LoadModel.get_outcome` gives 0
+    seconds.
 
     ``strain`` is the delay of the load's slow requests, divided by the delay that the objective allows. Requests that
     wait 15 s and may wait 10 s have a strain of 1.5. A load meets the objective if its strain is at most 1. Formulas
     also give a strain above 1 if the settings cannot keep up with steady work.
+
+    In a simulation, the slow requests are those at the objective's percentile, by default the 95th. Formulas take the
+    slowest request, and assume that it waits twice the mean.
     """
 
     seconds: float

@@ -26,39 +26,54 @@ class Trigger(enum.StrEnum):
     """
 
     OVERLOAD = "overload"
-    """Fewer workers were chosen, because they would get as many Pods through the API server. Either the present workers
-    do harm there, or they are at least twice too many and a late load was quicker with fewer."""
+    """Fewer workers were chosen, because they would get as many Pods through the API server. Either too many workers
+    have done harm there, or the present workers are at least twice those that reach the capacity, and a late load was
+    quicker with fewer. `capacity_step._must_step_back` has the rules. Workers that are lowered only because a finding
+    calls them too many do not count."""
     HARM = "harm"
-    """The last change of settings did some other harm, and the values before that change are the best choice."""
+    """The last change of settings did harm, and is to be undone. Usually the ongoing problem began with that change. A
+    change that was only measured to do worse counts only if no other change of settings is recommended.
+    `decision._must_go_back` has the exceptions."""
     BLIND = "blind"
-    """The operator's concurrency cannot be seen, as when its new Pod shows no settings while it waits for the lease."""
+    """The operator's number of workers is unknown, as when its new Pod shows no settings while it waits for the lease.
+    Whether the other settings are known does not matter."""
     FORBIDDEN = "forbidden"
     """A finding forbids a needed value that is not applied yet, as an outage of the API server forbids more workers.
-    This does not count if the operator is in time, or if the API server's capacity is known."""
+    A value is forbidden if it is above its ceiling (`ceilings.list_forbidden`). This does not count if the operator is
+    in time, or if the API server's capacity is known."""
     BACKLOG = "backlog"
-    """Higher values were chosen for the backlog that is there now, or for a young burst that no model can predict
-    yet."""
+    """Higher values were chosen for the backlog that is there now, or for a young burst that no model can predict yet.
+    The exact condition is that there are new values, and their method is `FIRST_STEP`. So it does not count if the
+    values for the kept loads are high enough for the backlog too, and were found by another method, such as the
+    search."""
     SHORTAGE = "shortage"
     """New values were chosen while the operator is not in time: there is a backlog, or a kept load is late or is not
     proven to be in time with the present settings. A new memory limit alone does not count."""
     GAIN = "gain"
     """New values were chosen, which may also be fewer workers. A new memory limit alone does not count. Without
-    `SHORTAGE`, all loads are in time, and the values are only an offer."""
+    `SHORTAGE`, all loads are in time, and the values are only an offer, unless an earlier row of `TRANSITIONS` applies,
+    as for `OVERLOAD`."""
     FULL = "full"
     """The API server's capacity has been met, and there is a backlog or a kept load that is not proven to be in
     time."""
     BEHIND = "behind"
-    """Late requests are waiting now. This does not count while the effect of a rollout on them is being measured."""
+    """An incident is going on, and a late request that counts towards it is still waiting. Late requests without an
+    incident do not count. Nor does this count while the present settings get time for a backlog that they have
+    inherited (`Backlog.awaits_effect`)."""
     UNTRIED = "untried"
-    """The present values stay until their result is known, and the operator is not proven to be in time. Either the
-    needed values are applied and the late loads have not come again since, or the effect of a rollout on the present
-    backlog is being measured."""
+    """The method of the choice is `WAIT`, and the operator is not proven to be in time. Either the needed values are
+    applied and no load has been late or doubtful with them, usually because the late loads have not come again. Or the
+    effect of a rollout on the present backlog is being measured. Once there is no backlog and all kept loads are proven
+    to be in time, this trigger is no longer found, although the method may still be `WAIT`."""
     LATE = "late"
     """A kept load has missed the objective with exactly the present settings, in any run that nothing disturbed."""
 
 
 class Transition(NamedTuple):
-    """One row of the table: in any of the ``sources``, the ``trigger`` leads to the ``target``."""
+    """One row of the table: in any of the ``sources``, the ``trigger`` leads to the ``target``.
+
+    A row counts only if no earlier row of `TRANSITIONS` applies.
+    """
 
     sources: tuple[RecommendationState, ...]
     trigger: Trigger

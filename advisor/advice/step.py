@@ -23,16 +23,18 @@ from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 
 _SLOW_WRITES_FACTOR: Final = 2.0
-"""The factor of a step for a kept load whose writes could run into a webhook's timeout after a whole step. It takes the
-place of the policy's factor of four. The minimum of ten workers still holds, unless all loads are known to be in
-time."""
+"""The factor of a step for a kept load whose writes could take more than 1 s after a whole step, which is the shortest
+timeout that a webhook can have. It takes the place of the policy's factor of four. The factor is not used if the policy
+limits the time of a write or is cautious, or if the load's writes have already become slower with their number. With
+this factor, the minimum of ten workers still holds, unless all loads are known to be in time."""
 _CAUTIOUS_WRITE_SECONDS: Final = 1.0
 """The value of ``policy.max_write_seconds`` under a cautious policy that does not set it."""
 _NOISE_FACTOR: Final = 1.15
-"""Four workers are measured as about 3.9 parallel writes. Without this allowance, 4 x 3.9 would be rounded down to 8
-workers instead of 16."""
+"""The parallel writes of a step are multiplied by this factor before they are rounded down. Four workers are measured
+as about 3.9 parallel writes. Without this allowance, 4 x 3.9 would be rounded down to 8 workers instead of 16."""
 _POD_SHARE: Final = 0.5
-"""About half of the objects that the operator creates for a small RayCluster are Pods."""
+"""About half of the objects that the operator creates for a small RayCluster are Pods. This share is assumed for every
+load except a kept load of scale-ups whose Pods were counted. For such a load it is the minimum."""
 
 
 def get_step_workers(models: Sequence[LoadModel], policy: Policy) -> float:

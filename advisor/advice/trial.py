@@ -4,7 +4,8 @@ A rollout in the middle of a backlog is its own trial, since the workers are bus
 after it. Suppose that one worker created 0.8 Pods a second, and ten workers create 3.2. The rate rose by a factor of
 four, so four Pods are served at a time, and the other six only queue. Six workers are then enough: the two extra keep a
 short queue, whose end will show that the capacity has risen. If ten workers create 7 Pods a second instead, the rate
-has risen with the workers, and the trial shows no capacity. `_measure_saturation` has the details.
+has risen with the workers, and the trial shows no capacity. The limit between the two cases is two thirds of the
+tenfold rate, which is 5.3 Pods a second. `_measure_saturation` has the details.
 
 Timeouts need no trial. If ten workers send Pods and half of them time out, then five get an answer in time, and half of
 that number is safe. If Pods time out only at the peaks of a load, the most workers that were busy without a timeout are
@@ -34,13 +35,15 @@ The rest is left for other clients, which send Pods too. The capacity is lower i
 writes are served at a time, but never below the parallel writes before the rollout (`_measure_overload`)."""
 _UNCOMPARED_SHARE: Final = 0.5
 """If Pods time out and no trial shows how many are served at a time, the capacity is this share of the parallel writes
-that still got an answer. It is at least two workers, and at least the most workers that were recently busy without a
-timeout (`_follow_overload`)."""
+that still got an answer. It is at least two workers, and at least the most workers that were busy without a timeout in
+the last ten minutes, if the timeouts came only at peaks. No capacity is learnt if the result is not below the present
+workers (`_follow_overload`)."""
 _MIN_WORKERS: Final = 2.0
 _NOTICED_SECONDS: Final = 1.0
-"""Other clients notice a queue at the API server once their Pods take this long. So workers that only queue there count
-as harmful if the operator's Pods take at least this long, even if none fails. The time is Kubernetes' own objective for
-writes (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
+"""Other clients notice a queue at the API server once their Pods take this long. So a capacity from a trial counts as
+harmful even if no Pod fails, on two conditions. The operator's Pods take at least this long. And at least half of its
+writes only queue, or the rollout raised the rate of Pods by less than a quarter. The time is Kubernetes' own objective
+for writes (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
 
 
 def follow_trials(inputs: AdviceInputs, last: Recommendation | None) -> tuple[RolloutTrial | None, Capacity | None]:
@@ -101,7 +104,8 @@ def _follow_rollout(trial: RolloutTrial, known: Capacity | None, inputs: AdviceI
     After any other step back, the known capacity stays.
 
     For other rollouts, `_measure_overload` decides if clearly more Pods fail than before, and otherwise
-    `_measure_saturation` decides.
+    `_measure_saturation` decides. Clearly more means more than three times the earlier rate of failures, plus a small
+    allowance (`has_new_failures`). If the deciding function finds no capacity, the known capacity stays.
     """
     if trial.workers < trial.workers_before:
         return None if _has_kept_failures(trial) else known

@@ -80,8 +80,9 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing, delay: Pred
 def _find_tightest_raised_setting(queue: Queue, current: Sizing, chosen: Sizing) -> str | None:
     """Return the name of the raised setting whose current value left the queue the least room.
 
-    Only settings that the queue's work used count, and only if they are raised to a finite value. The result is None if
-    there is no such setting.
+    A setting's room is the factor by which its current value would let the queue's throughput grow. Only settings that
+    the queue's work used count, and only if they are raised to a finite value. The result is None if there is no such
+    setting.
     """
     used_names = [name for name, used in queue.usage.items() if used]
     raised_names = [name for name in used_names if current.get(name) < chosen.get(name) < math.inf]
@@ -153,7 +154,9 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
 def _explain_need_of_one_worker(queue: Queue, name: str, chosen: Sizing) -> str:
     """Say how much QPS or CPU one busy worker needs, and how many such workers the chosen value can serve.
 
-    If 2 workers used QPS 100, the text is "A busy reconcile worker needs QPS 50, so QPS 400 can serve 8."
+    If 2 workers used QPS 100, the text is "A busy reconcile worker needs QPS 50, so QPS 400 can serve 8." Workers count
+    without the share of their time in which they waited for the client limiter or the CPU quota. So 8 workers that
+    waited there for three quarters of their time give the same text.
     """
     used_by_all_workers = queue.usage[name] or 0.0
     used_by_one_worker = used_by_all_workers / queue.working_workers

@@ -50,12 +50,26 @@ _VALUE_HAS_SERVED: Final = "such a load has been in time with this value"
 class SizingMethod(enum.StrEnum):
     """How the recommended values were found."""
 
-    CAPACITY = "capacity"  # the workers go down, or up, to those that just reach the API server's measured capacity
-    MEASURED = "measured"  # the late loads have been in time with these values before
-    FIRST_STEP = "first-step"  # they are for a backlog or a burst that no model has reproduced yet
-    WAIT = "wait"  # the present values stay, because the result of the last step is not known yet
-    SEARCH = "search"  # the search found them with the models of the loads
-    TRY = "try"  # a burst is late behind slow writes, and only a step can show whether more workers help
+    # The workers go down, or up, to those that just reach the API server's measured capacity. The number is higher if
+    # polls need more workers. On the way down, a similar number that is recommended already stays.
+    CAPACITY = "capacity"
+    # All loads that are late now have been in time with these higher values before.
+    MEASURED = "measured"
+    # The present backlog needs a higher value than the kept loads do. Or a kept load is a young backlog that no model
+    # can predict yet, or there is a backlog and no load for the search. In these last two cases the values may be the
+    # present ones.
+    FIRST_STEP = "first-step"
+    # The present values stay, for one of two reasons. The effect of a rollout on the present backlog is still being
+    # measured. Or all needed values are applied, and no load has been late or doubtful with them. That holds before the
+    # late loads have come again, and also after they have come again and were in time.
+    WAIT = "wait"
+    # No other method applies. Usually the search has found the values with the models of the loads. But they may also
+    # be the present values, or those that were recommended before, as when no load needs anything or a quick analysis
+    # skips the search.
+    SEARCH = "search"
+    # A burst is late behind slow writes, and the search has changed nothing. Only a step can show whether more workers
+    # help.
+    TRY = "try"
 
 
 class Choice(msgspec.Struct, frozen=True, kw_only=True):
@@ -64,18 +78,26 @@ class Choice(msgspec.Struct, frozen=True, kw_only=True):
     It is stored as JSON for the next analysis, so a new field needs a default.
     """
 
-    basis: str = ""  # a digest of the inputs, by which `earlier_choice.reuse_choice` sees that they are still the same
+    # A digest of the inputs, by which `earlier_choice.reuse_choice` sees that they are still the same. "" equals no
+    # digest.
+    basis: str = ""
     advice: Advice
     # For the leading load. There are none if the settings stay, workers are lowered, or that load is not a kept one.
+    # There are also none if its model cannot predict the change, as for a try or a young backlog (`LoadModel.predict`).
     predictions: tuple[Prediction, ...]
     delays: dict[str, DelayForecast]  # the forecast of each kept load that has one, by `KeptLoad.name`
-    headroom: float | None  # the factor by which the loads can grow until one misses the objective; None if unknown
-    calibration: dict[str, float] = {}  # by quantity, the factor by which earlier rollouts corrected the predictions
+    # The factor by which the loads can grow, with the chosen values, until one misses the objective. It is None if no
+    # forecast has such a factor, and usually if a forecast assumes more parallel writes than were ever measured
+    # (`_find_headroom`).
+    headroom: float | None
+    # By quantity, the factor by which earlier rollouts corrected the predictions. A factor of 1 is left out.
+    calibration: dict[str, float] = {}
     curve: DelayCurve | None = None
     subject: str = ""  # the controller that the leading load's finding is about; "" if it is about no single one
-    # Whether the reasons in `advice` come from a load that can say why the settings stay. If not, and if no setting
-    # changes, `make_advice` takes the reasons from the findings of the present analysis. Even if this is true, it does
-    # so if no setting changes and those findings are about something other than waits.
+    # Whether the reasons in `advice` come from a load that can say why the settings stay: a kept load or the backlog,
+    # for which the values were chosen or which shows that a setting is too low. If not, and if no setting changes,
+    # `make_advice` takes the reasons from the findings of the present analysis. Even if this is true, it does so if no
+    # setting changes and those findings show neither a setting that is too low nor time lost in a queue.
     has_reasons: bool = False
     method: SizingMethod = SizingMethod.SEARCH
 
@@ -83,10 +105,14 @@ class Choice(msgspec.Struct, frozen=True, kw_only=True):
 class _Predicted(NamedTuple):
     """What the models of the loads expect of the chosen settings."""
 
-    predictions: tuple[Prediction, ...]  # for the leading load
+    # Single figures of the leading load: the one load from which the reasons come, too. They are calculated or
+    # simulated, not measured. There are none if the settings stay, or if the workers are lowered.
+    predictions: tuple[Prediction, ...]
     notes: tuple[str, ...]  # what the user has to know about these predictions
-    factors: dict[str, float]  # as `Choice.calibration`
-    forecasts: dict[LoadModel, DelayForecast]  # for each load that has a forecast
+    # By quantity, the factor by which earlier rollouts corrected `predictions`. A factor of 1 is left out.
+    factors: dict[str, float]
+    # For each kept load whose model can predict it: its mean delay with the present and with the chosen settings.
+    forecasts: dict[LoadModel, DelayForecast]
 
 
 def make_choice(
@@ -115,7 +141,8 @@ def make_choice(
     leading = _select_leading_load(models, sized, inputs, method) or episode
     has_forecast = leading in sized and not leading.is_unfinished
     if inputs.backlog is not None and method is SizingMethod.FIRST_STEP and not has_forecast:
-        # The values are for the present backlog, and no kept load has a forecast for them. So the backlog leads.
+        # The values are for the present backlog, and the load that was selected has no forecast for them. So the
+        # backlog leads.
         leading = LoadModel(inputs.backlog.load, inputs)
 
     advice = make_knobs(leading.load, chosen, ceilings, inputs)

@@ -42,7 +42,8 @@ _NO_LIMIT: Final = -1.0
 among the values to try."""
 _MIN_QPS_ROOM_FACTOR: Final = 1.5
 """A QPS that cannot be raised is named as the next bottleneck if it allows less than 1.5 times the throughput that the
-chosen workers allow. A fully used API server is named instead, if there is one (see `describe_next_limit`)."""
+chosen workers allow. QPS cannot be raised if the release cannot set it, or if the load's findings do not say that more
+may help. A fully used API server is named instead, if there is one (see `describe_next_limit`)."""
 _MIN_LOSS_FACTOR: Final = 1.05
 """A changed setting is listed as a contribution only if the wait would be more than 5% longer without that change."""
 _SETTINGS_FIELDS: Final = {"cpu_cores": "cpu_limit_cores", "memory_bytes": "memory_limit_bytes"}

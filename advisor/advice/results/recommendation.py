@@ -270,8 +270,9 @@ def _get_status(
     - `NEAREST`: a load misses the objective (`meets_objective` is False), although nothing is to be changed. If the
       data allows no recommendation for some setting, the status is `UNKNOWN` instead, because that setting may be too
       low.
-    - `UNKNOWN`: no load has been seen, a load may have been late with the present settings, late requests wait now, or
-      a finding forbids the needed values (the state is `HELD`).
+    - `UNKNOWN`: no load has been seen, the data of a load's last run with the present settings leaves open whether it
+      was in time, a late request of an ongoing incident still waits, or a finding forbids the needed values (the state
+      is `HELD`).
     - `SUFFICES`: in all other cases.
     """
     if advice.after_upgrade().changes_settings:
