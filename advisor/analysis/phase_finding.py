@@ -65,7 +65,9 @@ same stop of the operator a little differently, and that stop should cut the inc
 exception, and cuts however close another cut is. `PhaseFinder._list_new_rollouts` allows the same inaccuracy when it
 compares a rollout with the begin of a phase."""
 _MAX_BASELINE_SECONDS: Final = 600.0
-"""The writes during an incident are compared with those of up to this much time before the incident."""
+"""The writes during an incident are compared with those of up to this much time before the incident. There is no
+comparison if the samples have none of that time, or if the incident already has phases and the samples have less than
+90 s of that time."""
 
 
 class _Part(NamedTuple):
@@ -88,8 +90,12 @@ class PhaseFinder:
     measure: Measure  # the operator delay, with the waits of the late requests
     reasons: Sequence[Reason]  # the failures that Kubernetes or the operator has stated
     make_case: Callable[[Episode], Case]  # computes the figures that the diagnosis of a time needs
-    min_scrapes: int  # the cause of a queue is only believed if its part has at least this many scrapes
-    has_episodes: bool = True  # whether the report diagnoses the episodes of all the time in `whole`
+    # The cause of a queue is only believed if its part has at least this many scrapes (4 by default), and 45 s of
+    # samples. A part in which the operator is down or its writes fail needs neither.
+    min_scrapes: int
+    # Whether the report diagnoses the episodes of all the time in `whole`. It is false if `whole` also has the time
+    # before the last rollout, which the report leaves out. An incident then never takes the cause of an episode.
+    has_episodes: bool = True
 
     def add_phases(self, incident: Incident) -> Incident:
         """Return the incident with its phases up to now. Phases that were past in an earlier analysis stay.
@@ -99,8 +105,9 @@ class PhaseFinder:
         incident is over, and was one queue with one cause throughout. Or it is not divided into several parts, and is
         not an ongoing incident with a rollout since its last late request.
 
-        A past phase changes in only two cases. A stop that returns after a short pause continues its earlier phase
-        (`join_parts`), and an incident with more than 30 phases has some of them merged (`limit_phases`).
+        A past phase changes in only two cases. A stop, in which the operator is down or its writes fail, continues its
+        earlier phase if it returns with the same cause within five minutes and without a rollout (`join_parts`). And an
+        incident with more than 30 phases has some of them merged (`limit_phases`).
         """
         *past_phases, present_phase = incident.list_phases()
         is_first_analysis = not past_phases and present_phase.cause is None

@@ -29,7 +29,11 @@ limit does not apply to other backlogs."""
 
 
 class Demand(NamedTuple):
-    """The work of one controller whose reconcile workers are all busy, or nearly so."""
+    """The work of one controller whose reconcile workers are all busy, or nearly so.
+
+    While requests are late, that means that at least one of its objects waited for a free worker. While nothing is
+    late, it means that its workers were busy for at least 70% of the time (by default).
+    """
 
     work: Work
     busy_workers: float  # the mean number of its workers that were inside a reconcile
@@ -68,18 +72,24 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
     """Work that fills the reconcile workers now, with the figures of the last two minutes.
 
     Usually requests are late because of this work. But there is also a backlog before anything is late, if lasting work
-    keeps the workers nearly full. ``is_late`` is then false.
+    keeps the workers nearly full. ``is_late`` is then false. For that, a controller's workers must have been at least
+    70% busy (by default) in the last two minutes. Each of the two periods of two minutes before those must have had at
+    least 70% of that busy time.
 
     The figures of a late backlog cover less than two minutes if the backlog began, the operator restarted or an outage
     ended within that time.
     """
 
-    since: float  # the Unix time at which the incident began; six minutes ago if nothing is late
+    # The Unix time at which the incident began, or the series of late requests if that is too mild for an incident. It
+    # is six minutes before the last scrape if nothing is late.
+    since: float
     load: Load  # the last two minutes as a load; its rulings say which settings can help
     # The work of each controller whose workers are full, and are set by the concurrency flag. It is never empty.
     demands: tuple[Demand, ...]
-    writes: Writes | None = None  # the creations of Pods; None if there were too few to measure
-    # API requests a second for the kind of object that gets most, usually Pods. QPS limits each kind separately.
+    # The creations of Pods; None if fewer than 10 Pods, or fewer than 20 objects of all kinds, were created.
+    writes: Writes | None = None
+    # API requests a second for the kind of object that gets most, since QPS limits each kind separately. If `writes` is
+    # known, this is its rate of Pods. Otherwise it is the result of `usage.measure_used_qps`, or 0 if that is None.
     used_qps: float
     used_cores: float
     is_late: bool = True
@@ -92,9 +102,10 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
     # Whether the operator's present process has worked on the backlog for two minutes without an outage, so that the
     # rates are reliable. It is always true if nothing is late.
     is_measured: bool = True
-    # The time until the backlog will be gone, as in the incident's outlook; None if the backlog is not shrinking.
-    # Without an outlook it is None too, except for a backlog that is less than a minute old and not inherited. Such a
-    # backlog gets the time that its waiting work takes.
+    # The time until the backlog will be gone, as in the incident's outlook; None if the outlook names no such time, as
+    # for a backlog that is not shrinking. Without an outlook it is None too, except for a late backlog that is less
+    # than a minute old and not inherited. Such a backlog gets the time that its waiting work takes. It is always None
+    # if nothing is late.
     clearing_seconds: float | None = None
     # Whether the operator has a priority queue, in which a restart puts all waiting objects behind the new ones.
     has_priorities: bool = False
@@ -127,6 +138,8 @@ class Overload(NamedTuple):
     """Timeouts of Pods that the operator's own workers cause. `advisor.analysis.overload_finding` finds them."""
 
     writes: Writes  # the creations of Pods while they timed out
-    # The most workers that were busy without a timeout in the last ten minutes, as a mean over 15 s or more. It is 0 if
-    # there was no such time, and also if the overload was found by timeouts that lasted through the last minute.
+    # The most workers that were busy without a timeout, as a mean over a span of 15 s or more. A span counts only if
+    # the span after it had no timeout either, and if it lies in the last ten minutes and in the operator's present
+    # process. The value is 0 if there was no such span, and also if the overload was found by timeouts that lasted
+    # through the last minute.
     harmless_workers: float = 0.0

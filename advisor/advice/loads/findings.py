@@ -146,9 +146,9 @@ def find_decisive(diagnoses: Sequence[Diagnosis], leading: Diagnosis, present: P
        own do, that period is returned. So is a leading period that refuses to give advice. Otherwise, as with "healthy"
        or a hot object, the load that lost most time among those with a bottleneck (`lacks_capacity`) is returned. The
        operator's start and quiet periods are no such loads.
-    3. If there is no such load, and the leading period's first finding is only information, and the period reached no
-       limit, the period that lost most time among those with brief queue waits (`has_queued_without_warning`) is
-       returned. Failing that, the leading period is returned.
+    3. If there is no such load, and the leading period's first finding is only information, and nothing in it shows
+       that a setting is too low (`_has_nothing_to_fix`), the period that lost most time among those with brief queue
+       waits (`has_queued_without_warning`) is returned. Failing that, the leading period is returned.
     """
     if present.overrules:
         return leading
@@ -170,7 +170,12 @@ def _is_load_with_bottleneck(diagnosis: Diagnosis) -> bool:
 
 
 def _has_nothing_to_fix(diagnosis: Diagnosis) -> bool:
-    """Whether a period's first finding is only information, and the operator reached none of its limits."""
+    """Whether a period's first finding is only information, and nothing shows that a setting is too low.
+
+    A mere note that all workers were busy, or that API requests waited in the client limiter, does not show that. A
+    warning about the client limiter in any finding does, and so does a CPU limit that holds the operator back, unless
+    the diagnosis names no cause. So does a true `lacks_capacity`. `is_short_of_any_setting` has these rules.
+    """
     return diagnosis.primary.severity is Severity.INFO and not is_short_of_any_setting(diagnosis)
 
 

@@ -24,7 +24,8 @@ from advisor.model.advice import HardLoad, LoadKind, Occurrence
 from advisor.signals.settings import get_known_values
 
 _MINOR_FACTOR: Final = 2.0
-"""A load is minor if another load with the same settings lost more than this many times as much time."""
+"""A load is minor if another load with the same settings lost more than this many times as much time. The lost time is
+`Load.queued_seconds`, and the settings must be equal in every field (`is_minor`)."""
 
 
 class KeptLoad(msgspec.Struct, frozen=True, kw_only=True):

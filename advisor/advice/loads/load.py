@@ -50,7 +50,8 @@ if TYPE_CHECKING:
 _MAX_BURST_SECONDS: Final = 300.0
 """An episode with a backlog may be only a part of a burst if it is shorter than five minutes and touches one end of the
 data. An episode of five minutes or more counts as a whole load, whatever came before or follows. So does an episode
-that covers all of the data. Five minutes is the usual time between analyses."""
+that covers all of the data. Five minutes is the usual time between analyses. Callers still mark the present backlog and
+a late load that is not kept yet as having just begun, at any length."""
 
 
 class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -70,8 +71,10 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # if no single requests were seen, as with metrics alone.
     delay_seconds: float | None = None
     request_count: int | None = None  # the requests that count for `delay_seconds`; None if there are none
-    # Whether the load may still get larger, such as a backlog that is less than five minutes old and was still there
-    # when the data ended. It is always true for the load of the present backlog, however old that backlog is.
+    # Whether the load may still get larger. That is so for a backlog that began within the data, is less than five
+    # minutes old, and was still there when the data ended (`_has_just_begun`). At any age, it is also true for the load
+    # of the present backlog, and for a late load that counts only for the present recommendation
+    # (`Sighting.is_provisional`).
     has_just_begun: bool = False
     # Whether the load is a backlog that was already there when the data began, and that ended less than five minutes
     # later, before the data did.
@@ -87,15 +90,21 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     largest_fanout_pods: float = 0.0  # the most Pods that were created for one RayCluster; 0 if unknown
     memory_bytes: float | None = None  # the operator's use of memory, over the whole observation
     oom_kills: float = 0.0  # how often the operator was killed for its use of memory, over the whole observation
-    # The total time that objects lost, and at least 1 s, if higher settings may have saved some of it; otherwise 0. The
-    # lost time is the larger of two sums: the time that objects were queued or being reconciled, and the time for which
-    # RayClusters were not ready.
+    # The total time that objects lost, and at least 1 s, if a setting is shown to be too low or RayClusters queued for
+    # at least 30 s in total (`rulings.has_queued` has the further conditions); otherwise 0. The lost time is the larger
+    # of two sums: the time that objects were queued or being reconciled, and the time for which RayClusters were not
+    # ready.
     queued_seconds: float = 0.0
     # The median number of Pods of the requests that count for `delay_seconds`; 0 if there are none. Of two middle
     # values, it is the lower one.
     pod_count: int = 0
-    is_cleanup: bool = False  # whether only clean-ups were held up, for which the objective allows more time
-    # Whether a healthy API server was slow only because the operator sent it as many writes as it can handle.
+    # Whether the load is a burst of deletions during which starts and repairs met the objective. The clean-ups
+    # themselves may have been late or in time; the objective allows them more time. From metrics alone, a late burst of
+    # deletions is no clean-up in this sense, because its delay is what a start would have waited.
+    is_cleanup: bool = False
+    # Whether the operator's own writes are taken to fill the API server. Writes must have queued there, the operator
+    # must have sent at least 20 a second, and the first finding must be at least a warning about busy workers, a slow
+    # API server or slow calls to other services. `rulings.may_fill_server` has the exceptions, such as 429 responses.
     is_at_server_capacity: bool = False
 
     @property
@@ -173,7 +182,10 @@ def make_load(
     is_simulated = bool(simulation.reproduction)
 
     rulings = read_rulings(diagnosis, policy, is_simulated=is_simulated)
-    # A late load is blamed on the workers if no finding explains it, or if more workers are still to be tried.
+    # A late load may lack workers even without a warning that says so. That is assumed if more workers are still to be
+    # tried, or if the first finding is only information, and either says that all is well or is about busy workers, the
+    # client limiter, the CPU limit or slow calls to other services (`is_calm`). It is not assumed for any other first
+    # finding, such as a warning, a hot object or insufficient data; only `lacks_capacity` counts then.
     may_lack_workers = is_late and (is_calm(diagnosis) or rulings.concurrency.is_untried)
     queues = measure_queues(case, policy, lacks_capacity=lacks_capacity(diagnosis), is_late=may_lack_workers)
     if is_late and has_new_objects and is_simulated:

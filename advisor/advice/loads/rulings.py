@@ -29,23 +29,28 @@ from advisor.model.signals import EpisodeKind
 _MIN_TOTAL_WAIT_SECONDS: Final = 30.0
 """A period without a warning counts as having queued only if its RayClusters waited at least this long in total. That
 is ten requests which each lose 3 s. With less, no burst can have lost whole seconds. The mean wait must also reach 0.1
-s, or the longest wait 1 s."""
+s, or the longest wait 1 s. `has_queued_without_warning` has the further conditions."""
 _MIN_MEAN_WAIT_SECONDS: Final = 0.1
 """A period without a warning counts as having queued if the mean queue wait of its RayClusters reaches this time,
-provided that they also waited 30 s in total. This limit is a tenth of the mean wait that gets a warning."""
+provided that they also waited 30 s in total. This limit is a tenth of the mean wait that gets a warning. The period
+must be calm (`is_calm`), come from samples, and be neither the operator's start nor a resync."""
 _MIN_PEAK_WAIT_SECONDS: Final = 1.0
 """A period without a warning counts as having queued if the longest queue wait of a RayCluster reaches this time,
 however short the mean wait is. The RayClusters must still have waited 30 s in total. This limit is a fifth of the
-longest wait that gets a warning."""
+longest wait that gets a warning. The period must be calm (`is_calm`), come from samples, and be neither the operator's
+start nor a resync."""
 
 
 class Effect(enum.StrEnum):
     """What a higher value of a setting would do for a load."""
 
-    NEEDED = "needed"  # a finding shows that the setting is too low
+    # A finding shows that the setting is too low. For the CPU limit, the figures are enough (`causes.is_cpu_bound`).
+    NEEDED = "needed"
     POSSIBLE = "possible"  # nothing shows that the setting is too low, but it may be once other settings are higher
     USELESS = "useless"  # this load would gain nothing, but the setting may still be raised for another load
-    HARMFUL = "harmful"  # while this ruling counts, no load may raise the setting above this load's value
+    # No load may raise the setting above the value with which this load ran. A present value that is already higher is
+    # not lowered for that. `Ruling.is_for_memory` and `Ruling.is_untried` mark the rulings that can be lifted.
+    HARMFUL = "harmful"
     UNKNOWN = "unknown"  # the data allows no advice on the setting
 
 
@@ -54,10 +59,14 @@ class Ruling(msgspec.Struct, frozen=True, omit_defaults=True):
 
     effect: Effect
     reason: str  # why a higher value is needed, or else why the setting stays
-    lower_value: float | None = None  # the value to come down to, if a finding calls for fewer workers
+    # The workers to come down to, if the first finding calls for fewer because of memory, contention or unused workers;
+    # otherwise None. The value is only a proposal: one for unused workers needs all kept loads to have a value too.
+    lower_value: float | None = None
     is_for_memory: bool = False  # whether more workers are harmful only until the memory limit is raised
-    # Whether busy workers wait for slow writes, so that only trying more workers can show whether these would help. A
-    # harmful ruling with this mark does not forbid such a try.
+    # Whether the first finding is a slow API server that is not proven to be full, so that only trying more workers can
+    # show whether these would help (`_is_worth_trying_workers`). Objects must have waited for a worker, except in the
+    # load of the present backlog. A harmful ruling with this mark is lifted during a backlog, and while a kept load
+    # deserves such a try (`slow_writes.find_try_ceiling`). At other times it forbids more workers like any other.
     is_untried: bool = False
 
     @property
@@ -136,8 +145,9 @@ def lacks_capacity(diagnosis: Diagnosis) -> bool:
     """Whether a period has a problem that higher settings would fix.
 
     That is so if the first finding is at least a warning, and names a bottleneck of the operator: its workers, the
-    client limiter or its CPU limit. It is also so for slow answers that more workers could wait for side by side. The
-    result is false if any finding refuses to give advice, except in the following case.
+    client limiter, its CPU limit, or slow calls to other services. It is also so for slow answers of the API server
+    that more workers could wait for side by side. The result is false if any finding refuses to give advice, except in
+    the following case.
 
     If the data fits several causes, samples must show that objects waited long for a worker, and higher settings must
     help under every one of these causes. If the client limiter is one of the causes, the present QPS must also be
@@ -182,8 +192,10 @@ def has_queued_without_warning(diagnosis: Diagnosis) -> bool:
 def is_short_of_any_setting(diagnosis: Diagnosis) -> bool:
     """Whether a period shows that the concurrency, QPS or CPU limit is too low.
 
-    Besides the first finding, any warning about the client limiter counts, and so does a CPU limit that was reached.
-    These two do not count if the diagnosis names no cause.
+    Besides the first finding, any warning about the client limiter counts, and so does a CPU limit that holds the
+    operator back (`causes.is_cpu_bound`). The first finding counts by the rule of `lacks_capacity`, so a mere note on
+    busy workers or on the client limiter does not. The limiter's warning and the CPU limit do not count if the
+    diagnosis names no cause.
     """
     if lacks_capacity(diagnosis):
         return True
@@ -262,8 +274,9 @@ def is_users_work(diagnosis: Diagnosis) -> bool:
 def is_calm(diagnosis: Diagnosis) -> bool:
     """Whether a period's first finding is only information, and either says that all is well or names a bottleneck.
 
-    "Healthy" is calm, and so is a note that all workers were briefly busy. A warning is not calm, and neither is a note
-    on anything else, such as a hot object.
+    "Healthy" and "over-provisioned" are calm, and so is a note on busy workers, the client limiter, the CPU limit or
+    slow calls to other services. A warning is not calm, and neither is a note on anything else, such as a hot object, a
+    slow API server or insufficient data.
     """
     if diagnosis.primary.severity is not Severity.INFO:
         return False
@@ -525,7 +538,8 @@ def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
     1. The use of CPU is unknown: `USELESS`, even if a known limit throttles.
     2. The operator has no limit, or its limit is unknown and throttling was measured as 0: `USELESS`.
     3. The limit is unknown: `POSSIBLE`, however often the operator was throttled.
-    4. The limit holds the operator up (`causes.is_cpu_bound`): `NEEDED`.
+    4. At least 80% of the limit is used, and throttling is unknown or hits at least 25% of the CPU periods (by default;
+       `causes.is_cpu_bound`): `NEEDED`.
     5. Otherwise: `POSSIBLE`.
     """
     process = diagnosis.case.signals.process

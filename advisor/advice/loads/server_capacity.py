@@ -35,7 +35,8 @@ FULL_SLOWDOWN: Final = 2.0
 """A server counts as full once a write takes twice as long as without a queue, because the write then spends as much
 time waiting as being served. Real servers fill gradually, so it also takes this slowdown to use a server fully. A
 slowdown of a quarter already shows a limit if the rate of writes has not risen, or if writes have begun to fail
-(`_has_met_limit`)."""
+(`_has_met_limit`). A rate that has risen by less than a quarter counts as not risen. In all these cases, the number of
+parallel writes must have risen by at least a quarter."""
 SAME_FACTOR: Final = 1.25
 """Two times, rates or numbers of parallel writes that differ by less than this factor count as unchanged. Most runs
 with the same load and settings differ by only about 5%."""
@@ -53,15 +54,19 @@ MIN_POD_SHARE: Final = 1.0 / 3.0
 """At least a third of the creations are taken to be Pods, as in the start of a small cluster. This also applies where
 only metrics were seen, which do not show the kind of a created object."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
-"""Bursts that meet a slow API server are excused as one slow spell, until an hour after the end of the first excused
-burst with the same settings. Later excused bursts do not extend that hour. If the server is still slow after that hour,
-the server is taken to stay slow, and the burst counts as evidence on its settings."""
+"""Late bursts that meet a slow API server are excused as one slow spell, which means that they are marked as disturbed.
+A burst is no longer excused if an excused burst with the same settings ended an hour or more before it began. The
+server is then taken to stay slow, and the burst counts as evidence on its settings. A kept load remembers only its
+latest excused burst for each set of settings (`hardest._is_superseded`). So the hour begins anew with each excused
+repeat of that load."""
 _FAILURES_FACTOR: Final = 3.0
 """Failed writes count as a new problem once there are more than three times as many for each success as before, plus a
 small allowance for chance. `has_new_failures` has the formula."""
 _MIX_FACTOR: Final = 4.0
 """A burst has a larger share of Pods among its creations than the usual work has, and Pods are slow to create. That
-alone can make the mean write of a burst up to four times as slow, without any queue."""
+alone can make the mean write of a burst up to four times as slow, without any queue. So the writes just before and
+after a burst show a capacity by themselves only if the burst's writes took at least four times as long as the quickest
+of them, and also began to fail. Comparisons with earlier bursts need no such factor."""
 
 
 class _Comparison(NamedTuple):
@@ -202,7 +207,8 @@ def _has_met_limit(comparison: _Comparison) -> bool:
     if comparison.has_failed:
         return True
     # The measured time may include waits for the operator's own CPU quota or client limiter. These waits make writes
-    # look slow, but never make them fail. So without failures, such a time says nothing about the server.
+    # look slow, but never make them fail. So unless clearly more writes failed than before (`has_new_failures`), such a
+    # time says nothing about the server.
     if after.is_distorted:
         return False
     # The mean time of a creation also rises with the share of Pods among the creations. So a small slowdown proves

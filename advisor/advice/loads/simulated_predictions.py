@@ -43,14 +43,16 @@ _MIN_DRAWS: Final = 4
 """The interval of a forecast comes from at least this many runs with drawn parameters, however long a run takes."""
 _MAX_INTERVAL_EVENTS: Final = 120_000
 """The runs for the interval of one forecast should simulate at most this many events in total, which takes half a
-second without the compiled simulator. So a load with 20,000 events in a run gets six runs. The number of runs still
-stays between 4 and 12, so four long runs can exceed this limit. `SimulatedLoad._count_draws` has the rule."""
+second without the compiled simulator. So a load with 20,000 events in a reduced run gets six runs, unless the reduced
+load has fewer polled RayJobs than the whole load, which always gives four. The number of runs still stays between 4 and
+12, so four long runs can exceed this limit. `SimulatedLoad._count_draws` has the rule."""
 _MIN_HELD_UP_SHARE: Final = 0.5
-"""A request counts as held up by a load if its delay is at least half of the mean delay. The ordinary requests before
-and after a burst have less."""
+"""A request counts as held up by a load if its delay is at least half of the mean delay. Both delays are those of the
+simulated run with the measured settings. The ordinary requests before and after a burst have less."""
 _MIN_FULL_SERVER_RATIO: Final = 0.7
 """The simulated API server counts as fully used if it is busy for at least 70% of the time that the load takes. It
-never counts as fully used for a load that has polls."""
+never counts as fully used if it is simulated without a limit, or for a load that has polls, which are the operator's
+repeated checks of running RayJobs and RayServices."""
 _MIN_PREDICTED_SECONDS: Final = 0.001
 """A time is left out of the predictions if it is below a millisecond both before and after the change."""
 _POLLING_CONTROLLERS: Final = ("rayjob", "rayservice")
@@ -219,7 +221,8 @@ class SimulatedLoad:
         self._reproduction = reproduction
         self._reduced = ReducedLoad(point, random, self.calibration)
         self._leading_polls = get_leading_polls(point)
-        # The controller whose queue wait is predicted.
+        # The controller whose queue wait is predicted: that of the polled RayJobs or RayServices if their mean wait is
+        # at least a quarter of that of RayClusters (`get_leading_polls`), and otherwise that of RayClusters.
         self.controller = "raycluster" if self._leading_polls is None else self._leading_polls.controller
         self._random = random
         self._objective = objective
@@ -227,7 +230,9 @@ class SimulatedLoad:
         self._task = replace(make_forecast_task(point, self.calibration, 0), controller=self.controller)
 
         # A run lasts until its last request is served. If a few ordinary requests come long after a burst, the run
-        # would spend most of its time on the polls in between. So the reduced runs leave these requests out.
+        # would spend most of its time on the polls in between. So if the load has polls, the reduced runs leave out the
+        # requests after a pause of more than 5 s. These must have at most a quarter of the Pods, and the pause must
+        # begin in the first half of the time up to the last arrival. The run of the whole load keeps them.
         self._core_workload = self._task.workload
         if point.measured.polling is not None:
             self._core_workload = drop_stragglers(self._task.workload)
@@ -451,6 +456,10 @@ class SimulatedLoad:
 
         A load that ran without a known CPU limit is calibrated without regard to CPU time. With those parameters, a run
         with a CPU limit would be throttled by the wrong amount.
+
+        The CPU times of a reconcile, an API request and a watch event are first set to standard values (`spread_cpu`).
+        All three are then multiplied by one factor: 3 if the load was measured to take 30 CPU seconds, and takes 10
+        with the standard values. The factor is 0 if no CPU time was measured. The API server's times stay as they are.
         """
         world = spread_cpu(self.calibration.world)
         simulated_cpu_seconds = self._reduced.estimate_cpu_seconds(self.point, world)

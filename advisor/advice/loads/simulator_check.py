@@ -18,17 +18,22 @@ from advisor.simulator.fitting.operating_point import OperatingPoint, PollingFig
 from advisor.simulator.run_result import RunResult
 
 _CLOSE_RATIO: Final = 0.25
-"""The simulated work, and the simulated time until a cluster is ready, may differ from the measurement by a quarter."""
+"""The simulated work, and the simulated time until a cluster is ready, may differ by a quarter of the measured value.
+The work is the busy time of the RayCluster workers, or the time of a reconcile if polls are compared
+(`reproduces_work`). The time until ready may always differ by 0.2 s."""
 _POLL_WAIT_RATIO: Final = 2.0 * _CLOSE_RATIO
-"""The simulated queue wait of polled RayJobs or RayServices may differ from the measured wait by a half."""
+"""The simulated queue wait of polled RayJobs or RayServices may differ by half of the measured wait, or by 0.2 s if
+that is more. It is compared only if it was measured as at least a quarter of the mean wait of RayClusters."""
 _CLUSTER_WAIT_RATIO: Final = 0.7
-"""The simulated total queue wait of RayClusters may differ from the measured wait by 70%."""
+"""The simulated total queue wait of RayClusters may differ by 70% of the measured wait, or by 0.2 s if that is more. It
+is not compared if the waits of polled RayJobs or RayServices are compared instead (`get_leading_polls`)."""
 _NOISE_SECONDS: Final = 0.2
 """A difference of up to 0.2 s in a queue wait, a delay or the time until ready is noise. It is accepted even if it is a
 large share of that time. The workers' busy time and the time of a reconcile get no such allowance."""
 _MIN_DELAY_SHARE: Final = 0.5
 """The requests of a run must have at least half of the measured mean delay, less 0.2 s for noise. A run with less lacks
-whatever held the real requests up, so it cannot show which settings would help them."""
+whatever held the real requests up, so it cannot show which settings would help them. If 60 delays were measured, the
+run's mean is that of its 60 slowest requests. There is no upper limit."""
 _MIN_POLL_WAIT_SHARE: Final = 0.25
 """Polled objects count as suffering most if their queue wait is at least a quarter of that of RayClusters. A shorter
 wait weighs more for them, because they wait again at every poll."""

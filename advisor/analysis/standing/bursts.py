@@ -37,7 +37,9 @@ _OBJECT_KINDS: Final = {
 }
 _MAX_CREATIONS_PER_OBJECT: Final = 100.0
 """Where only metrics were seen, new Ray objects explain a burst only if it has at most this many creations for each of
-them. So 3,000 creations with 12 new RayJobs are a burst of Pods, such as a scale-up, and not a burst of RayJobs."""
+them. So 3,000 creations with 12 new RayJobs are a burst of Pods, such as a scale-up, and not a burst of RayJobs. Only
+the creations beyond the usual ones count, and only the kind of Ray object with most new objects. Fewer than 10 new
+objects never explain a burst."""
 _MIN_BUNCHED_COUNT: Final = 50
 """It takes at least this many requests to tell from their times whether they arrived together, or at an even pace.
 Clean-ups are not counted."""

@@ -44,12 +44,16 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True):
     It is stored as JSON, so a new field needs a default.
     """
 
-    loads: tuple[KeptLoad, ...] = ()  # the hardest first
+    # At most four, with the hardest first as of the last time that a load was added or replaced. A further occurrence
+    # of a load, or a new objective, does not change the order.
+    loads: tuple[KeptLoad, ...] = ()
     seen: Seen = Seen()  # the times up to which loads have been taken, so that none is counted twice
     objective: Objective | None = None  # the objective by which the loads were judged to be late or in time
     # The last known values of the settings that no metric shows, such as a QPS from the operator's arguments.
     stated: dict[str, float] = {}
-    forecast: Choice | None = None  # the values chosen for these loads; used again while its inputs stay the same
+    # The values that the last analysis has chosen. They are used again if there are kept loads and the inputs are the
+    # same, and in the two further cases of `earlier_choice.reuse_choice`.
+    forecast: Choice | None = None
     needed: dict[str, Knob] = {}  # a copy of the recommendation's needed values, which only earlier releases read
 
 

@@ -43,8 +43,9 @@ _MAX_SAME_SIZE_FACTOR: Final = 1.5
 By default, comparisons of two reports use the same factor (`ComparisonRules.load_factor`). `_is_repeat_of` also applies
 this factor to the lengths of two bursts."""
 _MAX_MODEL_DELAY_FACTOR: Final = 2.0
-"""The model of a load reproduces the delay of its occurrence within this factor. If the load comes again and is late,
-with more than twice that delay, the old model cannot explain it, so the new occurrence is modelled instead."""
+"""If a kept load comes again and is late, with more than twice the measured delay of its modelled occurrence, the old
+model cannot explain it, so the new occurrence is modelled instead. That does not apply to a disturbed occurrence, or if
+the modelled delay is 0 or unknown. With other settings, a late occurrence is modelled whatever its delay is."""
 _MAX_OCCURRENCES: Final = 8
 """A kept load remembers at most this many occurrences: its worst one, and the seven most recent ones. When a ninth
 comes and the worst is among the seven most recent, only those seven remain. A load often has fewer, because a new

@@ -133,8 +133,8 @@ class LoadReader:
 
         They do if a request that met the longest waits would have waited at least as long as the objective allows
         (`_estimate_longest_delay`). They also do if any creation failed, because the object then waits for its retry,
-        and no metric of the queue shows that wait. Failures are not seen if `writes` is None, as with too few
-        creations.
+        and no metric of the queue shows that wait. Failures are not seen if `writes` is None, as with fewer than 20
+        successful creations.
         """
         if writes is not None and writes.failed_count > 0:
             return True
@@ -191,7 +191,7 @@ class LoadReader:
         return self.bursts.count_creations(window, self.list_requests(window)) > 0.0
 
     def measure_writes(self, window: Window) -> Writes | None:
-        """Return how the API server answered the operator's creations in a window; None if there were too few."""
+        """Return how the API server answered the operator's creations in a window; None if under 20 succeeded."""
         return self._observed.activity.measure_writes(select_scrapes(self._observed.scrapes, window))
 
     def list_requests(self, window: Window) -> list[Request]:
@@ -220,7 +220,7 @@ class LoadReader:
         return self._diagnoses.get(window) or self._diagnosed.diagnose(window)
 
     def _describe_writes(self, window: Window, requests: Sequence[Request]) -> Writes | None:
-        """Return how the API server answered the operator's creations in a window; None if there were too few to tell.
+        """Return how the API server answered the operator's creations in a window; None if fewer than 20 succeeded.
 
         Beyond what the metrics show, the result says which share of the creations were Pods: at most 1, and 0 without
         `requests`. The result is also marked as distorted if the operator's own CPU limit or client limiter may have

@@ -23,7 +23,8 @@ from advisor.signals.samples.curves import select_scrapes
 
 _MAX_LEASE_WAIT_SECONDS: Final = 17.0
 """A new process of the operator may do no work for this long after its start. The old process's lease lasts 15 s, and
-the new process asks for it every 2 s."""
+the new process asks for it every 2 s. So the 17 s after each start count as a time in which the operator was starting.
+And a rollout ends the window of a run of late requests only if it comes more than 17 s after the run began."""
 
 
 class RunWindows:

@@ -52,7 +52,9 @@ minutes that a watcher holds, together with the calm time that ends it. If no la
 end is taken however short it is."""
 _AROUND_BURST_SECONDS: Final = 600.0
 """The operator's writes are also measured for this long before and after a burst. If they were slow or failed then too,
-the API server had a problem of its own, and the burst was not its cause."""
+the API server had a problem of its own, and the burst was not its cause. For the server's capacity, these writes count
+only if at most two thirds as many were under way as in the burst. `measure_capacity` and `mark_disturbed` say how slow
+they must be, and how many must have failed."""
 _CAUSE_KINDS: Final = {
     FindingCode.EXTERNAL_CALL_SLOW: LoadKind.HELD_WORKERS,
     FindingCode.HOT_KEY: LoadKind.HELD_WORKERS,
@@ -66,6 +68,8 @@ class Seen(msgspec.Struct, frozen=True, kw_only=True):
     """For each sort of load, the Unix time up to which earlier analyses have taken such loads; 0 if none was taken.
 
     Consecutive analyses have mostly the same samples. These times keep them from counting one load again and again.
+    After a change of a setting that no metric shows, the times are also moved on past loads that were never taken
+    (`skip_to`).
     """
 
     incidents: float = 0.0  # the runs of late requests
@@ -89,12 +93,16 @@ class Sighting:
 
     load: HardLoad  # has exactly this one occurrence
     reader: LoadReader
-    # Whether it counts only for the present recommendation. A later analysis will take the load whole, and keep it.
+    # Whether it counts only for the present recommendation. It is not noted as taken, so a later analysis can still
+    # take the load whole.
     is_provisional: bool = False
-    # Whether it is a late burst that higher settings would not have helped, usually because its writes failed. That is
-    # an outage and no load, unless the burst's own parallel writes made them fail. `hardest.py` tells the two apart.
+    # Whether it is a late burst that higher settings would not have helped: a stated failure or stuck objects are its
+    # cause, its writes look like an outage (`is_outage`), or nothing points to a setting
+    # (`LoadFinder._make_sighting_in_window`). Such a burst is no load, unless its own parallel writes made writes fail.
+    # `hardest._add_trial` tells the two apart.
     has_failed: bool = False
-    # For a burst, the writes in the ten minutes before it and in those after it. A side with too few is left out.
+    # For a burst, the writes in the ten minutes before it and in those after it. A side with fewer than 20 successful
+    # creations is left out.
     around: tuple[Writes, ...] = ()
 
     @property
@@ -361,7 +369,8 @@ class LoadFinder:
         The result is None without a window, or if loops did most of the work. Other work may also be late for a reason
         that no setting changes: its objects are stuck, its writes fail, or no finding points to a setting. If that work
         is no burst, the result is None too. If it is a burst, the sighting is returned with `has_failed` set, because
-        the burst's own parallel writes may have caused the failures.
+        the burst's own parallel writes may have caused the failures. Writes count as failing if they look like an
+        outage, as from one failure for every two successes (`is_outage`).
 
         A burst that is not stuck and whose writes do not fail needs no finding that points to a setting. It has not
         failed if more workers may help it, or if its objects queued while the API server was not refusing API requests
@@ -398,7 +407,7 @@ class LoadFinder:
 def _depends_on_settings(model: Load) -> bool:
     """Whether other settings may change how a load goes.
 
-    They may if its findings call for a higher setting or for fewer workers, if its objects lost time in the queue, or
+    They may if its findings call for a higher setting or for fewer workers, if it has `Load.queued_seconds` above 0, or
     if its workers waited for slow writes, so that only a step can show what more workers would do.
     """
     workers_ruling = model.rulings.concurrency

@@ -57,13 +57,16 @@ _SETTLING_SECONDS: Final = MIN_OBSERVED_SECONDS + CALM_SECONDS
 Whether a wait counts towards an incident depends on the share of late requests in the minutes around it. That share is
 known only after this time. For the same reason, the last 380 s of an estimate from metrics are provisional. And the
 source's clock counts as set back only if a reading is more than this far behind the record.
+
+A final wait is still dropped if a later wait of the same request counts, so that the request counts only once.
 """
 CONTEXT_SECONDS: Final = MAX_BACKOFF_SECONDS + _SETTLING_SECONDS + CALM_SECONDS
 """How far back data can still change the verdict on a wait that is not settled (1,460 s).
 
 The time is this long because the operator may retry a failed request only after its longest back-off, 1,000 s. Metrics
 are read from at least this far back (`Follower.needs_metrics_from`). A finished request is forgotten when its last wait
-has been over for longer than this. So is a settled wait, unless an incident is ongoing.
+has been over for longer than this. So is a settled wait, unless an incident is ongoing. The waits of an incident that
+has ended are forgotten immediately.
 """
 MAX_NAMED_REQUESTS: Final = 500
 """An incident keeps this many of its late requests by name: those that waited longest. It only counts the others."""
@@ -78,18 +81,21 @@ _ROUNDING_SECONDS: Final = 0.001
 class Progress(msgspec.Struct, kw_only=True, omit_defaults=True):
     """What the service remembers of an operator's delay between two readings, in Unix seconds by the source's clock.
 
-    A late wait is "settled" when it has been over for 380 s; later data can then no longer change it. This value is
-    stored, so a new field needs a default.
+    A late wait is "settled" when it has been over for 380 s; it is then no longer measured again. This value is stored,
+    so a new field needs a default.
     """
 
-    observed: list[Window] = []  # the times of the last six hours in which the source had data
+    # The times in which the source had data. A window is kept whole until its end is six hours old.
+    observed: list[Window] = []
     answered_at: float = 0.0  # the time of the watcher's last list of requests
     watched_since: float = 0.0  # the `observed_since` of that list, which changes when the watcher restarts
     estimated_until: float = 0.0  # up to here, estimates from metrics are settled, or the watcher made them unnecessary
-    estimated_waits: list[LateWait] = []  # the late waits from metrics that end after `estimated_until`
+    # The late waits from metrics that count towards an incident, and end after `estimated_until`.
+    estimated_waits: list[LateWait] = []
     estimated_intervals: list[IntervalRow] = []  # the delay from metrics after `estimated_until`
     settled_waits: list[LateWait] = []  # those that belong to the ongoing incident, or may still become part of one
-    # When the ongoing incident last seemed to have a late request, even if the watcher later took that wait back.
+    # When the latest incident last seemed to have a late request, even if the watcher later took that wait back. The
+    # value stays after that incident has ended, and is 0 before the first incident.
     late_seen_at: float = 0.0
     vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
 
@@ -98,7 +104,9 @@ class MeasuredIncident(NamedTuple):
     """The times and figures of an incident after a reading. Its cause comes later, from an analysis."""
 
     incident: Incident
-    is_end_observed: bool = True  # False if the source had no data when the incident ended
+    # False if the source had no data at all in the calm time (usually 80 s) that directly follows the last late wait,
+    # or if `Follower.give_up` has closed the incident. It is true while the incident lasts.
+    is_end_observed: bool = True
     # The late requests that waited longest, at most 500. None if this reading names none; the record then keeps those
     # that it has.
     requests: tuple[Request, ...] | None = None
@@ -119,7 +127,9 @@ class Entry:
     provisional: Sequence[IntervalRow] = ()
     # The remembered requests that have changed, by number. None means that the request is forgotten.
     requests: Mapping[int, KnownRequest | None] = field(default_factory=dict)
-    measure: Measure | None = None  # the present delay at the source, from which the outlook of an incident is made
+    # The present delay at the source, from which the outlook of an incident is made. It is None in an entry that gives
+    # up, fills a gap, or comes from a clock that was set back. No new outlook is made then.
+    measure: Measure | None = None
 
 
 class Follower:

@@ -40,7 +40,8 @@ The record also keeps only this many intervals of each resolution except the coa
 2 hours, those of 2 minutes 16 hours, and those of 10 minutes 80 hours.
 """
 _BUCKETS_PER_DOUBLING: Final = 8
-"""With eight buckets for each doubling of the delay, a percentile is within 4.5% of its true value."""
+"""With eight buckets for each doubling of the delay, a percentile is within 4.5% of its true value. That does not hold
+for delays below a millisecond, which all share one bucket."""
 _MIN_BUCKET_SECONDS: Final = 0.001
 """A shorter delay is counted in the bucket of one millisecond, because a delay of zero has no logarithm."""
 _MIXED_LIMITS: Final = (0.0, 0.0)
@@ -67,7 +68,8 @@ class Interval(msgspec.Struct, omit_defaults=True):
     low_seconds: float = 0.0  # metrics give the delay as a range; this is the highest lower end in the interval
     high_seconds: float = 0.0  # the highest upper end of that range
     # The `delay_seconds` and `seconds_per_pod` of the objective that decided what is late. They are both 0 if the
-    # objective was changed during the interval, and None if nothing was judged or an earlier release has stored it.
+    # interval has counts that were judged by different values of these two. A change of the objective alone leaves the
+    # stored counts and their limits as they are. None if nothing was judged, or an earlier release has stored it.
     limits: tuple[float, float] | None = None
 
     def add(self, other: "Interval") -> None:

@@ -37,7 +37,9 @@ class KnownRequest(msgspec.Struct, frozen=True, omit_defaults=True):
     # When a restarted watcher first reported it, as long as that watcher has no evidence on whose fault the wait is.
     # The blame from before the restart applies meanwhile, for at most 1,000 s. None for any other open request.
     inherited_at: float | None = None
-    # The start of a late wait that is finally known not to count towards an incident; None if it has no such wait.
+    # The start of a wait that has been late for 380 s without counting towards an incident, which makes that verdict
+    # final; None if there has been no such wait. The value stays when the request begins another wait, but then no
+    # longer sets the request aside (`is_judged`).
     judged_since: float | None = None
 
     @property

@@ -38,12 +38,13 @@ _MIN_PACE_DEVIATIONS: Final = 2.0
 """A change in the number of requests served in a minute must also be at least this many standard deviations. Small
 counts double by chance: from 4 to 11 is no change, but from 4 to 12 is."""
 _REASON_DUE_SECONDS: Final = 45.0
-"""When writes begin to fail, the incident is analysed a second time after this long. If the failures go on, their
-reason is known by then. Neither analysis is scheduled if writes also failed in the last 80 s, or if the present phase
-is already one of failing writes."""
+"""When writes begin to fail, the incident is analysed a second time after this long. That leaves time for their reason
+to show, and the analysis is made even if the failures have stopped. Neither analysis is scheduled if writes also failed
+in the last 80 s, or if the present phase is already one of failing writes."""
 _TRIAL_DUE_SECONDS: Final = TRIAL_SECONDS + 30.0
-"""This long after a new process of the operator has started (150 s), the effect of its settings can be measured. The
-process first waits for its lease, and the measurement then needs two busy minutes."""
+"""An analysis is scheduled for this long (150 s) after the first reading that shows a new process of the operator, even
+if its settings are the same. The effect of its settings can be measured by then. The process first waits for its lease,
+and the measurement then needs two busy minutes."""
 
 
 class PhaseWatch:
@@ -59,7 +60,9 @@ class PhaseWatch:
         self._process_started_at: float | None = None
         self._failure_count = 0.0  # at the previous reading
         self._last_failure_at = -math.inf
-        self._usual_served_count: float | None = None  # requests served in a minute, when that last changed clearly
+        # The requests served in a minute, when that number last changed clearly (`_is_clear_change`). Before any such
+        # change it is the first count that `_follow_pace` got, and before that None.
+        self._usual_served_count: float | None = None
         self._was_draining = False  # whether the backlog was draining when it last caused an analysis
 
     def add_reading(self, measure: Measure, present: IncidentPhase, now: float) -> None:

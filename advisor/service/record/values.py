@@ -47,10 +47,17 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     id: int = 0  # permanent, and unique among the incidents of all operators; 0 until the incident is stored
     operator: str
     incident: Incident
-    is_end_observed: bool = True  # false if the incident ended while there was no data
+    # False if there was no data at all in the calm time (usually 80 s) that directly follows the last late wait. It is
+    # also false if the service gave up on the incident (`Follower.give_up`), as after its source's clock was set back
+    # by more than an hour.
+    is_end_observed: bool = True
     explanation: Explanation = Explanation()
-    teams: dict[str, int] = {}  # the number of late requests by namespace, the largest number first
-    announced_as: FindingCode | None = None  # the code in the notice of its begin, which the notice of its end repeats
+    # The number of late requests by namespace, the largest number first. It is empty if only metrics have shown the
+    # incident. A reading without late requests leaves the earlier numbers as they are.
+    teams: dict[str, int] = {}
+    # The code in the notice of its begin, which the notice of its end repeats even if the cause has changed since. It
+    # is None for an incident that was already over when the service first saw it.
+    announced_as: FindingCode | None = None
     announced_phases: tuple[float, ...] = ()  # the `since` of each phase that has had a notice, except the first phase
     # Whether it was already over when the service first saw it, and still needs the notice on missed incidents. An
     # incident that ended before the operator's first stored report gets no such notice.
@@ -152,7 +159,9 @@ class DelayHistory(NamedTuple):
     """The operator delay of a time range, as a chart and in total."""
 
     chart: DelayChart
-    delay: Delay | None  # the share of requests in time; None if the range has neither requests nor metrics
+    # The share of requests in time. Without any request, it is the share of the time in which, by the metrics, a
+    # request would have been in time. It is None if the counted part of the range has neither requests nor metrics.
+    delay: Delay | None
     p95_seconds: float | None  # the 95th percentile of the requests' delays; None without requests
     objective_since: float | None = None
     """The time from which ``delay`` and ``p95_seconds`` count, if the objective was changed in the range; else None.
@@ -169,7 +178,8 @@ class IncidentDetails(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     requests: tuple[Request, ...] = ()  # up to 500 late requests that waited longest, longest first; none from metrics
-    delay: DelayChart | None = None  # None while the incident lasts
+    # Stored as None while the incident lasts. The store then draws the chart anew whenever it is asked for the details.
+    delay: DelayChart | None = None
     timeline: Timeline | None = None  # the length of the queue, the busy workers and their limit
 
 
@@ -178,6 +188,7 @@ class DeliveryState(enum.StrEnum):
 
     PENDING = "pending"
     DELIVERED = "delivered"
+    # Given up, because the receiver refused it for good, or because it was not delivered within a day.
     DROPPED = "dropped"
 
 
