@@ -72,18 +72,20 @@ class Wait:
     Attributes:
         owed: the step for which the request waits.
         since: when the wait began.
-        changed_at: when the owed step last changed, for example by asking for more Pods. Reconciles and Events from
-            before that time are about something else, and are ignored. A condition counts at any age.
+        changed_at: when the owed step last changed, for example by asking for more Pods. Failed reconciles and Events
+            from before that time are about something else, and are no failure of this step. Half a second is tolerated
+            (`_SKEW_SECONDS`). A condition counts at any age.
         attribution: who is responsible. It is None until there is evidence, if the wait began before the observation or
             if the step may not be owed at all. It is also None while the request only waits for others, such as the
             scheduler. But if a terminating Pod or a mistake in the spec holds such a request up, the wait is the
             team's.
-        is_policy_outage: the admission policy that refuses this object also refuses another team's objects, or Pods
-            that it admitted before. So the wait is the platform's fault, and counts as operator delay.
+        is_policy_outage: the admission policy that refuses this object was found to stop the whole platform, because it
+            also refuses objects in another namespace, or Pods that it admitted before. `PolicyOutages.select_stopped`
+            has the further conditions. The wait is the platform's fault, and counts as operator delay.
         is_queued: the wait began with an event for which KubeRay puts the object in its work queue. So a reconcile has
             to follow, even if our model is wrong about the step.
-        was_reconciled: the log has shown a reconcile after that event. This is remembered here, because the log keeps
-            only recent reconciles.
+        was_reconciled: the log has shown a reconcile of the object that began after that event, or in the 4 s before
+            it. This is remembered here, because the log keeps only recent reconciles.
         refusal: the team's fault, such as a quota, that held the object up before a failure of the operator hid it.
     """
 

@@ -3,7 +3,9 @@
 Such a *downtime* can be an incident even if no request waits, because any request would have had to wait. Suppose that
 the scrapes of the operator's metrics fail from 100 s to 400 s. From 160 s on, the silence is too long for an ordinary
 restart, so it is recorded as a downtime that began at 100 s and grows until 400 s. But if the operator creates a Pod at
-130 s, only its metrics are out of reach, and no downtime is recorded.
+130 s, only its metrics are out of reach, and no downtime is recorded. If it creates its first Pod only at 300 s, the
+downtime that was recorded until then is kept, but ends at the last scrape before 300 s. `Downtimes.add_work` has the
+details.
 """
 
 import math

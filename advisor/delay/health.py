@@ -40,7 +40,8 @@ _ASSUMED_INTERVAL_SECONDS: Final = 30.0
 """The scrape interval that is assumed until two scrapes show the real interval."""
 _READ_RETRY_SECONDS: Final = 60.0
 """The longest pause before an informer repeats a list that was refused. An operator that lacks a permission therefore
-has a refused read at least this often."""
+has a refused read at least this often. So an update or deletion that gets 401 or 403 counts as a failed write only if
+the same scrape, or a scrape at most this long before, shows a newly refused read."""
 _MAX_TOTALS: Final = 1000
 """The running totals of a queue are kept for this many of the latest scrapes."""
 _DEPTH_SERIES: Final = "workqueue_depth"
@@ -64,7 +65,8 @@ class Queue(NamedTuple):
     Attributes:
         depth: the number of keys that wait, of any priority.
         longest_running_seconds: for how long the oldest unfinished reconcile has been running.
-        low_priority_depth: the number of waiting keys that all other keys overtake, such as those of the initial list.
+        low_priority_depth: the number of waiting keys with the priority -100, which all other keys overtake. The keys
+            of the initial list, which a new operator process makes of all existing objects, have that priority.
         handed_out: the number of keys that workers have taken since the operator started.
         waited_seconds: the time that all those keys have spent in the queue, added up.
     """

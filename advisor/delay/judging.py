@@ -65,7 +65,8 @@ def judge_wait(
         attribution = activity.find_inaction(wait, now)
 
     if wait.attribution is None:
-        # Without evidence about this object itself, the wait is charged if the operator is in trouble as a whole.
+        # Without evidence about this object itself, a wait for a certain step is charged once it has lasted 4 s, if the
+        # operator is down, has new failed writes or a slow queue for this kind of object, or has no metrics.
         is_overdue = wait.owed.is_certain and now - wait.since >= SETTLE_SECONDS
         if attribution is None and is_overdue and activity.health.shows_trouble(wait.owed.actor.kind, now):
             attribution = NOT_TRIED

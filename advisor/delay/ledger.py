@@ -84,12 +84,14 @@ class Ledger:
         self.downtimes = Downtimes()
         self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}  # by the top of their family
         self._keys = RequestKeys()
-        # A deadline or a TTL passes without any change of an object, so its family has a timer for that time.
+        # A deadline or a TTL passes without any change of an object, so its family has a timer for that time. A timer
+        # also ends the 4 s for which a repair stays open. Each family keeps only its earliest timer.
         self._timers: dict[ObjectId, float] = {}
         self._next_timer_at = math.inf
         self._finished: list[Request] = []
         self._served_namespaces = RecentNamespaces()  # in which a Pod or a status shows that an operator has worked
-        # The operator's last work that the ledger did not see happen, by the timestamps of the objects that it found.
+        # The operator's last work that the ledger did not see happen, by the timestamps of the objects that it found:
+        # the latest creation of a Pod or of a RayCluster with an owner, or the latest write of a status.
         self._worked_at = -math.inf
         self._blind_since: float | None = None  # None unless the ledger is blind
 
@@ -243,7 +245,11 @@ class Ledger:
         return request.freeze_blind(self._blind_since)
 
     def _review_policy_outages(self, now: float) -> None:
-        """Charge the waits for an admission policy that stops the whole platform, and end that after the outage."""
+        """Charge the waits for an admission policy that stops the whole platform, and end that after the outage.
+
+        Such a wait is charged from its begin, and stays charged until `PolicyOutages.is_left_behind` is True for it.
+        From then on it is the team's again, but its time until then stays charged.
+        """
         waits = (request.wait for request in self._list_requests())
         stopped_waits = self._policies.select_stopped(waits, now)
         for request in self._list_requests():
@@ -353,7 +359,8 @@ class Ledger:
             if owed is not None:
                 continue
             # A repair stays open for 4 s after its last step. If the new Pod fails immediately, its replacement then
-            # belongs to the same request. Otherwise one crash loop would make hundreds of requests.
+            # belongs to the same request. Otherwise one crash loop would make hundreds of requests. If the whole family
+            # is gone, the repair finishes immediately.
             _, _, category = slot
             closes_at = request.wait.since + SETTLE_SECONDS
             if category is Category.REPAIR and family is not None and now < closes_at:
@@ -385,8 +392,9 @@ class Ledger:
             owed = clear_step(previous)
 
         if request.is_cancelled:
-            # The operator never took the step, so nothing confirms that the step was really owed. If the operator has
-            # looked healthy throughout, the wait is not charged.
+            # The operator never took the step, so nothing confirms that the step was really owed. If the wait has
+            # lasted at least 4 s without a failed attempt, and the metrics show no trouble in all that time, the wait
+            # is not charged (`OperatorActivity.is_unproven` has the details). Any other wait keeps its attribution.
             if self._activity.is_unproven(request.wait, now):
                 request.apply_attribution(UNEXPLAINED, now)
         elif owed.step is not previous.step and previous.step not in _CREATION_STEPS.values():
@@ -453,9 +461,10 @@ class Ledger:
     def _finish(self, request: OpenRequest) -> None:
         """Hand a request over to `take_finished`, unless the request never really waited for the operator.
 
-        A request without any turn is dropped. So is a request whose last step was a creation although nothing was ever
-        created for it, if the request was found or waited less than 4 s. Its Pod or RayCluster only seemed to be
-        missing: the data lacked that object, or the object's deletion was seen just before the deletion of its owner.
+        A request without any turn is dropped. So is a request whose last step was a creation although no object has
+        appeared in its family since the request opened, if the request was found or waited less than 4 s. Its Pod or
+        RayCluster only seemed to be missing: the data lacked that object, or the object's deletion was seen just before
+        the deletion of its owner.
         """
         finished = request.freeze()
         is_doubtful = request.is_found or finished.get_delay_seconds(0.0) < SETTLE_SECONDS

@@ -86,7 +86,10 @@ class Repeat(NamedTuple):
 
 
 class Run(Generic[_Evidence]):
-    """The repetitions of one correction on one object, with no progress between them. Its memory is bounded.
+    """The repetitions of one correction on one object. Its memory is bounded.
+
+    A pause longer than `Correction.max_pause_seconds` ends a run. Progress of the object ends it too, unless the run is
+    already a loop.
 
     Attributes:
         key: the object.
@@ -188,7 +191,8 @@ class LoopFinder(Generic[_Evidence]):
 
     def __init__(self) -> None:
         self._runs: dict[ObjectId, dict[Correction, Run[_Evidence]]] = {}
-        # The latest run of each object and correction that became a loop. It stays here after the loop has ended.
+        # The latest run of each object and correction that became a loop. It stays here after the loop has ended, until
+        # `forget_before` drops it or a newer loop replaces it.
         self._loops: dict[tuple[ObjectId, Correction], Run[_Evidence]] = {}
 
     def add(self, key: ObjectId, correction: Correction, repeat: Repeat, evidence: _Evidence) -> None:

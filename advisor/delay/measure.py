@@ -48,18 +48,22 @@ from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 
 CALM_SECONDS: Final = 80.0
-"""An incident is over when no request has been late for this long. If four requests arrive in a minute, a pause of this
-length occurs by chance in only one case of 200. And the end of an incident is still announced within two minutes.
+"""An incident is over when no request that counts (`Measure.select_counting`) has been late for this long. If four
+requests arrive in a minute, a pause of this length occurs by chance in only one case of 200. And the end of an incident
+is still announced within two minutes.
 
-A gap in the data does not count towards this time (see `Measure.has_ended`). An estimate from metrics uses two scrape
-intervals instead, if that is longer."""
+A gap in the data does not count towards this time, but six hours after the last late request the incident is over even
+without data (see `Measure.has_ended`). An estimate from metrics uses two scrape intervals instead of the 80 s, if that
+is longer."""
 MIN_OBSERVED_SECONDS: Final = 300.0
-"""The shortest observation that can show a healthy operator. KubeRay reconciles every RayCluster at least once in this
-time, so a shorter observation can miss a part of the operator's regular work. A shorter observation can still show an
-incident."""
+"""An observation must be at least this long to prove that the objective is met (`Measure.has_enough_data`). The
+findings of a shorter observation are not dismissed as harmless merely because no request was late. KubeRay reconciles
+every RayCluster at least once in this time, so a shorter observation can miss a part of the operator's regular work. A
+shorter observation can still show an incident."""
 MAX_BLIND_SECONDS: Final = 6 * 3600.0
-"""An incident stays open during a gap in the data, until six hours after its last late request. That is longer than the
-repair of a node, and shorter than a night."""
+"""An incident stays open during a gap in the data, until six hours after its last late request. The service also ends
+an open incident once it has had no data of the operator for this long. Six hours are longer than the repair of a node,
+and shorter than a night."""
 _RECENT_SECONDS: Final = 300.0
 """The share of late requests is measured over this much time. It is the short window of the SRE workbook's fastest
 alert (sre.google/workbook/alerting-on-slos)."""
@@ -77,7 +81,9 @@ met. It can still show an incident."""
 _MAX_NAMED_OBJECTS: Final = 5
 """An incident names at most this many different objects: those that have waited longest."""
 _MAX_SCRAPE_AGE_SECONDS: Final = 15.0
-"""A watcher's latest scrape is never older than this. So a downtime that ended less than 15 s ago is still going on."""
+"""A downtime is recorded only up to its latest unanswered scrape. `Measure.is_down` takes the downtime to be still
+going on if that scrape is less than 15 s old. The limit does not depend on the scrape interval. So if scrapes are 30 s
+apart, an operator that stays down does not count as down from 15 s after each scrape until the next."""
 
 
 class LateWait(NamedTuple):
@@ -115,15 +121,20 @@ class Measure:
     Attributes:
         delay: the summary of the whole observation, such as the share of the requests that were served in time.
         now: the end of the observation.
-        late: the waits that were longer than the objective allows.
-        count_requests: returns how many requests, late or not, began between two times.
-        has_enough_data: the observation is long enough, and has enough requests, to say that the objective is met.
-        calm_seconds: an incident is over when no request has been late for this long.
+        late: the waits that were longer than the objective allows, whether or not they count towards an incident.
+        count_requests: returns how many requests, late or not, began between two times. For an estimate from metrics,
+            those are assumed requests, which arrive at a steady rate.
+        has_enough_data: the observation can prove that the objective is met. That takes at least five minutes and five
+            requests. An estimate from metrics needs only five minutes of data.
+        calm_seconds: an incident is over after this much observed time without a late request that counts.
         observed: the times that have data, in order. It may be empty if the data has no gap.
-        vanished_at: the operator's last trace, if the operator counts as down only because it is missing in the data.
+        vanished_at: the operator's last scrape, answered or not, if the operator is no scrape target any more at `now`.
+            Otherwise it is None, and it is always None if the delay is measured from observed requests.
         downtimes: the times in which no leading operator answered a scrape.
-        idle_starts: the times in which a new operator process had not reconciled anything yet.
-        begins: for each category, the times at which its requests began, in order. It is empty for metrics.
+        idle_starts: the times in which a new operator process had not reconciled anything yet. Each reaches from the
+            start of the process to its last scrape without a reconcile, and covers at most the first 60 s.
+        begins: for each category, the times at which its requests began their longest turn, in order. It is empty for
+            metrics.
         measure_work: returns the work that waits, arrives and is served in a window.
         count_starved: given the start of an operator process and a later time, returns how many requests from before
             that start are still being overtaken by newer requests.
@@ -147,7 +158,11 @@ class Measure:
 
     @property
     def is_down(self) -> bool:
-        """Whether the operator is down now, and has been for at least 60 s, which is more than a rollout takes."""
+        """Whether the operator is down now, and has been for at least 60 s, which is more than a rollout takes.
+
+        Only the latest downtime is looked at. It counts as going on if its recorded end is less than 15 s before
+        `now`.
+        """
         latest = max(self.downtimes, key=attrgetter("end"), default=None)
         if latest is None:
             return False

@@ -34,8 +34,11 @@ class OpenRequest:
         key: distinguishes the request from the other requests of the same object and category.
         opened_at: when the ledger opened the request.
         wait: the present wait.
-        is_found: the request was already open when the ledger first saw it.
-        is_lower_bound: the begin or end of a wait was not observed, so the true operator delay may be longer.
+        is_found: the ledger did not see the request's first step become due. It found the step when it first saw an
+            object, after a pause, or after a change of the operator's `Behaviour`.
+        is_lower_bound: the begin or end of a wait was not observed, so the true operator delay may be longer. A wait
+            that was found does not make this True if it is dated from the time at which the objects say that it became
+            due.
         pod_count: the largest number of Pods that the request has been about.
         turns: the start and end of the turns that are over; of more than three, only the three longest.
         turn_since: when the present turn began, if it began with an earlier wait than the present one; otherwise None.
@@ -43,8 +46,11 @@ class OpenRequest:
         failure: the last failed attempt that was charged as operator delay and has an error to quote; `NOT_TRIED` if
             there was none.
         has_creation: an object has been created in the request's family since the request opened.
-        is_cancelled: the user deleted or edited the object before the operator took the step.
-        passed_over: a step that the operator has not taken although it had its chance, for no known reason.
+        is_cancelled: the user deleted or edited the object before the operator took the step, and no step is left for
+            the request. An edit that leads to another step does not cancel the request.
+        passed_over: the step of a wait that was judged to be unexplained; None if there was none. Only a later such
+            step of the same object replaces it. It becomes None again if the operator turns out to have missed the
+            event.
         blind_creation_at: when the first awaited Pod or RayCluster was created, if the ledger saw that object only
             while its watches were behind.
     """

@@ -22,7 +22,8 @@ _RATE_SECONDS: Final = 300.0
 their Pods and waves that need only a status pass through the queue in turn. Observed requests are an exception for the
 rate of arriving, which is measured over at most two minutes (see `work.measure_work`)."""
 _MIN_RATE_SECONDS: Final = 30.0
-"""A phase that has lasted less than this is too short to measure a rate."""
+"""A phase that has lasted less than this is too short to measure a rate. While the present phase is that young, there
+is no outlook, unless the operator is down or the requests await their retries."""
 _RECENT_ROLLOUT_SECONDS: Final = 600.0
 """For this long after a rollout of new settings, the outlook also gives the rate of serving from before the rollout, if
 there was a backlog then. `_measure_before_rollout` has the conditions."""
@@ -89,8 +90,9 @@ def _find_trend(measure: Measure, present: IncidentPhase, work: Work) -> Backlog
 
     In all other cases the result is None if the phase is younger than 30 s, or if no late request is waiting. Otherwise
     the backlog drains if serving exceeds arriving by more than chance, grows if arriving exceeds serving by more than
-    chance, and is steady in between. If the regular reconciles of running objects alone fill the queue, the backlog is
-    steady instead of draining.
+    chance, and is steady in between. If an estimate from metrics shows that the regular reconciles of running objects
+    alone need more workers than there are, the backlog is steady instead of draining. That exception does not apply to
+    observed requests.
     """
     last_minute = Window(measure.now - MINUTE_SECONDS, measure.now)
     is_still_down = present.kind is PhaseKind.DOWN and not measure.measure_work(last_minute, None).served_count

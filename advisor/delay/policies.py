@@ -32,12 +32,14 @@ _MIN_REFUSED_NAMESPACES: Final = 2
 succeeded for no object since those waits began."""
 _MIN_REFUSED_CLUSTERS: Final = 2
 """Within a single namespace, an outage needs at least this many refused RayClusters whose Pod templates were admitted
-before. One of them also has to have waited for two minutes."""
+before. One of them also has to have waited for two minutes. And since their waits began, no Pod may have been created
+from those templates or in another namespace."""
 _MIN_ONE_TEAM_SECONDS: Final = 120.0
 """Refusals in one namespace are weaker evidence of an outage than refusals in two, so at least one of the refused
 RayClusters also has to have waited this long."""
 _MAX_TEMPLATES: Final = 4096
-"""The number of admitted Pod templates that are remembered. The template that was noted longest ago is dropped."""
+"""The number of admitted Pod templates that are remembered. The template that was noted longest ago is dropped, and
+then counts as never admitted until it is noted again."""
 _MAX_NAMESPACES: Final = 2
 """The time of the newest Pod is kept only for the two namespaces that got a Pod last. That is enough to know, for any
 namespace, when another namespace last got a Pod."""

@@ -7,6 +7,7 @@ the request (see `_find_asking_time`). Only if the object has no such timestamp 
 For example, a RayJob is created at 100 s. A watcher that sees the creation gives the start the key "100.000", and so
 does a watcher that finds the RayJob at 190 s. Kubernetes' timestamps have only whole seconds, so two requests can have
 the same time. If a RayCluster's first two repairs both have the time 500 s, their keys are "500.000" and "500.000+1".
+The suffix is not stored anywhere, so a watcher that restarts during the second repair gives it the key "500.000".
 """
 
 import math

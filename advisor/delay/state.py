@@ -29,8 +29,8 @@ class PodGroup:
         created: every Pod that exists, in any state, with the Unix time of its creation. If the creation was observed,
             that is the time at which it was seen. It is 0.0 if the data has no such time.
         unready: the Pods that are not ready, as an ordered set.
-        ended: the Pods that have ended for good and that KubeRay has yet to delete, with the Unix time of their end if
-            that is known.
+        ended: the Pods that have ended for good, with the Unix time of their end if that is known. Such a Pod has the
+            phase Failed or Succeeded, or a time of its end in the data. A Pod that is terminating is not among them.
         terminating: the Pods that have been deleted but are not gone yet, as an ordered set.
     """
 
@@ -82,9 +82,11 @@ class Cluster:
         latest: the latest version of the RayCluster. Pods and RayClusters have separate watches, so Pods can be known
             before their RayCluster or after its deletion. This is None then.
         groups: the Pods, by the name of their group.
-        ready_at: the latest Unix time at which any of the Pods became ready; None if no such time is known.
-        unseen_count: the number of Pods that are assumed to exist although the data lacks them, for example because the
-            data begins in the middle of a watch.
+        ready_at: the latest Unix time at which any of the Pods became ready, even a Pod that is gone by now; None if no
+            such time is known.
+        unseen_count: the number of Pods that are assumed to exist although the data lacks them. It is 0 unless the data
+            begins in the middle of a watch, so that the first event of the RayCluster is a modification. It falls by
+            one for each such Pod that appears later.
         scale_up_pod_count: the number of missing Pods that are known to belong to a scale-up. After a failed attempt to
             create them, the RayCluster's status no longer distinguishes them from lost Pods.
     """

@@ -25,17 +25,20 @@ POD_CONTROLLER: Final = "raycluster"
 """The controller that creates the Pods. The turns of the other controllers cost the same for any number of Pods."""
 USUAL_STATUS_SHARE: Final = 0.05
 """If the time of a status update was not measured, it is assumed to be this share of the time that creating all Pods of
-a usual request takes. That request has the median number of Pods. In the lab's backlogs behind admission webhooks, the
-share is between 0.01 and 0.1."""
+a usual request takes. That request has the median number of Pods. An estimate from metrics takes this share of the time
+of a long reconcile instead. In the lab's backlogs behind admission webhooks, the share is between 0.01 and 0.1."""
 TRIAL_SECONDS: Final = 120.0
 """The rates of a backlog count as measured once the operator has worked on it for this long. Settings may be sized for
-a younger backlog too, but then with extra room. A rollout of new settings is judged after this much busy time, or
-earlier if the backlog is gone or new failures appear. The arrival of requests is measured over at most this time.
+a younger backlog too, but then with extra room. A rollout of new settings is judged once objects have queued for this
+long without a pause, or earlier if the queue empties or new failures appear (`advisor.analysis.pod_rates` has the
+further conditions). The arrival of observed requests is measured over at most this time.
 
 One worker behind a slow webhook starts about twenty clusters in this time, so one cluster more or less changes the
 measured rate by only a twentieth."""
 ACTING_SECONDS: Final = 180.0
-"""People need about three minutes to act on a notice. A backlog that will be gone before that needs no action."""
+"""People need about three minutes to act on a notice. So if a backlog is predicted to be gone within this time, a new
+phase of its incident gets no notice. The notice of the incident's begin does not depend on this limit. The
+recommendation uses this time too, to avoid a rollout that would come too late (`advisor.advice.loads.backlog`)."""
 STARVED_SECONDS: Final = 90.0
 """After a restart of the operator, no object counts as starved for this long, because a new process with spare workers
 serves all existing objects in less time. Afterwards, `count_starved` looks back over this much time to see whether
@@ -49,8 +52,8 @@ _LEAD_SECONDS: Final = 15.0
 """When the rate of serving is measured, the operator is assumed to have begun its work at most this long before it
 served the first request. Any earlier time was an outage or a restart, and is left out."""
 _CHANCE_DEVIATIONS: Final = 1.5
-"""The rates of serving and arriving have to differ by this many standard deviations to show a trend. Chance alone
-exceeds that, in a given direction, in one case of fifteen."""
+"""For observed requests, the rates of serving and arriving have to differ by more than this many standard deviations to
+show a trend. Chance alone exceeds that, in a given direction, in one case of fifteen."""
 _SUBMISSION_WRITES: Final = 3
 """Once its Pods have started, a RayJob needs three more writes: its RayCluster's status, the Job that submits it, and
 its own status."""
@@ -73,7 +76,8 @@ class Work(NamedTuple):
     Attributes:
         controller: the name of the controller.
         waiting: the objects that wait, with the work that they need.
-        most_waiting_seconds: for an estimate from metrics, the upper end of the range of `waiting_seconds`.
+        most_waiting_seconds: for an estimate from metrics, the upper end of the range of `waiting_seconds`. It is None
+            for observed requests, and if no reconcile has ended.
         serving_workers: the rate at which work was served.
         arriving_workers: the rate at which new work keeps arriving.
         polling_workers: the workers that the *polls*, KubeRay's regular reconciles of running objects, would keep busy
@@ -81,9 +85,12 @@ class Work(NamedTuple):
         workers: the number of workers that the controller has; infinite if it is not known.
         chance_workers: a difference between serving and arriving up to this size may be chance, and shows no trend.
         unit_seconds: the work of one usual request. It converts the rates to numbers of requests, for people to read.
-        served_count: the number of requests that were served.
-        status_count: how many of the waiting requests have their Pods already, and need only a short turn.
-        failure_count: a count of failures. Only its rise has a meaning, which is that there are new failures.
+        served_count: the number of requests whose first turn has ended, without cancelled requests. In an estimate from
+            metrics, it is the number of keys that the queue has handed to workers.
+        status_count: how many of the waiting requests have their Pods already, and need only a short turn. It is 0 in
+            an estimate from metrics.
+        failure_count: the number of waiting requests that quote an error. In an estimate from metrics, it is the number
+            of failed writes. Only its rise has a meaning, which is that there are new failures.
         counts_keys: whether this is an estimate from metrics, which count all keys of the queue instead of requests.
     """
 

@@ -6,7 +6,8 @@ differences are divided among up to three requests, which are timed separately:
 - Pods that the spec has gained since the last status are a *scale-up*. But if the RayCluster is not ready and lacks
   other Pods too, they belong to its start (see `_count_scale_up_pods`).
 - Other missing or failed Pods belong to the *start* while the RayCluster is not ready, and are a *repair* once it is.
-- Pods that the spec no longer wants are a *clean-up*.
+- Pods that the spec no longer wants are a *clean-up*, as far as KubeRay deletes them (see `_list_shrinking`). The Pods
+  of a group that was removed from the spec are usually ignored (see `_compare_groups`).
 
 For example, a ready RayCluster had four workers, and its status still says four. One worker Pod has been lost, and the
 spec now asks for six. Three Pods are missing: two are owed to a scale-up, and one to a repair.
@@ -259,7 +260,8 @@ def _list_growth(
         waiting = Owed(OperatorStep.WAIT, RequestKind.SCALE_UP, Category.REPAIR, latest.id, latest)
     blocking_pod = _find_terminating_pod([group for group in differences if group.missing_count or group.ended_count])
     if not blocking_pod and cluster.head_count:
-        # With the upgrade strategy Recreate, all groups wait until the old head is gone.
+        # With the upgrade strategy Recreate, all groups wait until the old head is gone. The strategy is not checked
+        # here, so a terminating head is named with any strategy.
         blocking_pod = next(iter(cluster.groups[HEAD_GROUP].terminating), "")
 
     scale_up_count = _count_scale_up_pods(latest, cluster, differences, missing_count)

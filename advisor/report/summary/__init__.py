@@ -29,8 +29,8 @@ from advisor.report.summary.headline import describe_affected, make_headline
 SummaryState = Literal["ok", "ongoing", "over", "undated", "unknown"]
 """Whether a report shows a problem, and whether that problem lasts to the end of the data.
 
-``undated`` is a problem in data that has no times, such as a file of figures. ``unknown`` means that the data shows
-neither a cause nor that all is well.
+``undated`` is a problem in data that has no times, such as a file of figures. ``unknown`` means that the first finding
+is about missing or misleading data, or refuses advice on settings. `_get_state` has the order of the rules.
 """
 
 
@@ -46,8 +46,8 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     headline: str  # when the problem happened, who waited how long, and why
     affected: str
     next_step: str  # the action: the line "Do" of the report
-    # A shell command that belongs to the action. It changes nothing in the cluster, except that it may set an
-    # annotation to make the operator retry an object immediately.
+    # A shell command that belongs to the action. Most such commands only read. But a command may also set an annotation
+    # to make the operator retry an object immediately, or open a RayCluster that stays suspended in `kubectl edit`.
     command: str
 
 

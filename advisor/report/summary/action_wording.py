@@ -58,8 +58,9 @@ _FIND_OUT_BY_SETTING: Final = {
 }
 """The action when the cause of an ongoing incident points to a setting, but no new value can be recommended for it.
 
-The reader is then told which metric to watch. A cause that points to none of these settings gets
-`_FIND_OUT_RECONCILES`.
+This is the last resort (`Situation.NO_KNOWN_FIX`): an instruction of the finding, or a backlog that drains, for
+example, gives another action. The reader is told which metric to watch. A cause that points to none of these settings
+gets `_FIND_OUT_RECONCILES`.
 """
 
 
@@ -247,6 +248,9 @@ def _add_holders(worded: ActionText, holding: Holding, incident: Incident, repor
     reader is to find out what scales the holders, and otherwise why their reconciles take so long. If the action
     changes settings, "To protect the others, set ..." follows, and replaces all of the action's text. Any other action
     keeps its text, which follows the sentence about the holders.
+
+    The first holder is scaling up if the operator created more Pods for it than it ran reconciles of it. With ten
+    reconciles or more, the scale-ups are repeated, and with fewer it is one large scale-up (`find_holding`).
 
     One large scale-up is ordinary work, so there is nothing to look at. The action then keeps its text and command. If
     it changes settings, it gains the warning that these do not speed up the scale-up itself.

@@ -4,8 +4,9 @@ Suppose that the concurrency is 1, and 10 is recommended. The horizontal axis th
 vertical axis the delay; both are logarithmic. The picture has a line for the prediction, a horizontal line for the
 delay that the objective allows, a point "measured: 25 s" at 1, and a point "recommended: 2.4 s" at 10.
 
-A prediction is "unproven" if it assumes more parallel writes than the API server was ever seen to serve. That part of
-the line has its own style, and no band for its uncertainty.
+A prediction is "unproven" if it is for at least a quarter more workers than the load ever had parallel writes, such as
+20 workers after 16 parallel writes, unless the load has already run with settings at least as high or only polls
+(`LoadModel.is_unproven`). That part of the line has its own style, and no band for its uncertainty.
 
 All positions are percentages, so the picture can take any width while its text keeps its size.
 """

@@ -82,7 +82,8 @@ def make_entries(report: Report) -> Iterator[Block]:
 
     yield from _make_problem(report)
     yield from _make_action(report, action)
-    # If changes are recommended, they are shown under "Do", or beside the earlier load that they are meant for.
+    # If changes are recommended, they are shown under "Do". If the action is something else, they are shown under
+    # "Earlier" or "Also" (`make_past_problems`). In both cases, there is no entry "Settings".
     if not action.changes_settings and not unmentioned_changes:
         yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=USEFUL_RANK)
     room = describe_room(report.poll_loads) if report.ongoing_incident is None else ""
@@ -131,8 +132,8 @@ def _make_cause(report: Report) -> Entry:
     """Return the entry with the code and confidence of the first finding, such as "hot-key, high confidence".
 
     A finding that refuses advice on settings is shown without a confidence. The finding's summary follows if
-    `_is_summary_shown` says so. If no cause is proven, up to three possible causes follow, unless the first finding is
-    mere information.
+    `_is_summary_shown` says so. If the report has possible causes, which the data does not prove, the first three
+    follow, unless the first finding is mere information.
 
     The label is "Cause" if the first finding names a problem, or if the report has possible causes, shown or not.
     Otherwise it is "Finding", as for mere information or missing data.
@@ -293,8 +294,9 @@ def _choose_prediction(report: Report) -> Prediction | None:
 def _describe_contributions(report: Report) -> str:
     """Show that each of several changes is needed, by the predicted time if that one change is left out.
 
-    An example is "Without the change of --reconcile-concurrency: 24 s; of --qps: 12 s." Return "" unless several
-    settings change.
+    An example is "Without the change of --reconcile-concurrency: 24 s; of --qps: 12 s." A change is not named if
+    leaving it out makes the time at most 5% longer, or if the setting's present value is unknown or unlimited. Return
+    "" if no change is named, or if fewer than two settings with known, finite values change (see `list_contributions`).
     """
     parts = [
         f"{name_setting(report, contribution.setting)}: {format_value(contribution.without_seconds, Unit.SECONDS)}"

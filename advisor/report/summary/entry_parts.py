@@ -18,7 +18,8 @@ from advisor.report.summary.headline import describe_past
 
 # If the short report has too many lines for a terminal, it leaves out entries by their rank: first the extra entries,
 # then the useful ones, and then the important ones. Within a rank, the last entry goes first. It stops as soon as the
-# rest fits. An entry without a rank is always shown.
+# rest fits. An entry without a rank is always shown. With --verbose, in Markdown and on web pages, no entry is left out
+# for its rank.
 IMPORTANT_RANK: Final = 1
 USEFUL_RANK: Final = 2
 EXTRA_RANK: Final = 3
@@ -31,8 +32,8 @@ _MAX_MESSAGE_LINES: Final = 2
 """A quoted message keeps its line breaks if it has at most this many lines. A longer message is joined into one line,
 so that the report stays short. Empty lines are dropped, and do not count."""
 _MAX_MESSAGE_CHARACTERS: Final = 1200
-"""A quoted message is cut after this many characters, or it would push the line "Do" off the screen. ``--verbose``
-shows the whole message."""
+"""A quoted message is cut after this many characters, or it would push the line "Do" off the screen. With ``--verbose``
+the entry is cut in the same way, but a later section shows the whole message."""
 
 
 def make_shortened_list(lines: Sequence[Line], total_count: int, noun: str) -> list[Block]:

@@ -48,7 +48,8 @@ The limit applies to each controller by itself. If several reach it, `describe_w
 _MIN_NOTICEABLE_DEPTH: Final = 2.0
 """The headline mentions the length of a queue only if the queue has at least this many objects on average.
 
-Even then, it does so only for data without times and without a proven cause, and only if it mentions no wait.
+Even then, it does so only if the data has no times, the report lists possible causes (`Report.candidates`), and the
+headline mentions no wait.
 """
 _MIN_NOTICEABLE_START_SECONDS: Final = 2.0
 """New RayClusters are listed as affected only if they took at least this long on average to get ready.
@@ -63,7 +64,8 @@ not named for its share, although that is 100%. If both an object and a namespac
 named. The hot object that the first finding is about is named whatever its share (`_describe_standout`).
 
 No object or namespace is named in this way if the headline is about a stated failure or stuck RayClusters, if it
-already names the objects that occupy the workers, or if the figures are from another problem.
+already names the objects that occupy the workers, or if the figures are from another problem (`has_own_figures`). Nor
+is any named if the first finding is no problem (`is_cause`) and the report has no possible causes.
 """
 _MAX_LISTED_GROUPS: Final = 4
 """Stuck RayClusters are grouped by what they wait for. This many groups get a line, and the rest are only counted."""
@@ -177,8 +179,8 @@ def describe_cause(finding: Finding) -> str:
 def get_stuck_clusters(report: Report) -> UnreadyClusters:
     """Return the RayClusters that are not ready at the end of the data, without those that are suspended.
 
-    The result has no groups unless the report's first finding is ongoing and is about stuck objects. Its ``total``
-    always counts all RayClusters.
+    The result has no groups unless the report's first finding is ongoing and is about stuck objects, which only the
+    findings error-retries and bottleneck-elsewhere are. Its ``total`` always counts all RayClusters.
     """
     first_finding = report.findings[0]
     is_about_stuck_objects = first_finding.until is None and rule_for(first_finding.code).is_about_stuck_objects
@@ -198,9 +200,10 @@ def _describe_finding(report: Report, finding: Finding) -> str:
     is no problem and the report has no possible causes either.
 
     In the remaining cases the effect is the wait in the operator's queue (`describe_wait`). The wait is left out for a
-    finding whose waits depend on neither workers nor QPS, such as failing reconciles. Without a wait, a report with
-    possible causes may give the length of the queue (`_describe_queue`). With or without an effect, a further sentence
-    may name the object or namespace that causes most of the load.
+    finding whose waits depend on neither workers nor QPS, such as failing reconciles or a hot object
+    (`Rule.has_unrelated_waits`). Without a wait, a report with possible causes may give the length of the queue
+    (`_describe_queue`). With or without an effect, a further sentence may name the object or namespace that causes most
+    of the load.
     """
     rule = rule_for(finding.code)
     cause = describe_cause(finding)
@@ -388,8 +391,9 @@ def _describe_stuck_groups(groups: tuple[UnreadyGroup, ...]) -> list[str]:
 def _describe_slow_starts(report: Report) -> list[str]:
     """Return the one line "new RayClusters, which took 25 s on average to get ready".
 
-    The list is empty if that time is unknown or under 2 s. It is also empty if the report's first finding is no problem
-    or is about missing data, or if the time was measured during another problem.
+    The list is empty if that time is unknown or under 2 s. It is also empty if the report's first finding is mere
+    information, is about missing data or refuses advice on settings, or if the time was measured during another
+    problem.
     """
     time_until_ready = report.figures.get("demand.ready_seconds_mean")
     if time_until_ready is None or time_until_ready.value < _MIN_NOTICEABLE_START_SECONDS:

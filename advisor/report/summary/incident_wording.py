@@ -1,13 +1,15 @@
 """Puts incidents and the operator delay into words, the same for reports, pages and notices.
 
 A request is something that a user waits for the operator to do, such as starting a job or scaling a cluster up. The
-objective says how long a request may wait; a request that waits longer is late. An incident is a time in which too many
-requests are late. `describe_incident` gives, for example:
+objective says how long a request may wait; a request that waits longer is late. An incident is a time in which more
+requests are late than the objective allows, by default 5%, and by enough to matter (`advisor.delay.measure` has the
+limits). `describe_incident` gives, for example:
 
     At 19:31:31 UTC, for 27 s, 97 RayClusters waited 25 s for the operator: all reconcile workers were busy.
 
-Only the watcher sees single requests. If an incident was found in metrics, nothing can be counted or named, and the
-delay is usually a range: "new requests waited 20 s to 45 s for the operator".
+Single requests are seen only in the changes of the objects, which the watcher follows or a recording holds. If an
+incident was found in metrics, nothing can be counted or named, and the delay is usually a range: "new requests waited
+20 s to 45 s for the operator".
 """
 
 from typing import Final
@@ -30,8 +32,9 @@ _MAX_NAMED_OBJECTS: Final = 3
 _MIN_MAIN_SHARE: Final = 0.25
 """A cause is a main cause of an incident if it accounts for more than this share of the length or of the waiting.
 
-All phases with that cause count together. The cause of the phase with the most waiting is a main cause whatever its
-share. An ongoing incident names only its present cause (`describe_main_causes`).
+All phases with that cause count together. Phases without a known cause give no main cause. Of the other phases, the one
+with the most waiting gives a main cause whatever its share. An ongoing incident names only its present cause
+(`describe_main_causes`).
 """
 
 
@@ -81,8 +84,9 @@ def count_requests(count: int, kind: RequestKind, category: Category = Category.
 def format_delay(incident: Incident) -> str:
     """Return the median delay of an incident's late requests, such as "39 s".
 
-    Metrics give only a range, such as "20 s to 45 s", or one time if both ends read the same. If the median request was
-    already waiting when it was first seen, its real delay is unknown, and the text is "at least 39 s".
+    Metrics give only a range, such as "20 s to 45 s", or one time if both ends read the same. If the begin or the end
+    of the median request's wait is not known, as after a gap in the watches, its real delay may be longer, and the text
+    is "at least 39 s".
     """
     low = format_age(incident.delay_seconds)
     if incident.is_lower_bound:
@@ -150,8 +154,8 @@ def _has_main_cause(phase: IncidentPhase, incident: Incident) -> bool:
 def describe_cost(incident: Incident) -> str:
     """Say what an incident cost its users: "The longest wait was 3 min, and all waits add up to 2 h".
 
-    The sum is not known from metrics, or if the median request was already waiting when it was first seen. The text is
-    then only "The longest wait was at least 3 min."
+    The sum is not known from metrics, or if the begin or the end of the median request's wait is not known
+    (`Incident.is_lower_bound`). The text is then only "The longest wait was at least 3 min."
     """
     longest = format_age(incident.longest_seconds)
     if incident.total_seconds is None or incident.is_lower_bound:

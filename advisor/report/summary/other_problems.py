@@ -172,7 +172,10 @@ def _list_other_periods(report: Report) -> list[EpisodeReport]:
 
 
 def _is_still_stuck(finding: Finding) -> bool:
-    """Whether a finding is ongoing, and is about stuck objects or follows from a stated failure."""
+    """Whether a finding is ongoing, and is about stuck objects or follows from a stated failure.
+
+    The findings about stuck objects are error-retries and bottleneck-elsewhere.
+    """
     is_about_stuck_objects = finding.is_stated or rule_for(finding.code).is_about_stuck_objects
     return finding.until is None and is_about_stuck_objects
 

@@ -23,8 +23,8 @@ def add_phase_actions(report: Report) -> Report:
     """Return the report with an action (the line "Do") stored in the phases of its incidents.
 
     The present phase is the last phase of an ongoing incident. While late requests wait, it gets the report's action.
-    In all other cases a phase keeps the action that it already has; so does the present phase once no late request
-    waits.
+    They count as waiting if the incident counts any, or if a request was late until the end of the data. In all other
+    cases a phase keeps the action that it already has; so does the present phase once no late request waits.
 
     A phase without an action gets the report's action if it is the present phase. It also does if the report's first
     finding is about a past incident, and this is that incident's leading phase (the explained phase with the most

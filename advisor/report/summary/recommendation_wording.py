@@ -36,8 +36,9 @@ def _describe_unseen_cpu_limit(recommendation: Recommendation) -> str:
     """Remind the reader to check the CPU limit, if a load needs a certain limit and the data does not show the limit.
 
     Suppose that a late burst needed 10 workers and 2 cores. The advisor sees that the workers were raised, but cannot
-    see whether the CPU limit was raised too. If the burst is late again with the present settings, or its result is
-    doubtful, the CPU limit may be the reason. In all other cases, return "".
+    see whether the CPU limit was raised too. If the burst is late again with the present settings, or its last run with
+    them leaves open whether it was late (`is_doubtful_with`), the CPU limit may be the reason. In all other cases,
+    return "".
     """
     needed_cores = recommendation.needed.get("cpu_cores")
     is_limit_unknown = "cpu_cores" in recommendation.assumes
@@ -120,7 +121,8 @@ def _describe_missed_objective(recommendation: Recommendation) -> str:
 
     The miss is only a prediction as long as no load has been late with these settings, and no load or backlog has
     reached the API server's capacity. The text then says that the settings "may still miss" the objective, and that the
-    next load will tell. Otherwise the text states the miss, and says what limits the operator.
+    next load will tell. Otherwise the text states the miss, and says what limits the operator. A late run that was
+    disturbed, as by slow writes, does not count as late here.
     """
     advice = recommendation.advice
     present_values = get_present_values(advice)
