@@ -21,7 +21,8 @@ LIKELY = 0.8
 """The weight of a possible cause to which a figure points more than to any other cause."""
 EVEN = 0.5
 """The weight of a possible cause that fits a figure as well as another cause does. A single candidate of this weight is
-enough to keep the diagnosis from naming a cause which the candidate would refute."""
+enough to keep the diagnosis from naming a cause which the candidate would refute. The exception is a finding that all
+is well, made from the operator's own metrics or log: it stands if no figure points to the candidate."""
 SLIGHT = 0.2
 """The weight of a possible cause to which no figure points, but which is common."""
 REMOTE = 0.1
@@ -73,10 +74,10 @@ def get_support(weight: float) -> Support:
 def get_main_controller(case: Case) -> ControllerSignals | None:
     """Return the controller that most probably delays objects, so that questions to the user are about that controller.
 
-    If the queue wait of any controller is long enough for a warning, it is the controller with the largest sum of
-    waits. Otherwise, or if no such sum is known, it is the best guess. Controllers that are known to reconcile nothing
-    are then left out, unless all are. Of the rest, the more severe wait decides, then an unknown wait before a known
-    one, and then the larger share of busy workers.
+    If the queue wait of any controller is long enough for a warning (`Case.harm`, such as a mean of 1 s), it is the
+    controller with the largest sum of waits. Otherwise, or if no such sum is known, it is the best guess. Controllers
+    that are known to reconcile nothing are then left out, unless all are. Of the rest, the more severe wait decides,
+    then an unknown wait before a known one, and then the larger share of busy workers.
 
     Return None if there is no controller, or only controllers whose workers have never started.
     """

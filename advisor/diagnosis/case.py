@@ -34,9 +34,9 @@ from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0
 """A reconcile that has run for this long is taken to hang, if no reconcile of its controller is known to end. If some
-do end, their duration sets the limit instead (`causes.count_unfinished_workers`). In either case, a reconcile that
-keeps creating or deleting objects does not hang. The value is assumed: no client is set to wait ten minutes for an
-answer.
+do end, the limit is ten times their mean duration instead (`causes.count_unfinished_workers`). In either case, a
+reconcile that keeps creating or deleting objects does not hang. The value is assumed: no client is set to wait ten
+minutes for an answer.
 
 A controller with such a long reconcile is also taken to call other services, unless the advisor knows whether that
 controller does."""
@@ -66,7 +66,7 @@ class Case:
         scrapes: How often the metrics were read in the entire observation. It is None for facts, that is, for single
             figures from a facts file, from saved scrapes or from a log.
         thresholds: The limits at which findings are reported.
-        is_operator_hidden: Whether Ray objects were observed, but not the operator's Pod, metrics or log.
+        is_operator_hidden: Whether Ray objects were observed, but none of the operator's Pod, metrics and log.
     """
 
     signals: OperatorSignals
@@ -497,7 +497,9 @@ class Case:
     def seems_idle(self) -> bool:
         """Whether the workers are measured to be idle, or the input is saved scrapes or a log that show no delay.
 
-        Long reconciles of such an operator hold nobody up, so the rules do not take them for a sign of a cause.
+        Idle means that less than half a worker is busy on average, and no key waits for one (`idle`). `shows_delay`
+        says what counts as a delay. Long reconciles of such an operator hold nobody up, so the rules do not take them
+        for a sign of a cause.
         """
         return self.idle or (self.is_excerpt and not self.shows_delay)
 
@@ -521,8 +523,9 @@ class Case:
     def waiting_is_known(self) -> bool:
         """Whether, for every controller, the figures give the queue wait or show that no key can have waited long.
 
-        No key can have waited long if the controller had nothing to do, or if it has few objects and quick reconciles.
-        False if the figures have no controller at all.
+        No key can have waited long if the controller had nothing to do, or if its reconciles take less than 1 s and its
+        objects are few (`cannot_queue`): each has a worker, or all are reconciled in less than 1 s. False if the
+        figures have no controller at all.
         """
         controllers = self.signals.controllers
         return bool(controllers) and all(map(self._is_wait_known, controllers))
@@ -530,7 +533,8 @@ class Case:
     def _is_wait_known(self, controller: ControllerSignals) -> bool:
         if self.has_unmeasured_queue(controller) and not controller.backlog_peak.known:
             # Keys are queued, but no figure says for how long, or whether they wait for a worker or for their own
-            # running reconcile. `harm_of` cannot judge such a queue, so it counts as known only if it is short.
+            # running reconcile. `harm_of` cannot judge such a queue, so it counts as known only if it is short: fewer
+            # than 10 keys, for which the workers need less than 5 s.
             return self._is_queue_short(controller)
         if controller.waiting_key_seconds.known or self._can_trust_mean_wait(controller):
             return True

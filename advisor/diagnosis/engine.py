@@ -34,11 +34,12 @@ from advisor.model.signals import EpisodeKind
 
 _SERIOUS_DOUBT = 0.45
 """The first finding may have rivals: possible causes that would refute it, each with a weight for how likely it is. If
-their weights add up to this or more, the finding would be a guess, so the diagnosis names no cause. The exception is an
-all-clear from the operator's own metrics or log, which stands if no figure points to any of the rivals."""
+their weights add up to this or more, the finding would be a guess, so the diagnosis names no cause. The exception is a
+finding that all is well, made from the operator's own metrics or log, which stands if no figure points to any of the
+rivals."""
 _SLIGHT_DOUBT = 0.15
 """If the weights of the possible causes that would refute the first finding add up to this or more, the finding's
-confidence is at most medium."""
+confidence is at most medium. From 0.45, the finding is usually withheld instead (`_SERIOUS_DOUBT`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,8 +52,9 @@ class Diagnosis:
         open_causes: If no cause is proven, the causes that remain possible, the likeliest first. Empty if a cause is
             proven, if an all-clear stands, or if the operator cannot be seen.
         supported: Those of ``open_causes`` that a figure points to, or that a setting points to while the operator may
-            have much to do. It has all of them if the figures show a delay, or if they have put the first finding in
-            doubt. A report lists only the supported causes.
+            have much to do (it does not seem idle, and is not known to have fewer than 10 objects). It has all of them
+            if the figures show a delay, or if they have put the first finding in doubt. A report lists only the
+            supported causes.
     """
 
     case: Case
@@ -294,7 +296,8 @@ def _select_supported(case: Case, candidates: tuple[Candidate, ...]) -> tuple[Ca
     """Return those of the possible causes that are worth listing in a report.
 
     If the figures show a delay, something must cause it, so all are returned. Otherwise a cause is returned if a figure
-    points to it, or if a setting points to it and the operator may have much to do.
+    points to it, or if a setting points to it and the operator may have much to do: it does not seem idle, and is not
+    known to have fewer than 10 objects.
     """
     if case.shows_delay:
         return candidates

@@ -25,9 +25,11 @@ _MAX_HOLDERS: Final = 8
 _MIN_HOLDER_FACTOR: Final = 4.0
 """A group of objects is named as occupying the workers only if each of them takes at least this many times as much
 worker time as the busiest object outside of the group. The same factor says which RayClusters are similar to a
-scale-up: those that lack at least a quarter as many Pods."""
+scale-up: those that lack at least a quarter as many Pods as the smallest scale-up of the group has, created or still
+missing."""
 _MAX_LISTED_COUNTS: Final = 3
-"""For up to this many RayClusters, a sentence gives the missing Pods of each. For more, it gives only the sum."""
+"""For up to this many RayClusters, a sentence gives the missing Pods of each. For more, it gives only the sum. If the
+incident is over, or the missing Pods of any are unknown, it gives the sum of the created Pods instead."""
 
 
 def list_holders(diagnosis: Diagnosis, cause: Finding, time: WorkerTime | None) -> tuple[str, ...]:

@@ -30,10 +30,12 @@ from advisor.reasons.kinds import PAGES, get_owner
 from advisor.reasons.matching import find_fault
 
 EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
-"""The kinds of stated failure which say that the operator's process has ended."""
+"""The kinds of stated failure that report an exit of the operator's process: a kill for lack of memory, and a crash. A
+lost lease also ends the process, but is not among them."""
 RECOVERY_SECONDS: Final = 60.0
-"""How long the operator needs to recover from a failure. Within this time, a new process takes the lease and lists all
-objects, and its Pod becomes ready. It is also the longest pause before an informer repeats a list that was refused."""
+"""How long the operator is assumed to need to recover from a failure. Within this time, a new process takes the lease
+and lists all objects, and its Pod becomes ready. It is also the longest pause before an informer repeats a list that
+was refused."""
 
 
 def choose_reason(
@@ -48,7 +50,8 @@ def choose_reason(
     need half of that work, and the failure with the largest share is returned.
 
     An exit from which the operator had recovered before the incident is never returned. ``wait_finding`` is the cause
-    that the figures alone suggest; a loop is considered only if that finding says that there was too much work.
+    that the figures alone suggest; a loop is considered only if that finding says that there was too much work: too few
+    workers, the client's rate limiter, the CPU limit, or the limit on retries.
     """
     possible_reasons = [reason for reason in reasons if not _is_earlier_exit(reason, incident, case)]
     if is_down:

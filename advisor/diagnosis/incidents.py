@@ -5,8 +5,8 @@ Several findings and several reasons usually hold during it. (A reason is a fail
 states in words.) `explain_time` takes the first of these that applies:
 
 1. The operator seemed to be down or lost its lease, and its CPU limit starved it. This does not apply if item 3 finds a
-   reason that too little CPU cannot explain, such as a kill for lack of memory.
-2. The operator lost its lease, and no reason says more about that (`_EXPLAINS_LOST_LEASE`).
+   reason that too little CPU cannot explain, which is any reason but a lost lease or an unreachable API server.
+2. The operator lost its lease, and item 3 finds no kill for memory, stated loss of the lease or missing RBAC rule.
 3. A reason stopped the operator or its writes, or drove a loop that made most of its work (`incident_reasons`). While
    the operator was down, only a failure of the operator itself counts.
 4. The operator answered no scrapes, and nothing says why.
@@ -72,9 +72,9 @@ class _Explanation(NamedTuple):
     finding: Finding
     reason: Reason | None = None  # the stated failure, if that is the cause
     meaning: str = ""  # what the stated failure or the lost lease means, in words
-    wait: WaitCause = WaitCause(None)  # where the workers' time went, if that belongs to this cause
-    is_starved: bool = False  # the operator gets so little CPU that it counts as down
-    is_silent: bool = False  # the operator answered no scrapes, so the other findings of the time are not listed
+    wait: WaitCause = WaitCause(None)  # details of the wait; of a stated failure, only a loop's worker time is kept
+    is_starved: bool = False  # the cause is a CPU limit so tight that the operator counts as down
+    is_silent: bool = False  # the cause is unanswered scrapes outside an outage episode; no other finding is listed
 
 
 def explain_incidents(

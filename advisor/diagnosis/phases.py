@@ -4,10 +4,10 @@ An incident is a time in which too many jobs wait too long for the operator. Its
 `advisor.analysis.phase_finding` cuts the incident into parts, and finds the cause of each part from that part's data
 alone. This module decides which of those parts begin a new phase, and which only continue the present phase.
 
-A rollout begins a phase immediately. So does a stop, in which the operator is down or its writes fail. A new cause of a
-queue has to last for 90 s, so that the noise of a minute does not become a phase. A stop that returns with the same
-cause within five minutes, and without a rollout, continues its earlier phase, so that a crash loop is one phase and not
-twenty.
+A rollout begins a phase immediately. So does a stop, in which the operator is down, its writes fail, or objects await
+the retry of failed writes. A new cause of a queue has to last for 90 s, so that the noise of a minute does not become a
+phase. A stop that returns with the same cause within five minutes, and without a rollout, continues its earlier phase,
+so that a crash loop is one phase and not twenty.
 
 Suppose that the workers are too few from 0 s to 300 s. A part from 300 s to 360 s blames the API server, but it is too
 short, and only extends the first phase. A later analysis judges the time from 300 s to 390 s, and blames the API server
@@ -28,13 +28,16 @@ from advisor.reasons.holds import BACKOFF_SECONDS
 
 LASTING_SECONDS: Final = 90.0
 """A new cause of a queue begins a new phase of an incident only if at least this much data shows it. If scrapes are
-rare, the time of four scrapes is needed instead, if that is longer. A rollout or a stop needs no such time. The value
-is longer than the catch-up after a restart, and short enough for a new cause to be known within two minutes."""
+rare, the time of four scrapes is needed instead, if that is longer. A rollout needs no such time. Neither does a stop:
+a time in which the operator is down, its writes fail, or objects await the retry of failed writes. The value is longer
+than the catch-up after a restart, and short enough for a new cause to be known within two minutes."""
 BACKLOG_CAUSES: Final = (FindingCode.WORKERS_SATURATED, FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
 """The findings that say little more than that many objects are queued. Any other cause, such as a slow API server, also
-leaves such a backlog behind, so that other cause is the better explanation when both are found."""
+leaves such a backlog behind, so that other cause is the better explanation when both are found. While the cause of a
+queue's phase is still found, none of these findings begins a new phase, unless there was a rollout."""
 _MAX_PHASES: Final = 30
-"""An incident keeps at most this many phases, so that its record stays small even if it lasts for days."""
+"""An incident keeps at most this many phases, so that its record stays small even if it lasts for days. If there are
+more, the phase with the least waiting is merged into the phase before it. The first and the last phase always stay."""
 
 
 class JudgedPart(NamedTuple):
@@ -45,7 +48,8 @@ class JudgedPart(NamedTuple):
         has_lasted: Whether the part has enough data, usually 90 s, to show that the cause of a queue has changed.
         shown: The codes of all findings of the part, including those that are only information.
         suspect_parts: The admission webhooks and priority levels of the API server that may be slow in this time. An
-            empty set means that all were measured to be quick. None means that they were not measured.
+            empty set means that each took less than 30 ms, or less than 40% of the time of a write. None means that
+            they were not measured.
     """
 
     phase: IncidentPhase
@@ -71,7 +75,8 @@ def add_up(parts: Iterable[JudgedPart], lasting_seconds: float) -> Iterator[Judg
     server. Neither is long enough to begin a phase. The first is yielded unchanged, and the second is yielded as a part
     from 300 s to 390 s that has lasted. The same happens if the first part has no cause. Parts do not count together if
     their causes differ, or if a rollout lies between them. A part is also yielded unchanged if it has no cause itself,
-    if it has lasted on its own, or if it is a stop and not a queue.
+    if it has lasted on its own, or if it is no queue but a stop, in which the operator is down, its writes fail, or
+    objects await their retry.
     """
     cause_since = 0.0
     previous: IncidentPhase | None = None
@@ -103,6 +108,7 @@ def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> 
     ``phases`` are the phases so far, of which there must be at least one. The first part may overlap the last phase.
     Each part does one of four things: it continues the last phase, corrects the cause of that phase, resumes a stop
     that the last phase has only interrupted, or begins a new phase. The causes of earlier phases are not judged again.
+    A stop is a time in which the operator is down, its writes fail, or objects await the retry of failed writes.
 
     A part that would begin a phase corrects the last phase instead if it begins no later than that phase. It also does
     so if the last phase is a queue that began less than 90 s before the part, unless ``phases`` already has that queue
@@ -117,8 +123,8 @@ def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> 
             joined[-1] = _continue_phase(present, part)
             continue
 
-        # A short queue just before the new cause may only be the time that this cause took to show. It is absorbed,
-        # unless an earlier analysis has already reported it with a cause of its own.
+        # A queue of less than 90 s just before the new cause may only be the time that this cause took to show. It is
+        # absorbed, unless an earlier analysis has already reported it with a cause of its own.
         was_reported = (present.since, present.cause) in reported_causes
         is_unreported_lead_in = _is_lead_in(present, new) and not was_reported
         is_same_time_judged_again = new.since <= present.since
@@ -136,10 +142,10 @@ def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> 
 def _can_begin_phase(present: IncidentPhase, part: JudgedPart) -> bool:
     """Whether a part of an incident differs enough from the present phase to begin a new phase.
 
-    A rollout always does. A stop, in which the operator is down or its writes fail, does so however short it is, unless
-    it continues the same stop. A part in which objects merely queue has to last, usually for 90 s. After a stop, it
-    must also show that the stop is over (`_has_stop_ended`). After another queue, it must show that the cause has
-    changed (`_has_other_cause`).
+    A rollout always does. A stop, in which the operator is down, its writes fail or objects await their retry, does so
+    however short it is, unless it continues the same stop. A part in which objects merely queue has to last, usually
+    for 90 s. After a stop, it must also show that the stop is over (`_has_stop_ended`). After another queue, it must
+    show that the cause has changed (`_has_other_cause`).
     """
     new = part.phase
     if new.is_rollout:
@@ -186,8 +192,9 @@ def _has_other_cause(present: IncidentPhase, part: JudgedPart) -> bool:
 
     Two findings can both hold all the time, and take turns at ranking first by chance. So a different first finding is
     not enough. If the old cause is no longer found at all, the cause has changed. If the old cause is still found, the
-    new cause has to be more specific than a mere backlog. It must also either replace a mere backlog, or not have been
-    among the findings of the present phase. False if either cause is unknown.
+    new cause has to be more specific than a mere backlog, which is ``workers-saturated``, ``resync-load`` or
+    ``priority-starvation``. It must also either replace a mere backlog, or not have been among the findings of the
+    present phase. False if either cause is unknown.
     """
     old_cause = present.cause
     new_cause = part.phase.cause

@@ -277,7 +277,9 @@ def _list_ongoing_problems(reasons: Iterable[Reason]) -> list[Reason]:
 def _drop_weak_reasons(reasons: Iterable[Reason]) -> list[Reason]:
     """Return the stated failures without those that must not displace a cause which the figures show.
 
-    A failure is dropped if it is vague, as "the RayCluster is not ready" is, or if a slow operator can itself cause it.
+    A failure is dropped if it is vague, as "the RayCluster is not ready" or an unrecognised error is. It is also
+    dropped if a slow operator can itself cause it, which is so for a waiting autoscaler and for the client's rate
+    limiter.
     """
     return [reason for reason in reasons if not (reason.is_vague or reason.kind.may_follow_from_load)]
 
@@ -316,8 +318,9 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds:
     dating_episode = last if _is_unended_cause(first_finding) else basis
     state = _make_state(first_finding, dating_episode.case, verdict.case, grounds.reasons)
 
-    # If at least as many RayClusters are stuck now as keys queued for a worker in the main episode, the stuck
-    # RayClusters matter more than the operator's settings.
+    # If the first finding is about stuck objects and still holds, the stuck RayClusters can matter more than the
+    # operator's settings. That takes at least one, and at least as many as keys queued for a worker at the peak of the
+    # main episode.
     is_still_stuck = first_finding.until is None and rule_for(first_finding.code).is_about_stuck_objects
     stuck_count = last.case.signals.demand.stuck_clusters.or_else(0.0)
     overrules = is_still_stuck and stuck_count >= max(1.0, verdict.case.waiting_peak)
@@ -406,7 +409,8 @@ def _find_lasting_causes(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -
         codes = {code for code in codes if not rule_for(code).lists_unready_clusters}
 
     # If the data ends less than a minute after a load, the last episode shows only how the last RayClusters of that
-    # load start. That is no new problem, so only causes that the main episode has too can last.
+    # load start. That is no new problem, so only causes that the main episode has too can last, unless a RayCluster is
+    # known to be stuck.
     is_last_episode_short = last.case.episode.window.seconds < MIN_USUAL_START_SECONDS
     if is_last_episode_short and not stuck_clusters.at_least(1.0):
         codes &= {finding.code for finding in verdict.findings}
@@ -517,7 +521,9 @@ def _add_reasons(
         # An operator that fails has no proper metrics, so notes about missing data would only distract.
         others = [finding for finding in others if get_role(finding) is not Role.ABOUT_DATA]
 
-    # The failure rules out advice on settings, unless the operator works and has a problem of its own besides.
+    # The failure rules out advice on settings, unless another cause still holds, or more objects queued in the main
+    # episode than the failure holds up. A failure of the operator itself, or a main episode that allows no advice,
+    # rules it out in any case.
     has_other_problem = any(map(_is_unended_cause, others))
     had_larger_backlog = verdict.case.waiting_peak > first_reason.object_count
     may_need_other_settings = has_other_problem or had_larger_backlog

@@ -31,9 +31,9 @@ Resource: TypeAlias = Literal["concurrency", "limiter", "cpu", "memory"]
 class Role(enum.IntEnum):
     """What a finding is about. Among findings of equal severity, a report lists the lowest role first."""
 
-    ALL_CLEAR = 0  # nothing is wrong, as in `healthy`
-    CAUSE = 1  # something about the operator or its clusters, as in `cpu-limited`
-    ABOUT_DATA = 2  # the input lacks something, as in `metrics-missing`
+    ALL_CLEAR = 0  # nothing holds the operator back: `healthy` and `over-provisioned`
+    CAUSE = 1  # every other finding, such as `cpu-limited`, even if it is only information
+    ABOUT_DATA = 2  # the input lacks something: `metrics-missing` and `insufficient-data`
 
 
 class Decision(NamedTuple):
@@ -81,7 +81,8 @@ class Rule:
     """The title in the past tense and as a part of a sentence, such as "the API server was slow or shed load". A
     headline uses it when the problem is over. If it is empty, the headline uses the ordinary title."""
     charted: tuple[str, ...] = ("queue_wait_seconds_mean", "depth_peak")
-    """The quantities that a report charts over time when this finding comes first."""
+    """The quantities that a report charts over time when this finding comes first. A quantity of which the report has
+    no series gets no chart."""
     refines: FindingCode | None = None
     """The more general finding of which this finding is a special case, as ``over-provisioned`` is of ``healthy``. If
     both hold, the general finding is dropped, unless it is the more severe of the two. A possible cause that puts the
@@ -93,7 +94,9 @@ class Rule:
     0.15, it loses its high confidence. From 0.45, it becomes a mere possibility. `engine` has an exception for an
     all-clear."""
     suspect: Callable[[Case], Candidate | None] = lambda _case: None
-    """Returns this cause as a candidate, that is, as a possible cause, if the figures neither prove nor exclude it."""
+    """Returns this cause as a candidate, that is, as a possible cause, if the figures neither prove nor exclude it, and
+    otherwise None. Some rules, such as ``workers-saturated``, can return a candidate although their finding is made. A
+    rule that omits this function never gives a candidate."""
     causal_order: int = 100
     """Orders possible causes that are equally likely; the lower number comes first. A cause has a lower number than
     the causes that it can explain. For example, a CPU limit (30) can make the API server look slow (50)."""
@@ -125,18 +128,22 @@ class Rule:
     """Returns whether, in this episode, the workers wait for something that does not get slower with more workers,
     such as a webhook that always takes 0.2 s. More workers then help, because they wait at the same time."""
     is_about_capacity: bool = False
-    """Whether the finding names what limits a busy operator, such as the number of workers or the API server. Every
-    busy operator has some limit, so the warning is lowered to information if other settings would gain little. That
-    happens only if the report has no critical finding, and no warning of another sort."""
+    """Whether the finding names what limits a busy operator, which is the number of workers, the API server or calls to
+    other services, but not the client's rate limiter or the CPU limit. Every busy operator has some limit, so the
+    warning is lowered to information if other settings would gain little. That happens only if the report has no
+    critical finding, and no warning of another sort."""
     yields_to_bottleneck: bool = False
     """Whether another episode may decide the recommendation when this finding comes first. For example, if the main
     episode shows a hot object, and another episode shows too few workers, the settings are chosen for the latter. The
     finding does not yield if its episode allows no advice, or if a present failure overrules the figures."""
     keep_workers: str = ""
-    """The reason that the report gives for keeping the number of workers. If empty, it is the finding's summary."""
+    """The reason that the report gives for keeping the number of workers, if this finding comes first or forbids more
+    workers. If empty, the finding's summary usually stands in. If the finding comes first and its rule has
+    ``lower_workers``, that function gives the reason instead."""
     forbids_more_workers: bool = False
-    """Whether more workers do harm while this finding is a warning or worse, even if another finding comes first. The
-    ban does not apply to an episode for which ``is_latency`` returns True."""
+    """Whether more workers are advised against while this finding is a warning or worse, even if another finding comes
+    first. They count as harmful, or as merely useless if the API server is slow but not full. The ban does not apply to
+    an episode for which ``is_latency`` returns True."""
     lower_workers: Callable[[Case, float | None, Policy], KnobAdvice] | None = None
     """For a finding that fewer workers may fix: a function that returns the advice on the number of workers. Its second
     argument is the present number, or None if that is unknown. The function is called only if the finding comes first
@@ -155,8 +162,9 @@ class Rule:
 
     # What the finding means for notices and alerts.
     needs_attention: bool = True
-    """Whether the service sends notices about the finding. It is False for a finding that names no problem to act on.
-    Prometheus alerts do not depend on this field."""
+    """Whether the service may send notices about the finding. It is False only for ``healthy`` and
+    ``insufficient-data``. A finding that is a part of an incident gets no notice of its own in any case. Prometheus
+    alerts do not depend on this field."""
     no_alert: str = ""
     """The explanation of why no Prometheus alert fires for this finding. If it is empty, the finding's own alert fires,
     or else the general alert ``KubeRayAdvisorFinding``. Any text here keeps that general alert from firing for the

@@ -35,8 +35,8 @@ _MIN_NAMED_SHARE: Final = 0.5
 """A sentence names a part of the workers' busy time only if that part certainly had at least this share. Unexplained
 time, and the time for starts, repairs and clean-ups, are not named however large they are."""
 _MIN_POLLING_SHARE: Final = 0.1
-"""The room for more running objects is estimated only if their polls already need this share of the workers. Fewer
-polls say too little about the number that would fill the workers."""
+"""The room for more running objects is estimated only if their polls already need at least this share of the
+controller's workers. Fewer polls say too little about the number that would fill the workers."""
 
 
 def describe_time(time: WorkerTime) -> str:

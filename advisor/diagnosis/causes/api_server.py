@@ -6,11 +6,13 @@ in flight, because they queue at the server. More workers only make that queue l
 
 Suppose that a write takes 0.4 s on average, and API requests take 90% of the workers' busy time. Then `is_api_slow` is
 True, since the limits are 0.1 s and 50%. If a request takes 0.3 s longer while many are in flight than while few are,
-more than half of its time is queueing, and `is_congested` is True. If the difference is only 0.05 s, `is_latency` is
-True instead.
+more than half of its time is queueing, and `is_congested` is True. If the difference is less than half of the time of a
+write, here anything below 0.2 s, `is_latency` is True instead, and more workers help. A difference below 30 ms is never
+congestion.
 
-The example assumes that the server refuses no requests with 429, that several workers are busy, and that neither the
-operator's CPU limit nor its rate limiter distorts the times. The three functions describe those cases.
+The example assumes that the server refuses no requests with 429, that API Priority and Fairness queues none, that
+several workers are busy, and that neither the operator's CPU limit nor its rate limiter distorts the times. The three
+functions describe those cases.
 """
 
 from collections.abc import Iterator, Sequence

@@ -17,9 +17,11 @@ SIGNS_OF_SLOWNESS = (ReasonKind.LEASE_LOST, ReasonKind.API_UNREACHABLE)
 If the CPU limit starves the operator, these failures are only its symptoms."""
 _MIN_LIMIT_CORES = 0.1
 """The smallest CPU limit that an operator is assumed to have when its real limit is unknown. It is the limit in
-KubeRay's chart."""
+KubeRay's chart. So if the throttled periods are unknown too, a use below 80% of this limit, 0.08 cores, rules out that
+the limit holds the operator back."""
 _STARVED_TIME_SHARE = 0.5
-"""An operator counts as starved of CPU if it is throttled for more than this share of the time."""
+"""An operator that seems to be down, or has lost its lease, counts as starved of CPU if it is throttled for more than
+this share of the time."""
 _STARVED_LIMIT_SHARE = 0.5
 """An operator counts as starved of CPU if its limit was just cut to less than this share of what it used before. This
 applies only if the throttled time is unknown, as it is without the kubelet's metrics. A limit that was removed is no

@@ -13,8 +13,8 @@ from advisor.model.finding import Severity
 from advisor.model.signal import divide
 
 MAX_CONFLICT_RATIO = 0.5
-"""The largest share of all reconciles that can fail because of write conflicts alone. The retry after a conflict reads
-the new object and usually succeeds, so at most every second reconcile fails."""
+"""The largest share of all reconciles that is assumed to be able to fail because of write conflicts alone. The retry
+after a conflict reads the new object and usually succeeds, so at most every second reconcile fails."""
 _MIN_FAILING_WRITES_RATIO = 0.25
 """If at least this share of the API requests is refused or gets a server error, both counted together, the operator is
 mostly retrying writes that fail. The limit is so low because each failed creation of a Pod is followed by an Event and

@@ -5,8 +5,8 @@ time, so more workers do not make a hot key any faster.
 
 Suppose that the log shows one RayCluster with 90% of the busy time, which is above the limit of 50%. If the controller
 has four workers, three are free for the other objects, and `one_key_decides` is True: the hot key is the whole problem.
-If it has one worker and other objects queue for seconds, `one_key_decides` is False, because a second worker would let
-those objects pass.
+If it has one worker and other objects queue for 1 s or more on average, `one_key_decides` is False, because a second
+worker would let those objects pass.
 """
 
 from advisor.diagnosis.case import Case
@@ -30,12 +30,13 @@ def one_key_decides(case: Case) -> bool:
 
     If there are figures by object, from the operator's log or a facts file, an object must be hot (`find_hot_key`),
     usually by taking at least half of the time. And other objects must not wait for a worker for long enough to be
-    worth a warning. Without such figures, the metrics must show one long reconcile whose own key waits while workers
-    are idle.
+    worth a warning, such as 1 s on average. Without such figures, the metrics must show one reconcile of at least 5 s
+    whose own key waits while workers are idle.
     """
     if not case.signals.keys:
         return any(_is_blocked_by_one_key(controller, case.thresholds) for controller in case.signals.controllers)
-    # A key occupies only one worker. So if other keys wait, there are too few workers, whatever the hot key does.
+    # A key occupies only one worker. So if other keys wait long enough for a warning, there are too few workers,
+    # whatever the hot key does.
     return find_hot_key(case) is not None and not others_wait(case)
 
 
@@ -98,9 +99,10 @@ def _is_blocked_by_one_key(controller: ControllerSignals, thresholds: Thresholds
 def others_wait(case: Case) -> bool:
     """Whether objects wait for a free worker for long enough to be worth a warning.
 
-    Some controller must have a backlog, and some controller's queue wait must be worth a warning. False if, at half of
-    the scrapes or more, the controller with the most waiting had keys queued while a worker was idle. Such keys wait
-    for their own running reconcile, and not for a worker.
+    Some controller must have a backlog, and some controller's queue wait must be worth a warning, as a mean of 1 s or a
+    single wait of 5 s is (`Case.harm_of`). False if, at half of the scrapes or more, the controller with the most
+    waiting had keys queued while a worker was idle. Such keys wait for their own running reconcile, and not for a
+    worker.
     """
     controller = case.longest_waiting
     is_mostly_blocked = controller is not None and controller.blocked_ratio.at_least(case.thresholds.hot_key_share)

@@ -10,7 +10,8 @@ Not every release measures that wait, so the evidence is tried from the most dir
 2. How long API requests wait in the limiter. Suppose that QPS is 20, the mean wait is 0.2 s, and 10 workers are busy.
    Then 20 x 0.2 = 4 requests wait at any moment, which is 40% of the busy workers.
 3. The rate of API requests. If objects queue while Pods are created at 19 a second, and QPS is 20, the limiter is what
-   caps that rate. At 10 a second it is not.
+   caps that rate. That holds from 17 to 23 a second, which is within 15% of QPS. Below 17 a second, the limiter is
+   excluded.
 
 `is_limiter_bound` has all rules and their exceptions, such as waits that are too short to matter.
 """
@@ -24,13 +25,14 @@ from advisor.model.signals import ControllerSignals
 
 _NEGLIGIBLE_WAIT_SECONDS = 0.0005
 """A mean wait in the rate limiter below this is too short to matter, and excludes the limiter as a cause. The limiter
-is not excluded in this way if 2% or more of the API requests wait, if some waits are long, or if the mean is exactly 0.
-The value is assumed: it is a tenth of the 5 ms that a quick write takes."""
+is not excluded in this way if 2% or more of the API requests wait, if some waits are long (`_has_long_waits`, such as
+5 s at the 0.99 quantile), or if the mean is exactly 0. The value is assumed: it is a tenth of the 5 ms that a quick
+write takes."""
 _NEGLIGIBLE_SHARE = 0.02
 """If less than this share of the API requests, or of the busy workers, waits in the rate limiter, that is as good as
 none. For the busy workers, such an estimate excludes the limiter, unless its share of their time is measured or some
-waits are long. For the API requests, this limit is used only together with a mean wait below 0.5 ms. The value is
-assumed."""
+waits are long, such as 1 s on average. For the API requests, this limit is used only together with a mean wait below
+0.5 ms. The value is assumed."""
 _RARELY_EMPTY_FACTOR = 0.2
 """The rate limiter's bucket counts as often empty if 25% of the API requests wait (``limited_requests_share``). It
 counts as rarely empty below this factor times that share, which is 5%. The value is assumed."""
@@ -41,13 +43,15 @@ def is_limiter_bound(case: Case) -> bool | None:
 
     The first of these rules that applies decides:
 
-    1. The limiter is switched off, or its mean wait is above 0 but below 0.5 ms and hardly any request waits: False.
+    1. The limiter is switched off, or its mean wait is above 0 but below 0.5 ms and nothing shows that 2% of the
+       requests wait or that some wait long: False.
     2. The limiter's share of the workers' busy time is measured: True from 30%, or from less with further signs
        (`_is_measured_share_large`), and otherwise False.
     3. API requests wait long in the limiter, such as 1 s on average, and the workers are not idle: True.
     4. Fewer than 5% of the API requests wait, or by an estimate less than 2% of the busy workers do: False.
     5. By that estimate, at least 30% of the busy workers wait, and the workers are not idle: True.
-    6. QPS explains a slow batch, or the rate of API requests stays at QPS while objects wait for a worker: True.
+    6. QPS explains a slow batch, or the rate of API requests is within 15% of QPS while objects wait for a worker:
+       True.
     7. The rate of API requests in the busiest bucket is less than 85% of QPS: False. Otherwise: None.
     """
     if case.signals.settings.limiter_off or _is_wait_negligible(case):
@@ -72,7 +76,11 @@ def is_limiter_bound(case: Case) -> bool | None:
 
 
 def do_requests_hardly_wait(case: Case) -> bool:
-    """Whether the figures show that waits in the rate limiter are too short or too rare to matter; False if unknown."""
+    """Whether the figures show that waits in the rate limiter are too short or too rare to matter; False if unknown.
+
+    Too short is a mean above 0 but below 0.5 ms, if nothing shows that 2% of the API requests wait or that some wait
+    long. Too rare means that fewer than 5% of the API requests wait, or less than 2% of the busy workers.
+    """
     return _is_wait_negligible(case) or _is_waiting_rare(case)
 
 
@@ -93,8 +101,8 @@ def _is_measured_share_large(case: Case) -> bool:
     """Whether the workers spend enough of their busy time in the rate limiter for the limiter to be the cause.
 
     A share of 30% is enough. So is 10%, if at least a quarter of the API requests had to wait. A share that may reach
-    30% at the upper end of its range is enough if the rate of API requests also stays at QPS while objects wait for a
-    worker.
+    30% at the upper end of its range is enough if the rate of API requests also stays within 15% of QPS while objects
+    wait for a worker.
     """
     share = case.signals.budget.client_limiter
     thresholds = case.thresholds

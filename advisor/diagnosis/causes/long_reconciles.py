@@ -7,7 +7,8 @@ is that the API requests of a scale-up end, and are counted.
 
 Suppose that both workers of the RayCluster controller have been in one reconcile each for 100 s. The operator creates 6
 Pods a second, and each takes 0.3 s. By Little's law, 6 x 0.3 = 1.8 creations are in flight. That is more than half of
-the two workers, so they are at work. With 0.1 Pods a second, both workers would count as stuck.
+the two workers, so they are at work. With at most one creation in flight, as at 3 Pods a second, both workers would
+count as stuck.
 """
 
 from typing import Final

@@ -7,6 +7,7 @@ the same time. Such a wave drains by itself, and so is no reason for more worker
 Suppose that 1,000 RayClusters are resynced every 300 s, a reconcile takes 0.06 s, and there is one worker. The wave
 takes 60 s, so the average object waits 30 s, which looks alarming. But the worker is busy for only 20% of the period.
 With 5,000 RayClusters, the worker would be busy all the time. The queue would never drain, and that is a real shortage.
+The limit is a worker that is 90% busy, which it is with 4,500 RayClusters.
 
 Sampled metrics show a wave as many reconciles with hardly a write. Facts, which are single figures without a course
 over time, show it as a rate of reconciles close to objects / period, with workers that are not always busy.
@@ -34,8 +35,9 @@ take more than 40% of the workers' busy time. Renewals of the leader lease are n
 one write for each reconcile, or more, and a resync makes none. The value is assumed, as one between the two."""
 _MIN_WAVE_SHARE = 0.5
 """A resync counts as a wave if at least this share of a controller's objects is queued together at the peak. In sampled
-metrics, dense reconciles or a long mean wait can show a wave too. The value is assumed. It is well below 1, because a
-wave spreads out from one period to the next."""
+metrics, two other signs are enough too: reconciles of this share of the objects that are 1.3 times as frequent as an
+even resync's, or a mean wait of half the time that the workers need for this share of the objects. The value is
+assumed. It is well below 1, because a wave spreads out from one period to the next."""
 _MIN_WAVE_RATE_FACTOR = 1.3
 """Reconciles count as a wave if they are at least this many times as frequent as those of a resync that is spread
 evenly over its period. The keys that were reconciled or are still queued must also number at least half of the
@@ -184,8 +186,8 @@ def _has_waves(case: Case, controller: ControllerSignals) -> bool | None:
 
     False if a figure contradicts a resync: a queue of fewer than 10 keys, a peak below half of the objects, or a rate
     of reconciles that does not fit the period. Writes contradict it only for the RayCluster controller. If the peak
-    cannot be compared with a number of objects, the result is False unless the queue is often empty or the workers are
-    less than 90% busy. None if the figures fit a resync without proving it.
+    cannot be compared with a number of objects, the result is False unless the queue is often empty (its mean is below
+    35% of its peak) or the workers are less than 90% busy. None if the figures fit a resync without proving it.
     """
     period_seconds = get_period_seconds(case, controller)
     reconciles_per_second = controller.reconciles_per_second.value
@@ -212,7 +214,7 @@ def _has_waves(case: Case, controller: ControllerSignals) -> bool | None:
         return True if is_proven else None
 
     # A queue that fills in an instant and then drains evenly is, on average, half as deep as its peak. If the mean is
-    # clearly lower than that, the queue must be empty for a part of the time, as it is between two waves.
+    # below 70% of that, the queue must be empty for a part of the time, as it is between two waves.
     is_often_empty = 0.0 < mean_depth < case.thresholds.target_utilisation * peak_depth / 2.0
     has_idle_time = controller.utilisation.below(_MAX_DRAINING_UTILISATION)
     return None if is_often_empty or has_idle_time else False
@@ -243,11 +245,14 @@ def has_just_started(case: Case) -> bool:
 def is_wave_without_writes(case: Case, controller: ControllerSignals) -> bool:
     """Whether sampled metrics show that objects waited in a wave of reconciles that hardly wrote, as in a resync.
 
-    The waits must be worth a warning, and the wave must have at least 10 keys. If the number of objects and the period
-    of the resync are known, the resync must explain at least 60% of those keys, must need less than 90% of the workers'
-    time, and must have come as a wave. Dense reconciles, a peak of half of the objects, or a long mean wait each show
-    that. If the number of objects or the period is unknown, the episode must be shorter than the period, or than 300 s
-    without one, and come at the time of a start or a resync.
+    There may be at most one write for every five reconciles (`_has_few_writes`). The waits must be worth a warning,
+    such as 1 s on average, and the wave must have at least 10 keys. If the number of objects and the period of the
+    resync are known, the resync must explain at least 60% of those keys, must need less than 90% of the workers' time,
+    and must have come as a wave. Each of three signs shows that. The keys are at least half of the objects, and 1.3
+    times as many as an even resync would give. Or half of the objects were queued together. Or the mean wait is at
+    least a quarter of the time that the workers need for all objects. If the number of objects or the period is
+    unknown, the episode must be shorter than the period, or than 300 s without one, and come at the time of a start or
+    a resync.
 
     False for single figures such as those of a facts file, for a controller that polls other services, and if the
     operator's writes are unknown.

@@ -3,8 +3,8 @@
 The gain is known only if a facts file states the throughput for several numbers of workers, or the result of an earlier
 change. Suppose that 4 workers got 10 objects a second done, 8 workers 12, and the present 16 workers 9. Then more
 workers are slower, because 9 is more than 10% below the best result, and `best_workers` is 8. If the 16 workers got
-12.5 done, `best_workers` would be None. But the throughput would have `levelled_off`, since 8 workers were about as
-fast.
+12.5 done, or anything from 10.8 on, `best_workers` would be None. But the throughput would have `levelled_off`, since 8
+workers reached at least 90% of those 12.5.
 """
 
 from typing import Protocol

@@ -4,10 +4,10 @@ The operator creates a RayCluster's Pods, and can then do nothing to make them s
 not ready, and may blame the operator. This finding tells them what the cluster really waits for.
 
 The start of a RayCluster is divided into phases, such as scheduling and the image pull, and each phase has a usual
-duration (`advisor.model.start`). The finding is made if the reconcile workers are idle, and a RayCluster is stuck in a
-phase for longer than usual. It is also made for a finished start of which one unusually slow phase took at least half.
-In both cases the wait must be at least 60 s, and there is no finding if many reconciles fail (`_examine_timeline`). A
-wait for quota or for a node is never unusually long.
+duration (`advisor.model.start`). The finding is made if less than half a reconcile worker is busy on average, and a
+RayCluster is stuck in a phase for longer than usual. It is also made for a finished start of which one unusually slow
+phase took at least half. In both cases the wait must be at least 60 s, and there is no finding if at least 20% of the
+reconciles fail (`_examine_timeline`). A wait for quota or for a node is never unusually long.
 
 Suppose that the image of a RayCluster cannot be pulled, and that the cluster has waited for 300 s. A failed pull counts
 as stuck after 60 s, so the finding is a warning that names the cluster and tells the user to check the image's name.

@@ -9,8 +9,9 @@ their waits in the queue take 10 s in all. Five other clusters are created, and 
 leaves 300 - 10 - 5 x 2 = 280 s without an explanation, and 60 s are enough for the finding. The confidence is high if
 the operator's log shows a group that was skipped for 30 s or more, and medium otherwise.
 
-That total counts only if a single cluster lacked a Pod for at least 30 s, and if reconciles do not fail often. If the
-Pods were not observed, a skip of 30 s in the log is enough by itself. `_find_skipped_groups` has the details.
+That total counts only if a single cluster lacked a Pod for at least 30 s. It does not count if 20% or more of the
+reconciles fail. If the Pods were not observed, a skip of 30 s in the log is enough by itself. `_find_skipped_groups`
+has the details.
 
 An operator that does not wait for its cache has the opposite problem. It does not see an object that it has just
 created, and creates the object again. `_find_surplus_creations` finds that case.

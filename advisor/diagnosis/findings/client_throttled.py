@@ -7,8 +7,8 @@ looks as if it had too few workers. But more workers would only share the same t
 Suppose that 100 new RayClusters need 500 Pods, and that QPS and Burst are both 20. The Pods then take at least
 (500 - 20) / 20 = 24 s, with any number of workers. If the workers spend 96% of their busy time in the limiter, the
 finding explains 96% of the time in which workers were busy or objects waited for a worker. A share of 30% is enough,
-and so is 10% if a quarter of the API requests wait. But there is no finding while many writes fail, because their
-retries use up any QPS (`_examine`).
+and so is 10% if a quarter of the API requests wait. But there is no finding while at least 25% of the API requests are
+refused or get a server error, because the retries of those requests use up any QPS (`_examine`).
 
 KubeRay exposes the wait in the limiter only from 1.7 on. For earlier releases, `causes.is_limiter_bound` uses indirect
 signs, such as the log, or a rate of Pods within 15% of QPS while objects wait for a worker. The summary, the evidence
@@ -80,8 +80,9 @@ _MEASURED_SUMMARY = (
 _BATCH_SUMMARY = "The batch needs more API requests than QPS lets through in reasonable time."
 _WAIT_IS_INFERRED = "The wait itself is not in the data."
 _MAX_WEIGHT = 0.9
-"""The weight that the limiter approaches as a possible cause, if the workers can send far more API requests than QPS
-allows. A weight of 1 would mean certainty. Assumed: the settings alone never make a cause certain."""
+"""The weight that the limiter approaches as a possible cause, as the workers can send ever more API requests than QPS
+allows. The weight is this number times rate / (rate + QPS), and so is 0.45 if the workers can send just QPS. A weight
+of 1 would mean certainty. Assumed: the settings alone never make a cause certain."""
 _HOUR_SECONDS = 3600.0
 
 

@@ -5,9 +5,9 @@ setting cannot show that. So this finding needs a facts file in which the user s
 with different numbers of workers.
 
 Suppose that 4 workers finished 0.3 objects a second, and that the present 20 workers finish 0.1. The present throughput
-is more than 10% below the best one, so the finding is made, and the rule proposes to go back to 4 workers. With 0.28
-objects a second there would be no finding: the throughput has then only stopped growing. Measurements with more workers
-than there are now are ignored (`causes.best_workers`).
+is more than 10% below the best one, so the finding is made, and the rule proposes to go back to 4 workers. From 0.27
+objects a second on, there would be no finding: the throughput has then only stopped growing. Measurements with more
+workers than there are now are ignored (`causes.best_workers`).
 """
 
 from advisor.diagnosis import causes

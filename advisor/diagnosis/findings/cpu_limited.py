@@ -6,9 +6,9 @@ reconcile workers would only share the same CPU time.
 
 Suppose that the limit is 0.1 cores, as in KubeRay's chart. The operator uses 0.095 cores, and is throttled in 60% of
 the periods. If use and limit are known, the finding needs a use of 80% of the limit and, if throttling is measured, 25%
-of throttled periods. Both are reached, so the finding is made. With a use of 0.05 cores it would not be made, because
-short peaks can throttle a process that has enough CPU. If the use or the limit is unknown, 25% of throttled periods are
-enough by themselves. `causes.is_cpu_bound` has the whole condition.
+of throttled periods. Both are reached, so the finding is made. With any use below 0.08 cores it would not be made,
+because short peaks can throttle a process that has enough CPU. If the use or the limit is unknown, 25% of throttled
+periods are enough by themselves. `causes.is_cpu_bound` has the whole condition.
 """
 
 from advisor.diagnosis import causes
@@ -56,18 +56,18 @@ _PAGE = Page(
 )
 
 _WEAK_SIGN_WEIGHT = 0.4
-"""The weight of CPU throttling as a possible cause if there is only a weak sign, such as slow reconciles without a
-backlog in an operator whose CPU limit is unknown (`_weigh_suspicion`).
+"""The weight of CPU throttling as a possible cause if there is only a weak sign, such as reconciles of at least 0.1 s
+for each API request, without a backlog, in an operator whose CPU limit is unknown (`_weigh_suspicion`).
 
 It is above SLIGHT (0.2), so the report can name the cause and ask for the CPU figures. It is below the 0.45 at which
 open causes make the engine withhold a finding such as `workers-saturated`, so it cannot have that effect by itself.
 """
 _MAX_SMALL_LIMIT_CORES = 0.2
-"""A CPU limit up to this size is so small that any burst of new objects reaches it. Assumed: it is twice the limit in
-KubeRay's chart, which 100 new RayClusters exhaust.
+"""A CPU limit up to and including this size is so small that a burst of new objects probably reaches it. Assumed: it is
+twice the limit in KubeRay's chart, which 100 new RayClusters exhaust.
 
-If no figure points to CPU throttling, such a limit gives that possible cause the weight SLIGHT instead of REMOTE. The
-limit alone never makes the finding.
+If no figure points to CPU throttling, such a limit gives that possible cause the weight SLIGHT (0.2) instead of REMOTE
+(0.1). The limit alone never makes the finding.
 """
 
 

@@ -11,7 +11,8 @@ Fewer than five failures are usually taken for chance (`_is_failing`).
 
 Suppose that 100 of a controller's 200 reconciles return an error. The log shows that 10 of the errors are control flow
 and 30 are conflicts. That leaves 60 failures, or 30%, so the finding is a warning. From 50% on it would be critical,
-unless objects wait in a work queue and the failures are rare in the operator as a whole (`_examine`).
+unless objects wait in a work queue long enough for a warning, and less than 20% of all controllers' reconciles fail
+(`_examine`).
 """
 
 from advisor.diagnosis import causes
@@ -52,8 +53,8 @@ _PAGE = Page(
 
 _MIN_CRITICAL_RATIO = 0.5
 """From this share of failed reconciles, the finding has high confidence even without a log, and can be critical
-(`_examine` has the exception). A retry then fails at least as often as it succeeds, so the pauses between the retries
-keep growing."""
+(it is not if objects wait in a queue long enough for a warning, while less than 20% of all controllers' reconciles
+fail). A retry then fails at least as often as it succeeds, so the pauses between the retries keep growing."""
 _MIN_ALL_FAIL_RATIO = 0.95
 """From this share of failed reconciles, all reconciles of a controller are taken to fail. Fewer than five failures are
 then enough for the finding, and conflicts are charged to the other controllers first. Assumed: rates and rounded
@@ -307,7 +308,8 @@ RULE = Rule(
     has_unrelated_waits=True,
     is_about_stuck_objects=True,
     # The errors may have begun late in the previous episode, where their share was too small for a finding. If an error
-    # that still occurs was first seen before this episode, the report gives that earlier time as the problem's start.
+    # of no specific kind (unlike a quota's refusal, say) that still occurs was first seen before this episode, the
+    # report gives that earlier time as the problem's start.
     dated_by=ReasonKind.OTHER,
     keep_workers="reconciles fail; more reconcile workers would only fail faster",
 )

@@ -1,7 +1,7 @@
 """Gives the all-clear: objects are known not to wait noticeably in any work queue.
 
 This rule looks only at the queue wait. The engine drops the all-clear if another rule finds a problem, and withholds it
-while causes that it depends on are too likely.
+while the weights of the possible causes that would refute it add up to 0.45 or more (`engine` has an exception).
 
 Suppose that RayClusters wait 0.01 s in the queue on average, and that no object has waited for 5 s. The mean is below
 the 1 s from which a wait is a warning, so the finding is made. Its confidence is high if at least 20 reconciles were

@@ -7,13 +7,13 @@ because it is a large RayCluster whose Pods are created one after the other.
 Suppose that a client writes to the RayCluster team/big all the time. The log shows 2,000 reconciles of this object in
 100 s, which take 90% of the controller's busy time. Half of the busy time makes an object hot. Its 20 reconciles a
 second are also far more than the one a second that timers can explain, so the finding is a warning that names team/big.
-If other objects waited noticeably for a worker, there would be no such finding: the workers would then be too few. A
-hot object that does no harm is only information, or is not reported at all (`_rate_severity`).
+If other objects waited noticeably for a worker, such as 1 s on average, there would be no such finding: the workers
+would then be too few. A hot object that does no harm is only information, or is not reported at all (`_rate_severity`).
 
 Metrics name no object, but they can show two similar situations. In the first, a key stays in the queue although
 workers are idle, so it waits for its own long reconcile. In the second, a controller's rate of reconciles is too high
-for the number of its objects, such as 30 reconciles a second for 10 objects. `_is_looping` has the limits and the
-exceptions.
+for the number of its objects, usually from two reconciles a second for each object. `_is_looping` has the limits and
+the exceptions.
 """
 
 import math
@@ -99,8 +99,8 @@ def _examine(case: Case) -> Finding | None:
 def _find_one_hot_object(case: Case) -> Finding | None:
     """Return the finding if a single object keeps the operator busy; None if no object does, or if it is harmless.
 
-    The result is also None if other objects wait noticeably for a worker, or if there is no figure of any controller.
-    `_rate_severity` decides whether a hot object is harmless.
+    The result is also None if other objects wait noticeably for a worker, such as 1 s on average, or if there is no
+    figure of any controller. `_rate_severity` decides whether a hot object is harmless.
 
     The finding names the object if the log shows which object it is. If only metrics show that some object waits for
     its own reconcile, the finding names no object and has medium confidence. If the object's load ended more than 60 s

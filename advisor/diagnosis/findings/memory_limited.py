@@ -45,7 +45,8 @@ _PAGE = Page(
 
 _MIN_SUSPICIOUS_USED_RATIO = 0.8
 """If it is unknown whether the operator was killed, memory is a likely cause from this used share of the limit. The use
-may then have exceeded the limit between two readings. The number is assumed."""
+may then have exceeded the limit between two readings. If the use is known to be below this share, memory is no possible
+cause, even after a restart. The number is assumed."""
 _ROUNDING_TOLERANCE = 1e-9
 """Subtracted before a number of workers is rounded up. In floating point, 2.1 / 0.7 is slightly above 3, which would
 otherwise become 4 workers."""

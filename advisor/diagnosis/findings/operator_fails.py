@@ -44,9 +44,10 @@ _PAGE = Page(
 )
 
 _WEIGHT_UNDER_LOAD = 0.45
-"""The weight of unexplained restarts as a possible cause, if the operator may be under load. It is just below the 0.5
-that `memory-limited` gets for the same restarts. Assumed: under load, a kill for memory is the commoner reason. Few
-restarts of an operator that is seen at work get the weight REMOTE instead, even under load (`_weigh_restarts`)."""
+"""The weight of unexplained restarts as a possible cause, if the operator may be under load: it does not seem idle, and
+is not known to have fewer than 10 objects. It is just below the 0.5 that `memory-limited` gets for the same restarts.
+Assumed: under load, a kill for memory is the commoner reason. The weight is REMOTE (0.1) instead, even under load, if
+the operator is seen at work and restarted only once, or twice in sampled metrics (`_weigh_restarts`)."""
 _MIN_SETTLED_FACTOR = 2.0
 """An operator has stopped restarting once it has run for more than this many times its longest run between restarts.
 Only the restarts in the last hour of the data count."""

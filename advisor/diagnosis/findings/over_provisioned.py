@@ -5,9 +5,10 @@ call the API server at the same time. A quiet episode says nothing about the wor
 looks at the whole observation.
 
 Suppose that the operator has 64 workers, that at most 2 were ever seen busy, and that no object waited noticeably. The
-finding needs at least 16 workers, of which at most a quarter were busy, so it is made. If the observation lasted for at
-least 30 minutes, the rule also proposes four times the peak, which is 8 workers. The recommendation does not always
-follow that proposal (`advisor.advice.results.knobs`).
+finding needs at least 16 workers, of which at most a quarter were busy, so it is made. An analysis raises the limit of
+16 above any number of workers that the advisor may itself recommend, and so by default to at least 33. If the
+observation lasted for at least 30 minutes, the rule also proposes four times the peak, which is 8 workers. The
+recommendation does not always follow that proposal (`advisor.advice.results.knobs`).
 
 Saved scrapes and logs show no peak, and never get the finding. `_examine` has the other exceptions.
 """
@@ -60,12 +61,13 @@ def _examine(case: Case) -> Finding | None:
     """Return the finding if a controller has at least 16 workers, and no controller ever used over a quarter as many.
 
     The peak of each controller over the whole observation (`_find_peak_workers`) is compared with the highest number of
-    workers that any controller has. Exactly a quarter still gives the finding.
+    workers that any controller has. Exactly a quarter still gives the finding. An analysis raises the limit of 16 above
+    any number of workers that the advisor may itself recommend, and so by default to at least 33.
 
-    With fewer workers or a higher peak, the result is None. It is also None if objects waited noticeably in this
-    episode, or if any controller's mean queue wait over the whole observation is 1 s or more. And it is None if all
-    controllers together are known to have had fewer than 20 reconciles, or if the input is a saved scrape or a log,
-    which shows no peak of busy workers.
+    With fewer workers or a higher peak, the result is None. It is also None if the queue wait of this episode is worth
+    a warning (`Case.harm`), or if any controller's mean queue wait over the whole observation is 1 s or more. And it is
+    None if all controllers together are known to have had fewer than 20 reconciles, or if the input is a saved scrape
+    or a log, which shows no peak of busy workers.
     """
     thresholds = case.thresholds
     controllers = case.whole.controllers

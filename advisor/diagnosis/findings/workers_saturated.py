@@ -2,9 +2,10 @@
 
 The sign is a backlog: objects wait in the work queue because every worker is busy. But nearly every other cause also
 makes a backlog, and with most of them more workers are useless or harmful. So this finding is made by exclusion. It
-needs a lasting backlog with a noticeable wait, and none of its five checks may show another cause: the client's rate
-limiter, the CPU limit, a congested API server, one hot object, or retries. A check that the figures cannot answer does
-not prevent the finding. `_examine` has further exceptions, such as a backlog that comes from a resync.
+needs a lasting backlog with a wait that is worth a warning, such as 1 s on average, and none of its five checks may
+show another cause: the client's rate limiter, the CPU limit, a congested API server, one hot object, or retries. A
+check that the figures cannot answer does not prevent the finding. `_examine` has further exceptions, such as a backlog
+that comes from a resync.
 
 Suppose that the only worker of the RayCluster controller is busy all the time, and that on average 20 objects wait, for
 6 s each. Writes take 0.02 s, nothing waits in the limiter, the CPU is not throttled, and no reconcile fails. The
@@ -64,8 +65,9 @@ and the workers are less than 70% busy, the weight does not depend on their numb
 def _examine(case: Case) -> Finding | None:
     """Return the finding if a controller has a lasting backlog that no other cause explains; otherwise None.
 
-    The wait in the backlog must be long enough for a warning, and a periodic resync must be ruled out as its source. If
-    several controllers qualify, the finding is about the one whose objects waited longest in total.
+    The wait in the backlog must be long enough for a warning, such as 1 s on average (`Case.harm_of`), and a periodic
+    resync must be ruled out as its source. If several controllers qualify, the finding is about the one whose objects
+    waited longest in total.
 
     Five checks look for other causes (`_check_other_causes`). A check that cannot be answered does not prevent the
     finding. But the result is None if writes are slow and the data cannot show whether the rate limiter or the API

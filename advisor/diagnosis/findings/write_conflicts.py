@@ -4,15 +4,15 @@ Such a conflict fails the reconcile, and the work is done again. The finding is 
 PATCH requests end in a conflict, unless the conflicts are known to be fewer than five.
 
 There are two reasons for conflicts. The operator may have read its cache before its own last write arrived there. That
-is a normal cost of load. It is only information if the operator is under load, or if the conflicts are rare or cheap
-(`_are_conflicts_usual`), and otherwise a warning. Or another client writes to the same objects, which is always a
-warning. The number of reconciles tells the two apart: each write of another client causes a reconcile, so there are far
-more reconciles than writes of the operator. The polls of running RayJobs and RayServices are not counted as such
-reconciles.
+is a normal cost of load. It is only information if the operator is under load, if fewer than 10% of the reconciles end
+in a conflict, or if those of one episode among several cost less than 1 s in all (`_are_conflicts_usual`), and
+otherwise a warning. Or another client writes to the same objects, which is always a warning. The number of reconciles
+tells the two apart: each write of another client causes a reconcile, so there are far more reconciles than writes of
+the operator. The polls of running RayJobs and RayServices are not counted as such reconciles.
 
 Suppose that in 100 s the operator runs 200 reconciles and sends 50 updates, of which 20 end in a conflict. That is 40%
-of the updates. There are four reconciles for each write, and two are enough to blame another client. With 300 writes
-for the same reconciles, the operator's own cache would be blamed.
+of the updates. There are four reconciles for each write, and two are enough to blame another client. With more than 100
+writes for the same reconciles, the operator's own cache would be blamed.
 """
 
 from advisor.diagnosis import causes
