@@ -42,8 +42,11 @@ _REASONS_HEAD = """\
 
 A [reason](report.md#reasons) is what Kubernetes, KubeRay or the operator states about a failure. Healthy starts show
 some of these for a while, so they count only after the time below, which depends on the message. Many messages have a
-more exact meaning, owner and fix than their kind, and a fault in three or more namespaces is the platform's.
-[Waiting for quota or for room in a pool](report.md#ordinary-waits) is the exception."""
+more exact meaning, owner and fix than their kind. In a [paste](pastes.md#limits), most count sooner.
+
+The owner `workload` is the object's team. But the same fault in three or more namespaces is the platform's, also
+`quota-exceeded`. [Waiting in a queue or for room in a pool](report.md#ordinary-waits) (`queued`, `unschedulable`) does
+not become the platform's in this way, and neither does a [loop](loops.md)."""
 _SETTINGS_HEAD = """\
 # Settings of an analysis
 
