@@ -9,14 +9,20 @@ from advisor import Options
 from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
+from advisor.analysis.phase_finding import PhaseFinder
 from advisor.analysis.pipeline import make_report
+from advisor.delay.measure import LateWait
 from advisor.diagnosis.known_incidents import KnownIncident
+from advisor.model.formatting import format_instant
 from advisor.model.inputs.source_data import Setup
 from advisor.model.phase import IncidentPhase
 from advisor.model.reason import ReasonKind
 from advisor.model.report import SourceInfo
+from advisor.model.signal import Window
 from advisor.report.summary import make_summary
-from tests.diagnosis.built_phases import BUSY
+from tests.analysis.rule_tables import table
+from tests.analysis.standing.scenes import BUSY_WORKERS, WHOLE, make_case, make_measure, make_observed, make_run
+from tests.diagnosis.built_phases import BUSY, FAILS, SLOW, phase
 from tests.diagnosis.incident_cases import stated
 from tests.signals.builders import observations, series
 from tests.signals.scraped_queues import TIMES, drop, during, failed_scrapes, queue, writes
@@ -205,3 +211,217 @@ def test_restart_after_a_resize_is_no_rollout():
     history = SettingsHistory({"cpu_cores": 0.015}, changed_at=TIMES[20])
     recent = start_at_last_rollout(load((*BACKLOG, *resize(0.015), starts)), history, min_scrapes=5)
     assert not recent.observed.rollouts
+
+
+# The tests below have samples from second 1,000 to second 4,000, and the figures of busy workers at any time.
+
+
+def add_phases(incident, *, has_episodes=True, reasons=(), late=(), downtimes=(), **samples):
+    """Return the phases of an incident, and the episodes for which figures were needed."""
+    episodes = []
+
+    def make_busy_case(episode):
+        episodes.append(episode)
+        return make_case(episode, BUSY_WORKERS)
+
+    measure = make_measure(late=late, downtimes=downtimes)
+    finder = PhaseFinder(make_observed(**samples), WHOLE, measure, reasons, make_busy_case, 4, has_episodes)
+    return finder.add_phases(incident).phases, episodes
+
+
+def list_bounds(incident, **given):
+    """Return the bounds of the consecutive parts in which an incident is diagnosed."""
+    _, episodes = add_phases(incident, has_episodes=False, **given)
+    first, *others = (episode.window for episode in episodes if episode.window.end > incident.since)
+    bounds = [first.start, first.end]
+    for window in others:
+        if window.start == bounds[-1]:
+            bounds.append(window.end)
+    return bounds
+
+
+def list_rollouts(incident, **given):
+    return [one.since for one in add_phases(incident, **given)[0] if one.is_rollout]
+
+
+def make_ongoing(*phases, last_late=3000):
+    return make_run(2000, last_late, is_over=False, phases=phases)
+
+
+@table(
+    "start, end, pause_seconds, bounds",
+    {
+        "179 s": (2000, 2179, 10, [2000, 2179]),
+        "180 s": (2000, 2180, 10, [2000, 2090, 2180]),
+        "300 s": (2000, 2300, 10, [2000, 2105, 2210, 2300]),
+        "at most eight and one": (2000, 3690, 10, [*range(2000, 3601, 200), 3690]),
+        "before the samples": (500, 1300, 10, [1000, 1105, 1210, 1300]),
+        "rare scrapes": (2000, 2500, 60, [2000, 2260, 2500]),
+    },
+)
+def test_time_between_cuts_is_sliced_with_a_last_slice_of_the_lasting_time(start, end, pause_seconds, bounds):
+    assert list_bounds(make_run(start, end, is_over=False), scrapes=range(1000, 4001, pause_seconds)) == bounds
+
+
+def stop(**fields):
+    return stated(ReasonKind.WEBHOOK_UNREACHABLE, since=2020, last_seen=format_instant(2100), **fields)
+
+
+@table(
+    "given, cuts",
+    {
+        "down for 60 s": ({"downtimes": [(2020, 2080)]}, [2020, 2080]),
+        "down for 59 s": ({"downtimes": [(2020, 2079)]}, []),
+        "10 s from the ends": ({"starts": [2010, 2160, 2500]}, [2010, 2160]),
+        "9 s from the ends": ({"starts": [2009, 2161]}, []),
+        "the later of two close ones": ({"starts": [2049, 2055]}, [2055]),
+        "ongoing failure": ({"reasons": [stop()]}, [2020]),
+        "ended failure": ({"reasons": [stop(is_ongoing=False)]}, [2020, 2100]),
+        "resumed writes": ({"reasons": [stop(resumed_at=format_instant(2060))]}, [2020, 2060]),
+    },
+)
+def test_time_from_2000_to_2170_is_cut_where_work_stopped_or_resumed(given, cuts):
+    assert list_bounds(make_ongoing(last_late=2170), **given) == [2000, *cuts, 2170]
+
+
+def test_crash_loop_is_cut_at_its_latest_starts_until_there_are_twenty_cuts():
+    bounds = list_bounds(make_ongoing(last_late=2500), starts=range(2020, 2500, 20))
+    assert bounds == [2000, *range(2140, 2501, 20)]
+
+
+@table(
+    "downtime, takeover",
+    {
+        "ends a minute after the start": ((2400, 2560), 2560),
+        "ends later": ((2400, 2561), 2500),
+        "ends a moment after": ((2400, 2500.5), 2500.5),
+        "ended before": ((2400, 2499.5), 2500),
+        "lasts a minute": ((2460, 2520), 2520),
+        "is shorter": ((2461, 2520), 2500),
+    },
+)
+def test_rollout_at_2500_counts_from_the_end_of_the_outage_that_it_ends(downtime, takeover):
+    assert list_rollouts(
+        make_ongoing(phase(2000, 2400, BUSY), last_late=2600), downtimes=[downtime], rollouts=[2500]
+    ) == [takeover]
+
+
+@table(
+    "present, latest_old",
+    {
+        "first minute of a downtime": (phase(2000, 2020, FAILS), 2060),
+        "explained for 20 s": (phase(2000, 2020, BUSY), 2020),
+        "explained for 5 s": (phase(2000, 2005, BUSY), 2010),
+        "explained for long": (phase(2000, 2100, BUSY), 2060),
+        "after a rollout": (phase(2010, 2050, BUSY, is_rollout=True), 2100),
+    },
+)
+def test_rollout_is_new_unless_the_incident_or_its_present_phase_began_with_it(present, latest_old):
+    incident = make_ongoing(present, last_late=2150)
+    assert latest_old not in list_rollouts(incident, rollouts=[latest_old])
+    assert latest_old + 1 in list_rollouts(incident, rollouts=[latest_old + 1])
+
+
+@table("rollout, rollouts", {"10 s before": (2490, []), "9 s before": (2491, [2500])})
+def test_rollout_just_before_the_present_phase_is_dated_at_its_begin(rollout, rollouts):
+    incident = make_ongoing(phase(2000, 2500, SLOW), phase(2500, 2550, BUSY), last_late=2600)
+    assert list_rollouts(incident, rollouts=[rollout]) == rollouts
+
+
+@table(
+    "present, rollouts, start",
+    {
+        "first analysis": (phase(2000, 2900, None), [], 2000),
+        "180 s back": (phase(2000, 2900, BUSY), [2950], 2720),
+        "young phase": (phase(2800, 2900, BUSY), [], 2800),
+        "earlier rollout": (phase(2000, 2900, BUSY), [2500], 2500),
+    },
+)
+def test_later_analysis_diagnoses_only_the_recent_time(present, rollouts, start):
+    bounds = list_bounds(make_ongoing(present), rollouts=rollouts)
+    assert (bounds[0], bounds[-1]) == (start, 3000)
+
+
+@table(
+    "since, until, pause_seconds, cause",
+    {
+        "44 s": (2000, 2044, 10, None),
+        "45 s": (2000, 2045, 10, BUSY),
+        "four scrapes": (2000, 2060, 20, BUSY),
+        "three scrapes": (2000, 2059, 20, None),
+        "mostly before the samples": (800, 1040, 10, None),
+    },
+)
+def test_queue_has_a_cause_only_with_enough_samples(since, until, pause_seconds, cause):
+    incident = make_run(since, until, is_over=False)
+    phases, _ = add_phases(incident, has_episodes=False, scrapes=range(1000, 4001, pause_seconds))
+    assert [one.cause for one in phases] == [cause]
+
+
+@table(
+    "since, has_phases, windows",
+    {
+        "ten minutes": (2000, True, {Window(1400, 2000)}),
+        "90 s remain": (1090, True, {Window(1000, 1090)}),
+        "89 s remain": (1089, True, set()),
+        "89 s at first": (1089, False, {Window(1000, 1089)}),
+        "no samples before": (950, False, set()),
+    },
+)
+def test_writes_are_compared_with_up_to_ten_minutes_before_the_incident(since, has_phases, windows):
+    incident = make_run(since, since + 100, phases=(phase(since, since + 50, BUSY),) * has_phases)
+    _, episodes = add_phases(incident, has_episodes=False)
+    assert {episode.window for episode in episodes if episode.window.end <= since} == windows
+
+
+@table(
+    "earlier_until, earlier_seconds, seconds",
+    {
+        "new phase": (None, 0, 33.333),
+        "grown": (2070, 500, 510),
+        "shortened": (2130, 500, 490),
+        "never negative": (2130, 5, 0),
+    },
+)
+def test_waiting_of_a_phase_up_to_2100_continues_that_of_the_last_analysis(earlier_until, earlier_seconds, seconds):
+    earlier = [phase(2000, earlier_until, BUSY, waiting_seconds=earlier_seconds)] if earlier_until else []
+    late = [LateWait(1900, 3000, 1100, 10, is_waiting=False, weight=1 / 3)]
+    phases, _ = add_phases(make_ongoing(*earlier, last_late=2100), has_episodes=False, late=late)
+    assert [one.waiting_seconds for one in phases] == [seconds]
+
+
+ADVISED = phase(2000, 2500, BUSY, account="old", next_step="Set 4.", command="set", is_rollout=True)
+
+
+@table(
+    "phases, rollouts, is_explained_again",
+    {
+        "just ended": ((ADVISED,), [2500], True),
+        "other cause found": ((replace(ADVISED, cause=SLOW),), [2500], False),
+        "already past": ((ADVISED, phase(2500, 2550, BUSY, is_rollout=True)), [2500], False),
+    },
+)
+def test_queue_that_has_just_ended_is_explained_as_a_whole_and_keeps_its_action(phases, rollouts, is_explained_again):
+    (ended, *_), episodes = add_phases(make_ongoing(*phases, last_late=2600), rollouts=rollouts)
+    assert (ended.next_step, ended.command, ended.is_rollout) == ("Set 4.", "set", True)
+    was_diagnosed_whole = Window(2000, ended.until) in [episode.window for episode in episodes]
+    assert (was_diagnosed_whole and ended.account != "old") is is_explained_again
+
+
+@table(
+    "incident, given, times",
+    {
+        "one part": (make_ongoing(last_late=2100), {}, []),
+        "one part without episodes": (make_ongoing(last_late=2100), {"has_episodes": False}, [(2000, 2100)]),
+        "one part with a cause": (make_ongoing(phase(2000, 2050, BUSY), last_late=2100), {}, [(2000, 2100)]),
+        "two parts": (make_ongoing(last_late=2180), {}, [(2000, 2180)]),
+        "one queue that is over": (make_run(2000, 2180), {}, []),
+        "over without episodes": (make_run(2000, 2180), {"has_episodes": False}, [(2000, 2180)]),
+        "over with a rollout": (make_run(2000, 2200), {"rollouts": [2100]}, [(2000, 2100), (2100, 2200)]),
+        "rollout as it calms": (make_ongoing(last_late=2100), {"rollouts": [2100]}, [(2000, 2100), (2100, 2100)]),
+        "rollout in the calm": (make_ongoing(last_late=2100), {"rollouts": [2130]}, [(2000, 2130), (2130, 2130)]),
+        "rollout after the end": (make_run(2000, 2100), {"rollouts": [2130]}, []),
+    },
+)
+def test_incident_gets_phases_unless_the_cause_of_its_episode_will_do(incident, given, times):
+    assert [(one.since, one.until) for one in add_phases(incident, **given)[0]] == times
