@@ -165,7 +165,8 @@ def raise_to(sizing: Sizing, values: Mapping[str, float]) -> Sizing:
 def _list_values(name: str, models: Sequence[LoadModel], target: Target, policy: Policy) -> Sequence[float]:
     """Return the values of a setting that the loads may need, in rising order, before any ceiling.
 
-    The list has only one value in two cases. Under a cautious policy, a setting keeps its present value unless a
+    The list has only one value if the setting cannot rise, for example because it has no limit. Two rules for that are
+    applied here. Under a cautious policy, a setting keeps its present value unless a
     finding shows that a load lacks this setting or lacks workers. And in a release that cannot set QPS, the only QPS is
     the default after an upgrade if a load lacks QPS, and otherwise the present QPS.
 

@@ -410,10 +410,10 @@ class LoadModel:
     def predict(self, current: Sizing, chosen: Sizing) -> Effects:
         """Return what a change from the ``current`` to the ``chosen`` settings is predicted to do to the load.
 
-        The result is empty where no model can know the effect: for a young backlog that was not simulated, and for a
-        try of more workers behind slow writes. If the load was late with the present settings, and nothing changes
-        except increases that cannot help it (`_drop_useless_increases`), there are no single predictions, and the
-        forecast only repeats the present delay.
+        The result is empty where no model can know the effect: for a young backlog that lacks some setting and was
+        not simulated, and for a try of more workers behind slow writes. If the load was late with the present settings,
+        and nothing changes except increases that cannot help it (`_drop_useless_increases`), there are no single
+        predictions, and the forecast only repeats the present delay.
         """
         sizing = self._drop_useless_increases(chosen)
         is_try = self.load.rulings.concurrency.is_untried and chosen.concurrency > self.measured.concurrency
