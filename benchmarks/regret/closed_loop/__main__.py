@@ -17,7 +17,8 @@ from benchmarks.regret.earlier_advisor import extract_earlier
 PUBLISHED_SEEDS: Final = range(370653, 370683)
 """Draw the first at random, and draw again after a change that was made with these in view.
 
-The advice was developed with these seeds, so they are not unseen: 0 to 29, and 877293 to 877322.
+The advice was developed with these seeds, so they are not unseen: 0 to 29, 877293 to 877322, and the published
+ones.
 """
 
 
