@@ -42,11 +42,14 @@ _REASONS_HEAD = """\
 
 A [reason](report.md#reasons) is what Kubernetes, KubeRay or the operator states about a failure. Healthy starts show
 some of these for a while, so they count only after the time below, which depends on the message. Many messages have a
-more exact meaning, owner and fix than their kind. In a [paste](pastes.md#limits), most count sooner.
+more exact meaning, owner and fix than their kind. A Pod that no node fits usually counts after 20 s, but is no warning
+for its first ten minutes, since a node may be on its way. In a [paste](pastes.md#limits), most reasons count sooner.
 
-The owner `workload` is the object's team. But the same fault in three or more namespaces is the platform's, also
-`quota-exceeded`. [Waiting in a queue or for room in a pool](report.md#ordinary-waits) (`queued`, `unschedulable`) does
-not become the platform's in this way, and neither does a [loop](loops.md)."""
+The owner `workload` is the object's team. But a failure of the operator's own Pod is always the platform's. So is the
+same fault in three or more namespaces, also `quota-exceeded`. "The same" means that the messages are about the same
+thing, such as one image or quotas of one name: three teams with three different wrong images each keep their own
+problem. [Waiting in a queue or for room in a pool](report.md#ordinary-waits) (`queued`, `unschedulable`) does not
+become the platform's in this way, and neither does a [loop](loops.md)."""
 _SETTINGS_HEAD = """\
 # Settings of an analysis
 
@@ -95,7 +98,9 @@ _PROFILES_HEAD = """\
 
 Look here to see whether the advisor knows [your operator](analyze.md#other-operators). A profile tells it which flags
 set concurrency, QPS and burst, and what their defaults are. It is chosen automatically, by the names in the second
-column. To see a profile with the source of each default, run:
+column; if several profiles fit, the one with most matching controllers wins. But in a Prometheus or a cluster, the
+advisor [looks only for KubeRay](analyze.md#other-operators) by default, so name another operator's profile with
+`--profile`. To see a profile with the source of each default, run:
 
 ```console
 $ kuberay-advisor profiles flux
