@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice import bounds
+from advisor.advice import ceilings as forbidding
 from advisor.advice.changes import Ceiling
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect, Ruling
@@ -38,7 +39,7 @@ def forbid(workers, *, memory_bytes=None, **ruling):
 
 
 def list_forbidden(loads, **given):
-    return {name: ceiling.value for name, ceiling in bounds.list_forbidden(make_inputs(loads, 4, **given)).items()}
+    return {name: ceiling.value for name, ceiling in forbidding.list_forbidden(make_inputs(loads, 4, **given)).items()}
 
 
 def test_lowest_of_all_harmful_values_is_the_ceiling():
@@ -93,7 +94,7 @@ def test_ceiling_of_the_findings_gives_way_to_a_load_that_knows_better(seen, rep
 def test_values_are_allowed_up_to_their_ceiling():
     values = {"concurrency": 8.0, "qps": 200.0, "cpu_cores": 1.0, "burst": 400.0}
     ceilings = {"concurrency": Ceiling(8.0, ""), "qps": Ceiling(100.0, ""), "cpu_cores": Ceiling(2.0, "")}
-    assert bounds.select_allowed(values, ceilings).keys() == {"concurrency", "cpu_cores", "burst"}
+    assert forbidding.select_allowed(values, ceilings).keys() == {"concurrency", "cpu_cores", "burst"}
 
 
 @pytest.mark.parametrize(("cores", "then_cores"), [(0.25, 0.5), (1.0, 1.0), (INF, 0.5)])

@@ -5,7 +5,7 @@ import math
 import pytest
 from msgspec.structs import replace
 
-from advisor.advice import step
+from advisor.advice import capacity_step, slow_writes, step
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.loads.server_capacity import measure_capacity
@@ -103,7 +103,7 @@ def use(seen=NO_WRITES, *, load=None, effects=None, **queue):
 def test_try_has_the_qps_and_cpu_that_its_workers_need(known, chosen):
     values = {"concurrency": [1, 4, 32], "qps": range(5, 501, 5), "cpu_cores": [tenths / 10 for tenths in range(1, 31)]}
     (model,), inputs = make_models([known])
-    assert step.take_try(model, values, inputs) == Sizing(*chosen)
+    assert slow_writes.size_try(model, values, inputs) == Sizing(*chosen)
 
 
 @pytest.mark.parametrize(
@@ -164,7 +164,7 @@ HARMLESS = occur(1, 0.01, delay_seconds=90.0), occur(32, 0.08, 1)
 )
 def test_step_to_a_capacity(occurrences, workers, advised, then):
     unapplied = {} if advised is None else {"concurrency": advised}
-    sizing = step.find_step_to_capacity(*make_models(keep(*occurrences), workers, unapplied=unapplied))
+    sizing = capacity_step.find_step_to_capacity(*make_models(keep(*occurrences), workers, unapplied=unapplied))
     assert (sizing and sizing.concurrency) == then
 
 
@@ -180,7 +180,7 @@ def meet_capacity(*occurrences, is_harmful=True):
 )
 def test_lasting_polls_raise_the_ceiling_of_a_capacity_to_half_of_what_did_harm(is_harmful, polls, workers):
     _, inputs = make_models([meet_capacity(occur(32), is_harmful=is_harmful), polls])
-    assert step.find_capacity_ceiling(inputs).value == workers
+    assert capacity_step.find_capacity_ceiling(inputs).value == workers
 
 
 @pytest.mark.parametrize(
@@ -213,5 +213,5 @@ def test_lasting_polls_raise_the_ceiling_of_a_capacity_to_half_of_what_did_harm(
     ],
 )
 def test_trials_decide_whether_to_go_to_a_capacity(known, workers, then):
-    sizing = step.find_step_to_capacity(*make_models([known], workers))
+    sizing = capacity_step.find_step_to_capacity(*make_models([known], workers))
     assert (sizing and sizing.concurrency) == then

@@ -331,4 +331,4 @@ def test_each_row_gives_its_finding_and_directions(row: Row) -> None:
 def test_each_finding_has_a_row_or_a_test_file_of_its_own() -> None:
     tested = {path.stem.removeprefix("test_").upper() for path in Path(__file__).parent.glob("findings/test_*.py")}
     missing = {code for code in FindingCode if code.name not in tested} - {row.primary for row in ROWS}
-    assert missing == {FindingCode.OPERATOR_FAILS}  # see tests/reasons
+    assert not missing

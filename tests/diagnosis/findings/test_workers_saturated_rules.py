@@ -79,7 +79,7 @@ def test_lost_time_is_the_backlog_less_the_shares_of_other_causes(parts, seconds
         "mean",
     ),
     limiter_off=(case(budget(), settings(qps=-1.0)), FindingCode.CLIENT_THROTTLED, False, "off"),
-    below_qps=(case(budget()), FindingCode.CLIENT_THROTTLED, False, "QPS"),
+    negligible_waits=(case(budget()), FindingCode.CLIENT_THROTTLED, False, "hardly"),
     limiter_unknown=(facts(unknown_controller()), FindingCode.CLIENT_THROTTLED, None, "unknown"),
     cpu_unknown=(case(process(cpu_cores=1.0)), FindingCode.CPU_LIMITED, None, "CPU"),
     measured_write=(case(client(inferred_write_seconds_mean=0.02)), FindingCode.API_SERVER_SLOW, False, "10 ms"),
