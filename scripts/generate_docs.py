@@ -43,7 +43,8 @@ _REASONS_HEAD = """\
 A [reason](report.md#reasons) is what Kubernetes, KubeRay or the operator states about a failure. Healthy starts show
 some of these for a while, so they count only after the time below, which depends on the message. Many messages have a
 more exact meaning, owner and fix than their kind. A Pod that no node fits usually counts after 20 s, but is no warning
-for its first ten minutes, since a node may be on its way. In a [paste](pastes.md#limits), most reasons count sooner.
+for its first ten minutes, since a node may be on its way, unless a node autoscaler has refused to add one.
+In a [paste](pastes.md#limits), most reasons count sooner.
 
 The owner `workload` is the object's team. But a failure of the operator's own Pod is always the platform's. So is the
 same fault in three or more namespaces, also `quota-exceeded`. "The same" means that the messages are about the same
