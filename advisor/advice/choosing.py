@@ -137,8 +137,7 @@ def _find_values(
     chosen = raise_to(for_loads, _size_backlog_unless_simulated(deciding, ceilings, inputs))
     if chosen != for_loads:
         return SizingMethod.FIRST_STEP, chosen
-    is_measuring_rollout = inputs.backlog is not None and inputs.backlog.awaits_effect
-    if is_measuring_rollout and chosen == inputs.current:
+    if inputs.is_measuring_rollout and chosen == inputs.current:
         return SizingMethod.WAIT, chosen
     return method, chosen
 

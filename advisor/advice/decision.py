@@ -166,7 +166,6 @@ def _find_triggers(choice: Choice, advice: Advice, last: Recommendation | None, 
     is_in_time = inputs.is_in_time
     has_new_values = bool(list_moves(advice))
     is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
-    is_measuring_rollout = inputs.backlog is not None and inputs.backlog.awaits_effect
     is_found = {
         Trigger.OVERLOAD: choice.method is SizingMethod.CAPACITY and lowers_workers(advice),
         Trigger.HARM: _must_go_back(choice, advice, last, inputs),
@@ -176,7 +175,7 @@ def _find_triggers(choice: Choice, advice: Advice, last: Recommendation | None, 
         Trigger.SHORTAGE: has_new_values and not is_in_time,
         Trigger.GAIN: has_new_values,
         Trigger.FULL: inputs.capacity is not None and not is_in_time,
-        Trigger.BEHIND: inputs.findings.is_behind and not is_measuring_rollout,
+        Trigger.BEHIND: inputs.findings.is_behind and not inputs.is_measuring_rollout,
         Trigger.UNTRIED: choice.method is SizingMethod.WAIT and not is_in_time,
         Trigger.LATE: any(is_late_with(kept.load, present) for kept in inputs.loads),
     }

@@ -147,6 +147,11 @@ class AdviceInputs:
         return find_latest([self.backlog_capacity, *load_capacities])
 
     @property
+    def is_measuring_rollout(self) -> bool:
+        """Whether there is a backlog, and the present settings still get time to show their effect on it."""
+        return self.backlog is not None and self.backlog.awaits_effect
+
+    @property
     def is_in_time(self) -> bool:
         """Whether there is no backlog now, and measurements show that the present settings serve every kept load.
 

@@ -74,13 +74,17 @@ def find_overload(observed: Observations, diagnosed: Diagnosed) -> Overload | No
         return None
     scrapes = observed.answered_scrapes
     times = select_scrapes(scrapes, Window(max(working_since, scrapes[-1] - _PEAKS_SECONDS), scrapes[-1]))
-    return _find_lasting(times, controller, observed, diagnosed) or _find_at_peaks(
-        times, controller, observed, diagnosed
-    )
+    spans = _list_spans(_select_span_ends(times), controller, observed)
+    lasting = _find_lasting(times, spans, controller, observed, diagnosed)
+    return lasting or _find_at_peaks(spans, observed, diagnosed)
 
 
 def _find_lasting(
-    scrapes: Sequence[float], controller: ControllerSeries, observed: Observations, diagnosed: Diagnosed
+    scrapes: Sequence[float],
+    spans: Sequence[_Span],
+    controller: ControllerSeries,
+    observed: Observations,
+    diagnosed: Diagnosed,
 ) -> Overload | None:
     """Return the overload if both halves of the last minute had timeouts as well as Pods that got through.
 
@@ -94,7 +98,7 @@ def _find_lasting(
     if not all(half.timeout_count for half in halves) or _count_timeouts(halves) < _MIN_TIMEOUTS:
         return None
     have_both_halves_pods = all(half.is_overloaded for half in halves)
-    if not have_both_halves_pods and not _have_pods_kept_passing(scrapes, controller, observed):
+    if not have_both_halves_pods and not _have_pods_kept_passing(spans, scrapes[-1], observed):
         return None
     minute = Window(times[0], times[-1])
     writes = _measure_timeouts(minute, observed, diagnosed)
@@ -106,7 +110,7 @@ def _find_lasting(
     return None
 
 
-def _have_pods_kept_passing(scrapes: Sequence[float], controller: ControllerSeries, observed: Observations) -> bool:
+def _have_pods_kept_passing(spans: Sequence[_Span], now: float, observed: Observations) -> bool:
     """Whether Pods have got through ever since the timeouts began, even if most attempts time out.
 
     Metrics count the creations of Pods, Services and Events together. Behind a webhook that hangs, a new object still
@@ -114,9 +118,8 @@ def _have_pods_kept_passing(scrapes: Sequence[float], controller: ControllerSeri
     Event. So if 150 objects exist, 50 of them new, then at most 150 + 2 x 50 = 250 creations were no Pods. Clearly more
     creations than that show Pods, unless their rate has lately fallen by half.
     """
-    spans = _list_spans(_select_span_ends(scrapes), controller, observed)
     failing = list(takewhile(lambda span: span.timeout_count > 0.0, reversed(spans)))
-    object_counts = [gauge.get(scrapes[-1]) for gauge in observed.select_series().object_counts]
+    object_counts = [gauge.get(now) for gauge in observed.select_series().object_counts]
     object_count = sum(count or 0.0 for count in object_counts)
     if not failing or not object_count:
         return False
@@ -127,15 +130,12 @@ def _have_pods_kept_passing(scrapes: Sequence[float], controller: ControllerSeri
     return has_rate_held and _count_creations(failing) >= SAME_FACTOR * most_other_count
 
 
-def _find_at_peaks(
-    scrapes: Sequence[float], controller: ControllerSeries, observed: Observations, diagnosed: Diagnosed
-) -> Overload | None:
+def _find_at_peaks(spans: Sequence[_Span], observed: Observations, diagnosed: Diagnosed) -> Overload | None:
     """Return the overload if the timeouts fall on the peaks of the load more often than chance explains.
 
     A webhook that drops some calls at random makes Pods time out at any load. One that hangs for a moment makes many
     time out together, which may fall on a peak by chance. So at least two peaks must have had timeouts.
     """
-    spans = _list_spans(_select_span_ends(scrapes), controller, observed)
     peaks = _select_peaks(spans)
     overloaded = [span for span in peaks if span.is_overloaded]
     if len(overloaded) < _MIN_PEAKS or _count_timeouts(overloaded) < _MIN_TIMEOUTS:

@@ -153,7 +153,7 @@ def _explain_unchanged_workers(ruling: Ruling, load: Load, target: Target) -> Kn
         return keep_setting(current, f"the flag does not reach {queue.controller} in this release")
     if is_behind_unknown_qps:
         return keep_setting(current, "more reconcile workers would wait in the client limiter as well")
-    if not (queue.is_short or queue.steady_speedup):
+    if not queue.is_bottleneck:
         return keep_setting(current, f"{queue.controller} has enough reconcile workers for its load")
     return keep_setting(current, _MORE_WORKERS_GAIN_LITTLE)
 
