@@ -61,9 +61,16 @@ class Downtimes:
             self._downtimes.pop()  # the same downtime goes on, and only gets a later end
         self._downtimes.append((self._silent_since, time))
 
-    def list_since(self, time: float) -> tuple[tuple[float, float], ...]:
+    def list_since(self, time: float, *, now: float = -math.inf) -> tuple[tuple[float, float], ...]:
         """Return the start and end of each downtime that ends at or after ``time``, the oldest first.
 
-        A downtime that is still going on ends at its latest unanswered scrape.
+        A downtime that is still going on ends at its latest unanswered scrape, or at ``now`` if that is later. So with
+        ``now``, a reader can see that the operator is still down without knowing how far apart the scrapes are.
         """
-        return tuple((start, end) for start, end in self._downtimes if end >= time)
+        downtimes = list(self._downtimes)
+        if downtimes:
+            start, end = downtimes[-1]
+            is_going_on = start == self._silent_since and not self._has_worked_in_silence
+            if is_going_on:
+                downtimes[-1] = (start, max(end, now))
+        return tuple((start, end) for start, end in downtimes if end >= time)

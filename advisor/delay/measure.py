@@ -81,9 +81,10 @@ met. It can still show an incident."""
 _MAX_NAMED_OBJECTS: Final = 5
 """An incident names at most this many different objects: those that have waited longest."""
 _MAX_SCRAPE_AGE_SECONDS: Final = 15.0
-"""A downtime is recorded only up to its latest unanswered scrape. `Measure.is_down` takes the downtime to be still
-going on if that scrape is less than 15 s old. The limit does not depend on the scrape interval. So if scrapes are 30 s
-apart, an operator that stays down does not count as down from 15 s after each scrape until the next."""
+"""`Measure.is_down` takes a downtime to be still going on if it ends less than this long before `Measure.now`. In a
+watcher's list of requests and in an estimate from metrics, such a downtime ends exactly at `now`, however far apart the
+scrapes are. The allowance is for recordings with requests and for the watchers of earlier releases. There the downtime
+ends at its latest unanswered scrape, which is by default at most 5 s old."""
 
 
 class LateWait(NamedTuple):

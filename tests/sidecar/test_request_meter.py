@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.model.incident import Category, Objective, RequestKind
 from advisor.model.inputs.source_data import RayDetails
+from advisor.service.record.follower import Follower
 from advisor.sidecar.export.collected_data import CollectedData
 from advisor.sidecar.keys.request_meter import DelayView, RequestMeter
 from advisor.sidecar.shadow.observer import ObserverSettings
@@ -230,3 +231,30 @@ def test_requests_keep_what_is_known_of_their_waits_through_a_blind_time() -> No
     waits = [(request.get_delay_seconds(180.0), request.is_lower_bound) for request in recent.requests]
     assert waits == [(30.0, True), (20.0, True), (80.0, False)]
     assert view(meter, 180.0).late == 3
+
+
+@pytest.mark.parametrize("interval_seconds", [5, 30, 60])
+def test_operator_stays_down_between_two_failed_scrapes(interval_seconds: int) -> None:
+    meter = make_meter()
+    follower = Follower("eu", Objective())
+    are_down = []
+    for now in range(60, 600, 5):
+        if now % interval_seconds == 0:
+            meter.add_failed_scrape(now)
+        entry = follower.add_requests(list_recent(meter, now + 1.0))
+        if now >= 120:
+            are_down.append(entry.measure.is_down)
+    assert all(are_down)
+
+    meter.add_scrape(600.0, ())
+    entry = follower.add_requests(list_recent(meter, 615.0))
+    assert not entry.measure.is_down
+    assert [found.incident.since for found in entry.incidents] == [60]
+
+
+def test_downtime_stops_growing_once_the_silent_operator_creates_a_pod() -> None:
+    meter = make_meter()
+    meter.add_failed_scrape(60.0)
+    meter.add_failed_scrape(120.0)
+    start_cluster(meter, "one", created=130.0, delay_seconds=1.0)
+    assert list_recent(meter, 170.0).downtimes == ((60.0, 120.0),)

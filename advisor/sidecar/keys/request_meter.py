@@ -164,7 +164,7 @@ class RequestMeter:
                 return None
             self._answered_at = max(self._answered_at, now)
             requests = (*(request for time, request in self._finished if time >= since), *unfinished)
-            downtimes = self._ledger.downtimes.list_since(since - MAX_BACKOFF_SECONDS)
+            downtimes = self._ledger.downtimes.list_since(since - MAX_BACKOFF_SECONDS, now=now)
             return RecentRequests(
                 time=now,
                 observed_since=self._observed_since,
