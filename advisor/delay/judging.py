@@ -72,7 +72,8 @@ def judge_wait(
             attribution = NOT_TRIED
         if attribution is not None:
             wait.since = _find_begin(wait, attribution, worked_at)
-            request.is_lower_bound = wait.since != wait.owed.due_at
+            if wait.since != wait.owed.due_at:
+                request.is_lower_bound = True
     if attribution is not None:
         request.apply_attribution(attribution, now)
 

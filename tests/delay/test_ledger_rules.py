@@ -6,9 +6,10 @@ from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import Queue, Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour, OperatorStep
+from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.source_data import DeletionPolicy, JobPlan
 from advisor.reasons.matching import find_fault
-from tests.delay.changes import QUOTA, RUNNING, cluster, failure, get_ready, job, pod, ray
+from tests.delay.changes import QUOTA, RUNNING, WEBHOOK, cluster, failure, get_ready, job, pod, ray
 from tests.delay.tables import cases, deleted, line, owe
 
 NEW = cluster(100, "ADDED", generation=1)
@@ -345,3 +346,23 @@ def test_failed_scale_up_stays_one_although_the_status_has_its_size():
     grown = cluster(100, workers=3, state="ready")
     ledger = make_ledger(*RUNNING, grown, replace(grown, t=110, desired=3))
     assert [(request.category, request.pod_count) for request in ledger.list_open(110)] == [("start", 2)]
+
+
+def test_delay_stays_a_lower_bound_when_the_next_step_has_a_known_begin():
+    def scale(time, pod_count, to_delete=(), **fields):
+        groups = (NodeGroup(name="head"), NodeGroup(name="g", pods=pod_count, to_delete=to_delete))
+        scaling = Scaling(groups=groups, has_autoscaler=True)
+        return cluster(time, state="ready", workers=pod_count, scaling=scaling, spec_written_at=time, **fields)
+
+    workers = [pod(0, name, "EXISTING", ready=True, group="g") for name in ("w1", "w2")]
+    ledger = make_ledger(RUNNING[0], *workers, scale(0, 2, event="EXISTING"), scale(100, 1, to_delete=("w1",)))
+
+    # While the watches are behind, the operator deletes the named Pod, and then fails to delete a surplus Pod.
+    ledger.pause(110)
+    failed = replace(failure(WEBHOOK), reason="FailedDeleteWorkerPod", since=150)
+    feed(ledger, pod(140, "w1", "DELETED", group="g"), scale(150, 0, statements=(failed,))).resume(200)
+    ledger.review(210)
+
+    (request,) = ledger.list_open(210)
+    assert request.list_turns(210) == ((100, 110), (150, 210))
+    assert request.is_lower_bound
