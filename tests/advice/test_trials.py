@@ -349,3 +349,16 @@ def test_late_delay_is_disturbed_by_what_its_requests_waited_through(is_late, ou
     delay = LoadDelay(since=0.0, until=10.0, delay_seconds=20.0, is_late=is_late, **fields)
     (marked,) = mark_delays([delay], [outage], [], [make_hard(replace(occur(8), is_disturbed=slow))])
     assert marked.is_disturbed is is_disturbed
+
+
+@pytest.mark.parametrize(("burst_count", "is_excused"), [(2, True), (4, True), (5, False), (12, False)])
+def test_bursts_that_keep_meeting_a_slow_server_are_excused_only_in_the_first_hour(burst_count, is_excused):
+    slow_writes = (occur(1, 0.5).writes,)
+    loads = keep(GOOD)
+    for number in range(burst_count):
+        every_20_minutes = occur(8, 0.5, day=1 + number * 20 * MINUTE)
+        loads = keep(every_20_minutes, kept=loads, around=slow_writes)
+    (known,) = loads
+    assert known.load.occurrences[-1].is_disturbed is is_excused
+    assert known.load.count == 1 + burst_count
+    assert len(known.load.occurrences) <= 3

@@ -56,9 +56,8 @@ only metrics were seen, which do not show the kind of a created object."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
 """Late bursts that meet a slow API server are excused as one slow spell, which means that they are marked as disturbed.
 A burst is no longer excused if an excused burst with the same settings ended an hour or more before it began. The
-server is then taken to stay slow, and the burst counts as evidence on its settings. A kept load remembers only its
-latest excused burst for each set of settings (`hardest._is_superseded`). So the hour begins anew with each excused
-repeat of that load."""
+server is then taken to stay slow, and the burst counts as evidence on its settings. A kept load remembers the first
+excused burst of a spell (`hardest._find_begin_of_spell`), so further excused bursts do not prolong the hour."""
 _FAILURES_FACTOR: Final = 3.0
 """Failed writes count as a new problem once there are more than three times as many for each success as before, plus a
 small allowance for chance. `has_new_failures` has the formula."""

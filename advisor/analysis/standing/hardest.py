@@ -455,14 +455,18 @@ def _is_repeat_of(repeat: Pick, original: Pick) -> bool:
 def _add_occurrence(kept: Pick, new: Pick) -> Pick:
     """Return a kept load with the occurrence of `new` as its latest, and usually with a count that is one higher.
 
-    Earlier occurrences that the new one makes needless are dropped. If more than eight remain, the load keeps the seven
-    most recent, and the worst of its earlier occurrences if that is not among them. The count stays the same for steady
-    work, which never stops, and for an occurrence that overlaps the previous one, which is only a longer view of the
-    same time.
+    Earlier occurrences that the new one makes needless are dropped, except the first of several disturbed ones
+    (`_find_begin_of_spell`). If more than eight remain, the load keeps the seven most recent, and the worst of its
+    earlier occurrences if that is not among them. The count stays the same for steady work, which never stops, and for
+    an occurrence that overlaps the previous one, which is only a longer view of the same time.
     """
     load = kept.load
     latest = new.modelled
-    occurrences = (*(earlier for earlier in load.occurrences if not _is_superseded(earlier, latest)), latest)
+    spell_begin = _find_begin_of_spell(load, latest)
+    remaining = (
+        earlier for earlier in load.occurrences if earlier is spell_begin or not _is_superseded(earlier, latest)
+    )
+    occurrences = (*remaining, latest)
     if len(occurrences) > _MAX_OCCURRENCES:
         worst = load.worst
         most_recent = occurrences[-(_MAX_OCCURRENCES - 1) :]
@@ -471,6 +475,23 @@ def _add_occurrence(kept: Pick, new: Pick) -> Pick:
     is_continuation = load.kind is LoadKind.STEADY or _overlap(load.occurrences[-1], latest)
     count = load.count if is_continuation else load.count + 1
     return kept._replace(load=replace(load, count=count, occurrences=occurrences))
+
+
+def _find_begin_of_spell(load: HardLoad, latest: Occurrence) -> Occurrence | None:
+    """Return the first disturbed occurrence with the settings of ``latest``, if ``latest`` is disturbed too.
+
+    `mark_disturbed` excuses a slow API server for one hour from that first occurrence. If the load forgot it, a burst
+    that comes every 20 minutes would begin the hour anew each time, and would be excused for ever.
+
+    The result is None if there is no such occurrence. One that overlaps ``latest`` does not count, since ``latest`` is
+    only a longer view of the same time.
+    """
+    if not latest.is_disturbed:
+        return None
+    for earlier in load.occurrences:
+        if earlier.is_disturbed and is_same(earlier.settings, latest.settings) and not _overlap(earlier, latest):
+            return earlier
+    return None
 
 
 def _is_superseded(earlier: Occurrence, latest: Occurrence) -> bool:
