@@ -10,7 +10,7 @@ a *rule*, which says among other things which setting can fix the finding.
 
 from typing import Final
 
-from advisor.advice.values import get_present_values
+from advisor.advice.values import get_present_values, rank_value
 from advisor.diagnosis.causes import is_scaling_up
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident
@@ -147,7 +147,7 @@ def find_forbidden_setting(report: Report) -> str:
         return ""
     needed = report.recommendation.needed
     for name, present_value in get_present_values(report.advice).items():
-        if name in needed and needed[name] > present_value:
+        if name in needed and rank_value(needed[name]) > rank_value(present_value):
             return name
     return ""
 
@@ -175,7 +175,11 @@ def find_applied_values(report: Report) -> dict[str, float]:
         return {}
     old_values = load.worst.settings
     present_values = get_present_values(report.advice)
-    return {name: value for name, value in present_values.items() if value > old_values.get(name, value)}
+    return {
+        name: value
+        for name, value in present_values.items()
+        if rank_value(value) > rank_value(old_values.get(name, value))
+    }
 
 
 def find_earlier_late_load(report: Report) -> HardLoad | None:

@@ -23,6 +23,7 @@ from advisor.advice.results.upgrade import find_qps_release
 from advisor.advice.search import SETTINGS, Model, Sizing, get_highest, list_values, round_up, search_settings
 from advisor.advice.slow_writes import size_try
 from advisor.advice.step import get_step_qps, get_step_workers
+from advisor.advice.values import rank_value
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.inputs.policy import Policy
 
@@ -151,14 +152,16 @@ def raise_to(sizing: Sizing, values: Mapping[str, float]) -> Sizing:
     """Return some settings, raised to those of the values that are higher. Lower values change nothing.
 
     A CPU limit that is unknown counts as infinite in a `Sizing`. It is replaced by any value that is given for it. An
-    unknown concurrency or QPS stays infinite. Values of other settings, such as Burst, are ignored.
+    unknown concurrency or QPS stays infinite. Values of other settings, such as Burst, are ignored. A negative QPS
+    among the values turns the client limiter off, and so raises the QPS to infinity.
     """
     for name in SETTINGS:
         if name not in values:
             continue
         is_unknown_limit = name == "cpu_cores" and sizing.cpu_cores == math.inf
-        if is_unknown_limit or values[name] > sizing.get(name):
-            sizing = sizing.with_value(name, values[name])
+        value = rank_value(values[name])
+        if is_unknown_limit or value > sizing.get(name):
+            sizing = sizing.with_value(name, value)
     return sizing
 
 

@@ -19,6 +19,7 @@ from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.slow_writes import find_try_ceiling
+from advisor.advice.values import rank_value
 
 
 def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
@@ -52,7 +53,11 @@ def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
 
 def select_allowed(values: Mapping[str, float], ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
     """Return the values that are not above their ceiling. A value above its ceiling is left out, not lowered."""
-    return {name: value for name, value in values.items() if name not in ceilings or value <= ceilings[name].value}
+    return {
+        name: value
+        for name, value in values.items()
+        if name not in ceilings or rank_value(value) <= ceilings[name].value
+    }
 
 
 def _list_ruling_loads(inputs: AdviceInputs) -> list[Load]:

@@ -43,7 +43,7 @@ from advisor.advice.loads.kept import is_minor, list_serving
 from advisor.advice.results.choice import Choice, SizingMethod, make_choice
 from advisor.advice.results.upgrade import find_upgraded_target, upgrade_for_workers
 from advisor.advice.search import SETTINGS, Sizing, size_burst
-from advisor.advice.values import list_moves
+from advisor.advice.values import list_moves, rank_value
 
 
 def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
@@ -250,12 +250,18 @@ def _find_settings_that_served(
     values above the present ones are taken from a trial, so no setting is lowered. A setting that is unknown now, or a
     client limiter that is off now, stays as it is. A trial is passed over if it raises nothing, or if a ceiling forbids
     one of its raised values. The result is None if no trial is left, or if no load is late.
+
+    A trial without the client limiter has the highest QPS, so its settings turn the limiter off again.
     """
     unserved = [model for model in deciding if not model.load.has_just_begun and not model.is_served_now]
     late_loads = [model.kept.load for model in unserved if model.kept is not None and model.misses_objective]
     for values in list_serving(late_loads):
-        # A negative QPS turns the client limiter off, so no value is higher than that.
-        raised = {name: value for name, value in values.items() if value > inputs.present.get(name, math.inf) > 0.0}
+        # A present value of 0 or less means that there is no limit, so no value is higher than that.
+        raised = {
+            name: value
+            for name, value in values.items()
+            if rank_value(value) > inputs.present.get(name, math.inf) > 0.0
+        }
         sizing = raise_to(inputs.current, raised)
         if sizing != inputs.current and select_allowed(raised, ceilings) == raised:
             return sizing

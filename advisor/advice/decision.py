@@ -32,7 +32,15 @@ from advisor.advice.results.recommendation import assign_revision, make_recommen
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.states import Trigger, find_next_state
 from advisor.advice.trial import drop_refuted_capacity, follow_trials
-from advisor.advice.values import get_values, is_at_least, list_moves, list_needed, lowers_workers, select_unapplied
+from advisor.advice.values import (
+    get_values,
+    is_at_least,
+    list_moves,
+    list_needed,
+    lowers_workers,
+    rank_value,
+    select_unapplied,
+)
 from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
 
 
@@ -138,8 +146,9 @@ def _list_earlier_steps(unapplied: Mapping[str, float], inputs: AdviceInputs) ->
     late_settings = [trial.settings for kept in inputs.loads for trial in kept.load.trials if trial.is_late]
     earlier_steps = {}
     for name, value in inputs.present.items():
-        is_to_rise = value < unapplied.get(name, value)
-        was_late_with_less = any(settings.get(name, value) < value for settings in late_settings)
+        rank = rank_value(value)
+        is_to_rise = rank < rank_value(unapplied.get(name, value))
+        was_late_with_less = any(rank_value(settings.get(name, value)) < rank for settings in late_settings)
         if is_to_rise and was_late_with_less:
             earlier_steps[name] = value
     return earlier_steps
