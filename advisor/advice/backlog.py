@@ -22,7 +22,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog, Demand
 from advisor.advice.loads.server_capacity import CLEAR_FACTOR
-from advisor.advice.search import choose_at_least
+from advisor.advice.search import choose_at_least, estimate_needs
 
 _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
 """The workers that a backlog needs are rounded up to one of these numbers: 4, 6, 8, 12, 16, 24 and so on. Small changes
@@ -66,11 +66,10 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     least_speedup = 1.0 if backlog.is_measured else inputs.policy.largest_step
     busy_workers = min(workers, max(needed_workers, least_speedup * demand.working_workers))
     speedup = busy_workers / demand.working_workers
-    qps = speedup * backlog.used_qps * inputs.policy.qps_headroom
-    cores = (1.0 + demand.cpu_share * (speedup - 1.0)) * backlog.used_cores / inputs.policy.cpu_headroom
+    needs = estimate_needs(speedup, backlog.used_qps, backlog.used_cores, inputs.policy, cpu_share=demand.cpu_share)
     if _fits_into_burst(backlog, demand, inputs):
-        qps = 0.0
-    for name, least in (("qps", qps), ("cpu_cores", cores)):
+        needs["qps"] = 0.0
+    for name, least in needs.items():
         if rulings.get(name).may_help:
             values[name] = choose_at_least(allowed[name], least)
     if current.cpu_cores == math.inf and values.get("cpu_cores") == allowed["cpu_cores"][0]:

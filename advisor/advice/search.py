@@ -329,3 +329,16 @@ def size_burst(qps: float, fanout_pods: float, policy: Policy) -> int:
     wanted_burst = max(policy.burst_of_qps * qps, fanout_pods)
     max_burst = policy.largest_burst_of_qps * qps
     return math.ceil(min(wanted_burst, max_burst))
+
+
+def estimate_needs(
+    speedup: float, used_qps: float, used_cores: float, policy: Policy, *, cpu_share: float = 1.0
+) -> dict[str, float]:
+    """Return the QPS and the CPU limit, by name, that an operator needs to get ``speedup`` times as much work done.
+
+    Both have room to spare: by default 30% more QPS, and a limit that is 80% used. ``cpu_share`` is the part of the
+    used cores that grows with this work. So four times the work at 10 API requests a second needs a QPS of 52. If half
+    of the 0.2 used cores grow with the work, it needs a limit of 0.5 / 0.8 = 0.625 cores.
+    """
+    cpu_factor = 1.0 + cpu_share * (speedup - 1.0)
+    return {"qps": speedup * used_qps * policy.qps_headroom, "cpu_cores": cpu_factor * used_cores / policy.cpu_headroom}

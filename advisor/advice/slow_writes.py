@@ -15,7 +15,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.loads.server_capacity import CLEAR_FACTOR
-from advisor.advice.search import Sizing, choose_at_least
+from advisor.advice.search import Sizing, choose_at_least, estimate_needs
 from advisor.advice.step import count_whole_step_workers
 
 
@@ -58,10 +58,7 @@ def size_try(model: LoadModel, allowed: Mapping[str, Sequence[float]], inputs: A
     workers = min(count_whole_step_workers([model], policy), allowed["concurrency"][-1])
     chosen = chosen.with_value("concurrency", max(chosen.concurrency, workers))
     speedup = chosen.concurrency / queue.working_workers
-    needs = {
-        "qps": speedup * (queue.usage["qps"] or 0.0) * policy.qps_headroom,
-        "cpu_cores": speedup * (queue.usage["cpu_cores"] or 0.0) / policy.cpu_headroom,
-    }
+    needs = estimate_needs(speedup, queue.usage["qps"] or 0.0, queue.usage["cpu_cores"] or 0.0, policy)
     for name, needed in needs.items():
         if model.load.rulings.get(name).may_help:
             chosen = chosen.with_value(name, choose_at_least(allowed[name], needed))
