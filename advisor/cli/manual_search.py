@@ -27,6 +27,8 @@ _LABEL_TABLES: Final = (
 _MAX_QUOTED_SECTIONS: Final = 3
 """More sections than these are only listed."""
 _TABLE: Final = re.compile(r"(?:^\|.*\|\n)+", re.MULTILINE)
+_CODE_BLOCK: Final = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
+_HEADING: Final = re.compile(r"^#+ (.+)", re.MULTILINE)
 _LINK: Final = re.compile(r"\[([^\]]*)\]\([^)]*\)")
 
 
@@ -78,6 +80,19 @@ def search_manual(topic: str, pages: Mapping[str, Path]) -> str:
     return "\n\n".join(parts) + "\n" if parts else ""
 
 
+def list_topics(pages: Mapping[str, Path]) -> list[str]:
+    """Return the terms, labels and headings that `search_manual` finds, each as one word such as "operator-delay"."""
+    texts = {name: path.read_text(encoding="utf-8") for name, path in pages.items()}
+    topics: list[str] = []
+    for page, anchor in ((_GLOSSARY_PAGE, _GLOSSARY_ANCHOR), *_LABEL_TABLES):
+        for row in _read_table(texts.get(page, ""), anchor):
+            topics += _list_terms(row)
+    for text in texts.values():
+        # Parsing every page would take seconds. Without its code, a page has no comment that looks like a heading.
+        topics += _HEADING.findall(_CODE_BLOCK.sub("", text))
+    return [to_anchor(topic.strip()) for topic in topics]
+
+
 def _normalise(text: str) -> str:
     """Return the words of a text without case, punctuation and a final s, each between two spaces."""
     words = re.findall(r"[^\W_]+", text.lower().replace("'", ""))
@@ -98,21 +113,30 @@ def _find_labels(words: str, pages: Mapping[str, Path]) -> Iterator[str]:
 
 
 def _find_rows(words: str, path: Path | None, anchor: str) -> Iterator[dict[str, str]]:
-    """Yield the rows of a section's first table that are about some words, each with its cells by their column.
-
-    The first cell of a row may have several terms, with commas between them.
-    """
+    """Yield the rows of a section's first table that are about some words."""
     text = "" if path is None else path.read_text(encoding="utf-8")
     if words not in _normalise(text):  # parsing a page is slow
         return
+    for row in _read_table(text, anchor):
+        if words in map(_normalise, _list_terms(row)):
+            yield row
+
+
+def _read_table(text: str, anchor: str) -> Iterator[dict[str, str]]:
+    """Yield the rows of the first table in one section of a page, each with its cells by their column."""
     section = split_sections(text).get(anchor, "")
     table = _TABLE.search(_LINK.sub(r"\1", section))
     if table is None:
         return
     columns, _rule, *rows = map(_split_cells, table[0].splitlines())
     for cells in rows:
-        if words in map(_normalise, cells[0].split(",")):
-            yield dict(zip(columns, cells, strict=False))
+        yield dict(zip(columns, cells, strict=False))
+
+
+def _list_terms(row: Mapping[str, str]) -> list[str]:
+    """Return the terms in the first cell of a row, which has commas between them."""
+    first_cell, *_ = row.values()
+    return first_cell.split(",")
 
 
 def _split_cells(line: str) -> list[str]:

@@ -6,7 +6,7 @@ import click
 from click.shell_completion import BashComplete, CompletionItem, FishComplete, ShellComplete, ZshComplete
 
 from advisor.cli.manual import find_pages
-from advisor.cli.manual_search import search_manual, to_anchor
+from advisor.cli.manual_search import list_topics, search_manual, to_anchor
 from advisor.cli.options.option_types import output_option
 from advisor.cli.output import show_markdown
 from advisor.diagnosis.engine import rule_for
@@ -43,9 +43,17 @@ def explain(code: str | None) -> None:
             click.echo(f"{rule.code.value:{width}}  {rule.title}")
         return
     slug = to_anchor(code)
-    is_finding = any(rule.code == slug for rule in RULES)
-    found = "" if is_finding else search_manual(code, find_pages())
-    show_markdown(found or render_finding_page(rule_for(slug if is_finding else code)))
+    findings = sorted(rule.code.value for rule in RULES)
+    if slug in findings:
+        show_markdown(render_finding_page(rule_for(slug)))
+        return
+    pages = find_pages()
+    found = search_manual(code, pages)
+    if not found:
+        overview = f"findings are {', '.join(findings)}; for the terms, run kuberay-advisor docs concepts glossary"
+        hint = nearest(slug, [*findings, *list_topics(pages)], overview)
+        raise UnknownNameError(f"there is no finding, term or label {code!r}", where="explain", hint=hint)
+    show_markdown(found)
 
 
 @click.command()

@@ -60,7 +60,7 @@ def test_set_option_changes_the_advice(capsys: pytest.CaptureFixture[str]) -> No
             "Give one input: --kubernetes, --prometheus URL, --scrape URL, --sidecar URL, or files",
         ),
         (("analyze", "--recording", str(EXAMPLE), "--set", "a.b=1"), 2, "error: --set a.b=1 ... section 'a'"),
-        (("explain", "xyz"), 2, "error: explain: there is no finding 'xyz'\nhint: known are api-server-slow"),
+        (("explain", "xyz"), 2, "error: explain: ... 'xyz'\nhint: ... api-server-slow"),
         (("metrics", "nothing"), 2, "error: metrics: 'nothing' is not in the catalogue\n"),
         (("nothing",), 2, "No such command 'nothing'"),
     ],

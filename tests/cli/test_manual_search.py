@@ -53,6 +53,24 @@ def test_other_text_is_no_topic(command: str, topic: str, capsys: Capture) -> No
     assert capsys.readouterr().out == ""
 
 
+@pytest.mark.parametrize("command", ["explain"], indirect=True)
+@pytest.mark.parametrize(
+    ("typo", "suggestion"),
+    [("queue wiat", "queue-wait"), ("swep", "sweep"), ("limtis", "limits"), ("hot-kye", "hot-key")],
+)
+def test_typo_gets_a_suggestion_that_explain_knows(command: str, typo: str, suggestion: str, capsys: Capture) -> None:
+    assert run(command, typo) == 2
+    assert f" {suggestion}?" in capsys.readouterr().err
+    assert run(command, suggestion) == 0
+
+
+@pytest.mark.parametrize("command", ["explain"], indirect=True)
+@pytest.mark.parametrize("word", ["comment", "tenant"])
+def test_text_that_is_no_topic_is_not_suggested(command: str, word: str, capsys: Capture) -> None:
+    assert run(command, f"{word}x") == 2
+    assert f"{word}?" not in capsys.readouterr().err
+
+
 @pytest.mark.parametrize(
     ("words", "start"),
     [

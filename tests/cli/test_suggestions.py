@@ -17,6 +17,7 @@ from tests.support import run
         (("xyz",), "'xyz'.* analyze, backtest, "),
         (("analyze", "--promtheus", "x"), "'--prometheus'"),
         (("explain", "hotkey"), r"hint: .* hot-key\?"),
+        (("explain", "Outlok"), r"hint: .* outlook\?"),
         (("explain", "xyz"), "hint: .* api-server-slow, "),
         (("metrics", "workqueue_dept"), r"hint: .* workqueue_depth\?"),
         (("metrics", "xyz"), "hint: .*list"),
