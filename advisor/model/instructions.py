@@ -1,6 +1,9 @@
 """The instructions of a finding, which reports store under the key ``next_steps``.
 
 There are three sorts: sentences, commands, and pointers to the recommended settings.
+
+A report stores each instruction as a plain string, without its sort, and so do the phases of an incident and notices.
+So this module has to tell the sorts apart by their text. Other modules ask it, and do not look at that text themselves.
 """
 
 import enum
@@ -22,10 +25,16 @@ _ADVISED_INSTRUCTIONS: Final = frozenset(instruction.value for instruction in Ad
 
 
 def list_instructions(instructions: Iterable[str]) -> list[str]:
-    """Return the instructions that say more than the recommended settings do."""
+    """Return the instructions that say more than the recommended settings do.
+
+    Only the text of an instruction is stored, so a pointer to the settings is recognised by its exact text.
+    """
     return [instruction for instruction in instructions if instruction not in _ADVISED_INSTRUCTIONS]
 
 
 def is_command(instruction: str) -> bool:
-    """Whether an instruction is a command to run, and not a sentence."""
+    """Whether an instruction is a command to run, and not a sentence.
+
+    Only the text of an instruction is stored, so a command is recognised by the name of its program.
+    """
     return instruction.startswith("kubectl ")

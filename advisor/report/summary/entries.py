@@ -124,6 +124,9 @@ def _is_named_in_headline(objects: str, reason: Reason | None) -> bool:
     """Whether the summary of a stated failure, which is the headline, already contains the text ``objects``.
 
     Upper and lower case count as the same. The result is False without a stated failure.
+
+    This has to read the summary, because a report stores only its text, and not whether it names an object. The number
+    of objects does not tell: "RayJob a/b is held up: ..." and "The operator is held up because ..." both have one.
     """
     return reason is not None and objects.lower() in reason.summary.lower()
 
@@ -190,6 +193,9 @@ def _select_evidence_texts(report: Report) -> list[str]:
     A text that only repeats one of the possible causes under "Cause" is left out. So is a time that is summed over many
     objects: it may be longer than the whole observation, which confuses readers. What is left out does not count
     towards the three, and neither does a figure that is unknown.
+
+    Both sorts have to be recognised by their text, because a report stores nothing else that tells them apart. A summed
+    time has the unit "seconds" like any other time, and the line of a possible cause has no field for the cause's code.
     """
     all_evidence = wording.select_evidence(report.findings[0])
     usable_evidence = [evidence for evidence in all_evidence if ", summed" not in evidence.text]
@@ -218,7 +224,7 @@ def make_action_blocks(step: ActionText) -> list[Block]:
     """Return an action's text as a paragraph, and its shell command as a block of code.
 
     Each flag in the text, such as "--qps", is marked as one word. A browser could otherwise break the line after the
-    flag's dashes.
+    flag's dashes. The flags have to be found in the text, because an incident stores only the text of its action.
     """
     parts = tuple(Span(part, "word") if _FLAG.fullmatch(part) else part for part in _FLAG.split(step.text))
     return [Paragraph(parts), Code(step.command, "sh")]

@@ -55,7 +55,11 @@ def _make_line(text: str, most_bytes: int) -> str:
 
 
 class Marker:
-    """Quotes the names and messages that reports have within their sentences."""
+    """Quotes the names and messages that reports have within their sentences.
+
+    A report stores its sentences as plain text, without the places of the names in them. So each sentence has to be
+    searched for the names and messages that the report has.
+    """
 
     def __init__(self, *reports: Report) -> None:
         self._quoted: Mapping[str, str] = dict(pair for report in reports for pair in _list_untrusted_text(report))
@@ -95,6 +99,11 @@ def _list_untrusted_text(report: Report) -> Iterator[tuple[str, str]]:
 
 
 def _list_untrusted_evidence(findings: Iterable[Finding]) -> Iterator[tuple[str, str]]:
+    """Yield the log's most frequent error and the names of webhooks in the evidence, each with its quoted form.
+
+    A report stores both only inside the text of a line of evidence, so they have to be cut out of that text. Reports of
+    earlier releases have the same two labels. If a label changed, their errors and names would no longer be quoted.
+    """
     for text in (evidence.text for finding in findings for evidence in finding.evidence):
         if text.startswith(ERROR_LABEL):
             yield text, ERROR_LABEL + quote(text.removeprefix(ERROR_LABEL), MESSAGE_BYTES)
