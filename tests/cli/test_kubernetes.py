@@ -134,6 +134,13 @@ def test_operator_config_file_overrides_its_flags(cluster: Cluster) -> None:
     assert (settings["qps"]["value"], settings["burst"]["value"]) == (50.0, 80.0)
 
 
+def test_stated_version_and_arguments_replace_those_of_the_pod(cluster: Cluster) -> None:
+    install_operator(cluster.api, "--qps=7", "--burst=80")
+    settings = cluster.analyze("--kubernetes", "--version=1.5.1", "--args=--qps=37")["settings"]
+    default_burst = 200.0
+    assert (settings["version"], settings["qps"]["value"], settings["burst"]["value"]) == ("1.5.1", 37.0, default_burst)
+
+
 def test_another_operator_is_found_by_its_profile(cluster: Cluster) -> None:
     spec = {"containers": [{"name": "manager", "image": "spark:2.5.0", "args": ["--metrics-bind-address=:8123"]}]}
     for name in ("spark-operator-controller", "spark-operator-webhook"):

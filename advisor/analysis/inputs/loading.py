@@ -120,7 +120,14 @@ def load_source(
     *,
     selection: Selection = SELECTION,
 ) -> LoadedInput:
-    """Read a source of samples to its end. Overrides win over what the source says, except over the operator's Pod.
+    """Read a source of samples to its end.
+
+    The version and the arguments in ``overrides`` replace those of the source, also those that ``--kubernetes`` has
+    read from the operator's Pod. The arguments are replaced as a whole: after ``--qps=37``, the Pod's ``--burst=80`` no
+    longer counts.
+
+    The exception is a source with a watcher's metrics on the operator's Pod. The values that the watcher has read win,
+    and the overrides only fill their gaps, such as the version of an image with the tag "nightly".
 
     Raises:
         InputError: the source or the file of a profile cannot be read.
