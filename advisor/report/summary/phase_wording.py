@@ -17,32 +17,66 @@ from typing import Final
 from advisor.diagnosis.engine import rule_for
 from advisor.model.formatting import format_age, format_clock, format_instant, uncapitalise
 from advisor.model.incident import Incident
-from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
+from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
+from advisor.model.reason import ReasonKind
 from advisor.model.signal import Window
 
 _MINUTE_SECONDS: Final = 60.0
 _MAX_MINUTES: Final = 120
 """The time until a backlog clears is given in minutes up to this number. A longer time is given in hours or days."""
+_PAST_FAILURES: Final = {
+    ReasonKind.RBAC_DENIED: "the operator's service account lacked an RBAC rule",
+    ReasonKind.CRD_MISSING: "a CustomResourceDefinition was missing or too old",
+    ReasonKind.OPERATOR_PANIC: "the operator's code panicked",
+    ReasonKind.OPERATOR_OOM_KILLED: "the operator was killed for exceeding its memory limit",
+    ReasonKind.OPERATOR_CRASHES: "the operator's container exited",
+    ReasonKind.LEASE_LOST: "the operator lost its leader lease and exited",
+    ReasonKind.API_UNREACHABLE: "requests to the API server failed",
+    ReasonKind.CLIENT_LIMITED: "the operator's own rate limit (QPS) refused API requests",
+    ReasonKind.QUOTA_EXCEEDED: "a ResourceQuota refused what the operator created",
+    ReasonKind.ADMISSION_DENIED: "an admission check refused what the operator wrote",
+    ReasonKind.WEBHOOK_UNREACHABLE: "the API server's call to an admission webhook failed",
+}
+"""The stated failures that usually stop the operator or its writes, in the past tense."""
 
 
 def describe_phase_cause(phase: IncidentPhase, *, is_over: bool) -> str:
     """Return the cause of a phase of an incident as a part of a sentence, such as "all reconcile workers are busy".
 
     If Kubernetes or the operator has stated a reason, the text is that reason. Otherwise it is the title of the
-    finding, in the past tense if ``is_over``. A phase without a known cause gives "the cause is not proven". But if
-    that phase began with a rollout, has been judged for less than three minutes, and is not ``is_over``, the text says
-    that the effect of the new settings is not known yet.
+    finding. Both are in the past tense if ``is_over``, except for a reason that was stored without its kind.
+
+    A phase without a known cause gives "the cause is not proven". But if that phase began with a rollout, has been
+    judged for less than three minutes, and is not ``is_over``, the text says that the effect of the new settings is not
+    known yet.
     """
     if phase.is_new_rollout and not is_over:
         return "new settings were rolled out, and their effect is not known yet"
     if phase.cause is None:
         return "the cause is not proven"
-    if phase.reason:
-        return uncapitalise(phase.reason)
     rule = rule_for(phase.cause)
-    if is_over and rule.past_title:
-        return uncapitalise(rule.past_title)
-    return uncapitalise(rule.title)
+    if not is_over:
+        return uncapitalise(phase.reason or rule.title)
+    past_title = uncapitalise(rule.past_title or rule.title)
+    if not phase.reason:
+        return past_title
+    if phase.reason_kind is None:
+        return uncapitalise(phase.reason)
+    return _describe_past_failure(phase, phase.reason_kind) or f'{past_title} ("{uncapitalise(phase.reason)}")'
+
+
+def _describe_past_failure(phase: IncidentPhase, kind: ReasonKind) -> str:
+    """Say in the past tense which stated failure held up a phase: "the operator was killed for exceeding ...".
+
+    The phase has stored the reason as it was worded while it lasted, so the past tense has to come from its kind.
+    Return "" if the kind says too little, as for an unknown error, or for an object that made others queue by looping.
+    The stored words are then quoted.
+    """
+    if phase.kind is PhaseKind.BACK_OFF:
+        return "failed writes waited for their retry"
+    if phase.kind is PhaseKind.QUEUE:
+        return ""
+    return _PAST_FAILURES.get(kind, "")
 
 
 def list_past_phases(incident: Incident, now: float) -> list[str]:

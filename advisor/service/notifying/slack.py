@@ -62,7 +62,7 @@ def _make_short_entry(notice: Notice) -> Iterator[_Block]:
 
 def _make_title(notice: Notice) -> str:
     about = "" if notice.incident_id is None else f", incident {notice.incident_id}"
-    # A title says what is wrong in the present tense.
+    # The text below the header of an end already says what has ended.
     title = "" if notice.kind in (NoticeKind.RESOLVED, NoticeKind.PAST) else f": {notice.title}"
     return _shorten(f"{_get_state(notice)} {notice.operator}{about}{title}")
 
@@ -108,9 +108,9 @@ def _get_state(notice: Notice) -> str:
 
 
 def _get_summary(notice: Notice) -> str:
-    """The summary of a resolved finding is about the present, so this adds what has ended."""
+    """The summary of a resolved finding is about the present, so this adds the title, which says what has ended."""
     is_about_present = notice.kind is NoticeKind.RESOLVED and notice.incident is None
-    return f'{notice.summary} This ends "{notice.title}".' if is_about_present else notice.summary
+    return f"{notice.summary} {notice.title}." if is_about_present else notice.summary
 
 
 def _describe_owner(notice: Notice) -> str:

@@ -32,6 +32,7 @@ from advisor.service.state.notice_wording import describe_end, join_lines
 from advisor.service.state.notices import Notice, NoticeKind
 
 _OPEN_TITLE: Final = "Requests wait for the operator"
+_PAST_OPEN_TITLE: Final = "Requests waited for the operator"
 _REFINING: Final = "The recommendation is being checked against the whole load. If it changes, a notice follows."
 
 
@@ -140,10 +141,13 @@ def summarise_missed(missed: Sequence[RecordedIncident], time: float) -> Notice:
 
 
 def _make_title(incident: Incident) -> str:
-    # The title of the rule not-leader is about a standby, and all titles are in the present tense.
-    if incident.cause is FindingCode.NOT_LEADER or incident.has_resumed:
+    is_over = incident.until is not None
+    if incident.cause is None:
+        return _PAST_OPEN_TITLE if is_over else _OPEN_TITLE
+    # The titles of all rules are in the present tense, and that of the rule not-leader is about a standby.
+    if is_over or incident.has_resumed or incident.cause is FindingCode.NOT_LEADER:
         return capitalise(describe_cause(incident))
-    return _OPEN_TITLE if incident.cause is None else rule_for(incident.cause).title
+    return rule_for(incident.cause).title
 
 
 def _get_seconds(recorded: RecordedIncident) -> float:

@@ -232,12 +232,15 @@ def _follow_ended(sent: SentNotice | None, finding: Finding | None, time: float,
 def _make_notice(
     operator: str, kind: NoticeKind, code: FindingCode, sent: SentNotice, text: NoticeText, time: float, verdict: str
 ) -> Notice:
+    # A finding's title is in the present tense. The past title of its rule may be about another case of that rule, so
+    # the notice of an end quotes the title that was announced.
+    is_over = kind in (NoticeKind.RESOLVED, NoticeKind.PAST)
     return Notice(
         operator=operator,
         kind=kind,
         code=code,
         severity=sent.severity,
-        title=sent.title,
+        title=f'Ended: "{sent.title}"' if is_over else sent.title,
         summary=text.summary,
         verdict=verdict,
         time=time,

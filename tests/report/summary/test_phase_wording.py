@@ -2,10 +2,12 @@
 
 import pytest
 
-from advisor.model.phase import BacklogTrend, Outlook
+from advisor.model.finding import FindingCode
+from advisor.model.phase import BacklogTrend, Outlook, PhaseKind
+from advisor.model.reason import ReasonKind
 from advisor.report.summary.phase_wording import describe_outlook, describe_phase_cause, join_phases, list_past_phases
 from tests.analysis.rule_tables import table
-from tests.diagnosis.built_phases import BUSY, CPU, SLOW, phase
+from tests.diagnosis.built_phases import BUSY, CPU, MEMORY, RETRIES, SLOW, WEBHOOK, phase
 from tests.report.summary.built_reports import (
     NOW,
     check_facts,
@@ -61,7 +63,17 @@ def test_time_until_the_backlog_clears_is_in_minutes_up_to_two_hours(seconds, du
         "new rollout": (phase(0, 60, None, is_rollout=True), False, "not known yet"),
         "past rollout": (phase(0, 60, None, is_rollout=True), True, "not proven"),
         "no cause": (phase(0, 60, None), False, "not proven"),
-        "stated": (phase(0, 60, BUSY, reason="The hook fails"), True, "the hook fails"),
+        "stated": (phase(0, 60, RETRIES, **WEBHOOK), False, "webhook fails"),
+        "past stated": (phase(0, 60, RETRIES, **WEBHOOK), True, "webhook failed"),
+        "past kill": (phase(0, 60, MEMORY, reason="x", reason_kind=ReasonKind.OPERATOR_OOM_KILLED), True, "was killed"),
+        "past back-off": (phase(0, 60, RETRIES, kind=PhaseKind.BACK_OFF, **WEBHOOK), True, "waited for their retry"),
+        "past loop": (phase(0, 60, FindingCode.HOT_KEY, **WEBHOOK), True, '"the webhook fails"'),
+        "past unknown error": (
+            phase(0, 60, RETRIES, reason="It fails", reason_kind=ReasonKind.OTHER),
+            True,
+            'were retried ("it fails")',
+        ),
+        "stored without a kind": (phase(0, 60, BUSY, reason="The hook fails"), True, "the hook fails"),
         "present": (phase(0, 60, BUSY), False, "are busy"),
         "past": (phase(0, 60, BUSY), True, "were busy"),
     },

@@ -46,8 +46,15 @@ def test_each_further_action_is_announced_once_between_a_begin_and_an_end_of_one
     notices = [notice for notice in watched.notices if notice.incident]
     assert {notice.incident_id for notice in notices} == {1}
     assert len({notice.id for notice in notices}) == len(notices)
-    assert notices[-1].summary.count(WEBHOOK["reason"]) == 2
+    assert notices[-1].summary.count("webhook failed") == 2
     assert [known["cause"] for known in watched.list_incidents()] == [FAILS]
+
+
+@pytest.mark.parametrize(("cause", "present", "past"), [(BUSY, "are busy", "were busy"), (None, "wait ", "waited ")])
+def test_title_of_an_end_is_in_the_past_tense(cause, present, past):
+    begin, end = (notice for notice in unfold((cause, {}), is_over=True).notices if notice.incident)
+    assert present in begin.title
+    assert past in end.title
 
 
 def test_another_failure_with_the_same_code_is_a_further_action_but_its_back_off_is_not():

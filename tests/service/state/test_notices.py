@@ -33,7 +33,9 @@ def test_finding_is_notified_once_when_new_and_once_when_resolved() -> None:
     assert (new.title, new.verdict, new.time) == (saturated().findings[0].title, saturated().verdict, 0.0)
     assert notifier.report("eu", 60.0, saturated()) == ()
     (resolved,) = notifier.report("eu", 120.0, healthy())
-    assert (resolved.kind, resolved.title, resolved.severity) == (NoticeKind.RESOLVED, new.title, Severity.CRITICAL)
+    assert (resolved.kind, resolved.severity) == (NoticeKind.RESOLVED, Severity.CRITICAL)
+    assert new.title in resolved.title
+    assert not resolved.title.startswith(new.title)
     assert notifier.report("eu", 180.0, healthy()) == ()
 
 

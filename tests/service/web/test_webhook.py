@@ -129,7 +129,7 @@ def test_slack_message_escapes_names(url_file: Path) -> None:
     with serve_webhook(statuses(200)) as hook, run_sender(url_file, body=make_slack_body) as webhook:
         url_file.write_text(hook.url)
         long = msgspec.structs.replace(notice(hostile, summary="Slow."), affected="x" * 5000)
-        resolved = notice("us", NoticeKind.RESOLVED, summary="Now OK.")
+        resolved = msgspec.structs.replace(notice("us", NoticeKind.RESOLVED, summary="Now OK."), title="It has ended")
         webhook.send([long, msgspec.structs.replace(resolved, next_step="Look.\nkubectl get pods", link="http://a/b")])
         until(lambda: webhook.figures.sent == 2)
         ((_, _, body),) = hook.received
@@ -139,7 +139,7 @@ def test_slack_message_escapes_names(url_file: Path) -> None:
     assert len(second.removeprefix("Affected: ")) == 600
     assert rest == [
         "Owner: the platform",
-        'RESOLVED us: Now OK. This ends "All workers are busy".',
+        "RESOLVED us: Now OK. It has ended.",
         "Owner: the platform",
         "Do: Look.",
         "Do: kubectl get pods",
