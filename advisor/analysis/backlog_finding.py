@@ -26,7 +26,7 @@ from advisor.model.incident import DelayOrigin, Incident
 from advisor.model.phase import PhaseKind
 from advisor.model.signal import Window, divide
 from advisor.signals.observations import Observations
-from advisor.signals.requests.queue_work import estimate_work
+from advisor.signals.requests.queue_work import estimate_controller_work
 from advisor.signals.work.account import account_for
 
 _RECENT_SECONDS: Final = 30.0
@@ -194,4 +194,4 @@ def _measure_work(name: str, case: Case, observed: Observations, diagnosed: Diag
         work = measure.measure_work(Window(window.start, measure.now), time)
         if work.waiting_count:
             return work
-    return estimate_work(observed.select_series(), window, time)
+    return estimate_controller_work(observed.select_series(), window, name)

@@ -49,14 +49,14 @@ def _estimate_delay(observed: Observations, series: OperatorSeries, now: float, 
     first, *later = (Window(*bounds) for bounds in pairwise((scrapes[0], *starts, now)))
     periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
     bursts = [burst for period in periods for burst in list_late_bursts(series, period, objective)]
-    estimated = estimate_delay(series, objective, bursts)
+    estimated = estimate_delay(series, objective, bursts, periods)
     if estimated is None:
         return None
     return replace(
         estimated,
         vanished_at=observed.find_last_trace(estimated.now),
         measure_work=partial(estimate_work, series),
-        count_starved=partial(count_starved_keys, series.controllers),
+        count_starved=partial(count_starved_keys, series.pod_controller),
     )
 
 

@@ -215,6 +215,15 @@ class ControllerSeries:
         waited, count = increase(self.wait, window), increase(self.gets, window)
         return worst if worst is None or not waited or not count else max(worst, waited / count)
 
+    def estimate_age(self, time: float, keys: float) -> float:
+        """Return for how many seconds the oldest of some waiting keys has waited, if they are the latest to be added.
+
+        The result is 0 without a waiting key, and if the metrics do not count the added keys.
+        """
+        if keys < 1.0 or not self.adds:
+            return 0.0
+        return time - self.all_adds.find_time(self.all_adds.get(time) - keys)
+
     def list_request_waits(self, times: Sequence[float]) -> list[float]:
         """Return how long a new key had to wait for a worker, for each interval between consecutive times.
 
@@ -227,8 +236,7 @@ class ControllerSeries:
         busy = self.busy_seconds_each(times)
         waits = []
         for index, backlog in enumerate(self.backlog.last_each(times)):
-            time, keys = times[index + 1], (backlog or 0.0) - overtaken[index + 1]
-            age = time - self.all_adds.find_time(self.all_adds.get(time) - keys) if keys >= 1.0 and self.adds else 0.0
+            age = self.estimate_age(times[index + 1], (backlog or 0.0) - overtaken[index + 1])
             is_mean_valid = not (overtaken[index] or overtaken[index + 1])
             # A wait that exceeds the workers' busy time was one for the controller's start.
             mean = min(divide(waited[index], counts[index]) or 0.0, busy[index] or 0.0) if is_mean_valid else 0.0

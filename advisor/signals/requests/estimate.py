@@ -11,11 +11,13 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS, LateWait, Measure
+from advisor.delay.work import POD_CONTROLLER
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.incident import Category, Delay, DelayOrigin, Objective
 from advisor.model.signal import Window
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.requests.restarts import list_inherited_backlogs
 from advisor.signals.requests.stops import Stop, find_downtimes, find_failing_writes
 from advisor.signals.samples.curves import LONGEST_PAUSE, Gauge, get_usual_pause, merge_times, select_scrapes
 
@@ -71,6 +73,11 @@ class OperatorSeries:
         return divide_at_gaps(times, max(CALM_SECONDS, LONGEST_PAUSE * self._pause_seconds))
 
     @property
+    def pod_controller(self) -> ControllerSeries | None:
+        """The series of the controller that creates the Pods; None if the metrics do not show that controller."""
+        return next((controller for controller in self.controllers if controller.name == POD_CONTROLLER), None)
+
+    @property
     def calm_seconds(self) -> float:
         """The time without a late request that ends an incident."""
         return max(CALM_SECONDS, _CALM_SCRAPES * self._pause_seconds)
@@ -84,17 +91,22 @@ class OperatorSeries:
         return [times for window in self.observed if len(times := select_scrapes(self.scrapes, window)) > 1]
 
 
-def estimate_delay(series: OperatorSeries, objective: Objective, bursts: Sequence[LateWait]) -> Measure | None:
+def estimate_delay(
+    series: OperatorSeries, objective: Objective, bursts: Sequence[LateWait], periods: Sequence[Window]
+) -> Measure | None:
     """Estimate the operator delay; None if there are no series of a work queue, and the operator was never down.
 
     A backlog can come and go between two scrapes. So the waits of late ``bursts``, which follow from counters, are
-    added where the scrapes show no incident.
+    added where the scrapes show no incident. ``periods`` has the time in which each process of the operator worked.
     """
     late = _list_stopped_waits(series.downtimes, series, objective)
     parts = series.divide_scrapes()
     if not late and not (parts and any(len(controller.depth.times) for controller in series.controllers)):
         return None
-    late += [wait for times in parts for wait in _list_queue_waits(replace(series, scrapes=times), objective)]
+    for times in parts:
+        part = replace(series, scrapes=times)
+        late += _list_queue_waits(part, objective)
+        late += _list_inherited_waits(part, objective, periods)
     late += list_failing_waits(series, objective, assumes_backoff=True)
     measure = _make_measure(late, series.observed, objective, series.calm_seconds)
     # Counters do not show when in a gap their objects waited.
@@ -186,6 +198,32 @@ def _list_queue_waits(series: OperatorSeries, objective: Objective) -> Iterator[
         )
 
 
+def _list_inherited_waits(
+    series: OperatorSeries, objective: Objective, periods: Sequence[Window]
+) -> Iterator[LateWait]:
+    """Yield the late waits of the requests that were in the queue at a restart, and that new requests then overtook.
+
+    Without these waits, an incident would seem to be over as soon as new requests are served in time.
+    """
+    controller = series.pod_controller
+    if controller is None:
+        return
+    for window in list_inherited_backlogs(controller, series.scrapes, periods):
+        earlier_seconds = controller.estimate_age(window.start, controller.backlog.get(window.start) or 0.0)
+        seconds = earlier_seconds + window.seconds
+        if seconds <= objective.delay_seconds:
+            continue
+        yield LateWait(
+            since=window.start,  # `_list_queue_waits` covers the time before
+            until=window.end,
+            seconds=seconds,
+            allowed_seconds=objective.delay_seconds,
+            is_waiting=window.end == series.scrapes[-1],
+            weight=_count_arrivals(series, Window(window.start - earlier_seconds, window.start)),
+            bounds=(earlier_seconds, seconds),  # a request may be the first of the list, or the last
+        )
+
+
 def _get_bounds(load: _Load, *, is_kuberay: bool) -> tuple[float, float]:
     """Return the delay of a request that passes each step once, and of one that passes it as often as it can."""
     cluster_seconds = load.cluster_wait + load.creation
@@ -228,7 +266,7 @@ def _list_loads(series: OperatorSeries, objective: Objective) -> list[_Load]:
         return [_Load(wait) for wait in list_waits(series.controllers)]
     owners = [controller for controller in series.controllers if controller.name in _OWNERS]
     columns = (
-        list_waits(controller for controller in series.controllers if controller.name == "raycluster"),
+        list_waits(controller for controller in series.controllers if controller.name == POD_CONTROLLER),
         _list_creation_seconds(series, objective),
         list_waits(owners),
         find_largest(controller.longest.last_each(times) for controller in owners),
@@ -247,7 +285,7 @@ def _count_arrivals(series: OperatorSeries, window: Window) -> float:
 def _list_creation_seconds(series: OperatorSeries, objective: Objective) -> list[float]:
     """Return how long a RayCluster's reconcile took in each interval, less the allowance for what it has created."""
     times = series.scrapes
-    controller = next((controller for controller in series.controllers if controller.name == "raycluster"), None)
+    controller = series.pod_controller
     if controller is None:
         return [0.0] * (len(times) - 1)
     seconds = []

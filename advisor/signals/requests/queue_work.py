@@ -8,10 +8,16 @@ So there are two estimates, and the lower one counts:
 
 - The waiting keys are the same mix of long and short reconciles as those that are served. That fits a steady stream.
 - Each long reconcile since the oldest key arrived has come back as a short one, and all other keys are long ones. That
-  fits a burst.
+  fits a burst. It holds only for RayClusters, which come back for their status. And it needs the buckets of the
+  reconcile times. With the mean alone, every reconcile would count as a long one, so most waiting keys would seem to
+  have come back, and a growing queue would seem to drain.
+
+The arriving work is not measured directly. It is the work that was served, plus the growth of the work that waits. That
+growth is measured with the chosen estimate alone, since the gap between the two estimates would look like growth.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from advisor.delay.work import MINUTE_SECONDS, POD_CONTROLLER, STARVED_SECONDS, USUAL_STATUS_SHARE, Waiting, Work
@@ -27,6 +33,7 @@ _CHANCE_KEYS: Final = 5.0
 _CHANCE_SHARE: Final = 0.1
 """Polls come and go, so the depth swings by some keys, and by about this share of a long queue."""
 _MIN_TREND_SECONDS: Final = 30.0
+"""The growth since the queue's peak is used only if that peak is at least this long ago."""
 _MIN_STARVED_SHARE: Final = 0.8
 """The initial list starves if this share of it is still there after `STARVED_SECONDS`. The rest has had an event,
 which raises a key's priority."""
@@ -62,23 +69,42 @@ class _Reconciles(NamedTuple):
         return shares / self.total
 
 
+_PriceQueue = Callable[[float], tuple[Waiting, ...]]
+"""Returns the keys that wait at a time, by one of the two estimates."""
+
+
 def estimate_work(series: OperatorSeries, window: Window, time: WorkerTime | None = None) -> Work:
-    """Estimate the work of the controller that ``time`` is about; without it, of the one with the longest queue."""
-    times = select_scrapes(series.scrapes, window)
-    if len(times) < 2 or not series.controllers:  # an interval has two ends
+    """Estimate the work of the controller in whose queue the backlog is at the window's end.
+
+    That is the controller that ``time`` is about, if keys wait for it, and otherwise the one with the longest queue. A
+    sweep of RayJobs first fills their own queue, for example, and a minute later only that of their RayClusters.
+    """
+    if not series.controllers:
         return Work()
-    named = [controller for controller in series.controllers if time and controller.name == time.controller]
-    controller = max(named or series.controllers, key=lambda controller: controller.depth.get(times[-1]) or 0.0)
-    work = _estimate_queue(controller, times, series.poll_seconds.get(controller.name))
+
+    def rank(controller: ControllerSeries) -> tuple[bool, float]:
+        depth = controller.depth.get(window.end) or 0.0
+        is_named = time is not None and controller.name == time.controller
+        return is_named and depth > 0.0, depth
+
+    return estimate_controller_work(series, window, max(series.controllers, key=rank).name)
+
+
+def estimate_controller_work(series: OperatorSeries, window: Window, name: str) -> Work:
+    """Estimate the work of one controller. There is no work if the window has fewer than two scrapes."""
+    times = select_scrapes(series.scrapes, window)
+    if len(times) < 2:  # an interval has two ends
+        return Work()
+    controller = next(controller for controller in series.controllers if controller.name == name)
+    work = _estimate_queue(controller, times, series.poll_seconds.get(name))
     return work._replace(
         served_count=work.served_count * window.seconds / (times[-1] - times[0]),
         failure_count=count_failed_writes(series.client, times),
     )
 
 
-def count_starved_keys(controllers: Sequence[ControllerSeries], started_at: float, now: float) -> int:
+def count_starved_keys(controller: ControllerSeries | None, started_at: float, now: float) -> int:
     """Count the keys of the RayCluster controller's initial list that newer keys keep overtaking."""
-    controller = next((controller for controller in controllers if controller.name == POD_CONTROLLER), None)
     initial = None if controller is None else controller.depths.get(str(PRIORITY_INITIAL_LIST))
     if controller is None or initial is None or now - started_at < STARVED_SECONDS:
         return 0
@@ -102,16 +128,12 @@ def _estimate_queue(controller: ControllerSeries, times: Sequence[float], poll_s
     if (reconciles := _list_reconciles(controller, _skip_time_without_queue(controller, times))) is None:
         return counted
 
-    can_return = controller.name == POD_CONTROLLER
-    waiting = [_price_queue(controller, time, reconciles, can_return=can_return) for time in times]
-    totals = [sum(group.objects * group.seconds for group in groups) for groups in waiting]
-    # A burst that is over says nothing about the next minutes, so the rates are those since the queue's peak.
-    peak = max(range(len(times)), key=totals.__getitem__)
-    first = peak if window.end - times[peak] >= _MIN_TREND_SECONDS else 0
-    measured = Window(times[first], window.end)
-    serving_workers = (controller.busy_seconds(measured) or 0.0) / measured.seconds
-    growth_workers = (totals[-1] - totals[first]) / measured.seconds
-    chance_seconds = max(_CHANCE_KEYS * reconciles.mean_seconds, _CHANCE_SHARE * totals[-1])
+    price_queue = _choose_estimate(controller, reconciles, window.end)
+    trend_window = _find_trend_window(price_queue, times)
+    waiting_seconds = _sum_seconds(price_queue, window.end)
+    growth_workers = (waiting_seconds - _sum_seconds(price_queue, trend_window.start)) / trend_window.seconds
+    serving_workers = (controller.busy_seconds(trend_window) or 0.0) / trend_window.seconds
+    chance_seconds = max(_CHANCE_KEYS * reconciles.mean_seconds, _CHANCE_SHARE * waiting_seconds)
 
     polling_workers = 0.0
     if poll_seconds is not None:  # by Little's law, each polled object pauses, is reconciled, or waits in the queue
@@ -119,13 +141,13 @@ def _estimate_queue(controller: ControllerSeries, times: Sequence[float], poll_s
         # Two reconciles of which one hangs do not show that half of all objects do. Only those that were seen count.
         polling_workers = min(polled_count, reconciles.total) * reconciles.measure_polling_share(poll_seconds)
     return counted._replace(
-        waiting=waiting[-1],
+        waiting=price_queue(window.end),
         most_waiting_seconds=depth * reconciles.long_seconds,
         serving_workers=serving_workers,
         arriving_workers=max(0.0, serving_workers + growth_workers),
         polling_workers=polling_workers,
         workers=controller.concurrency(window) or counted.workers,
-        chance_workers=chance_seconds / measured.seconds,
+        chance_workers=chance_seconds / trend_window.seconds,
         unit_seconds=reconciles.mean_seconds,
     )
 
@@ -147,17 +169,41 @@ def _list_reconciles(controller: ControllerSeries, window: Window) -> _Reconcile
     return _Reconciles([(seconds / count, count)]) if seconds and count else None
 
 
-def _price_queue(
-    controller: ControllerSeries, time: float, reconciles: _Reconciles, *, can_return: bool
-) -> tuple[Waiting, ...]:
-    """Return the keys that wait at a time, by the lower of the two estimates."""
+def _choose_estimate(controller: ControllerSeries, reconciles: _Reconciles, time: float) -> _PriceQueue:
+    """Return the estimate by which less work waits at a time, of those that hold for the controller."""
+    estimates = [partial(_price_as_stream, controller, reconciles)]
+    if controller.name == POD_CONTROLLER and controller.time.has_buckets:
+        estimates.append(partial(_price_as_burst, controller, reconciles))
+    return min(estimates, key=lambda price_queue: _sum_seconds(price_queue, time))
+
+
+def _price_as_stream(controller: ControllerSeries, reconciles: _Reconciles, time: float) -> tuple[Waiting, ...]:
+    """Return the keys that wait at a time, if they are the same mix as those that are served."""
+    return (Waiting(controller.depth.get(time) or 0.0, reconciles.mean_seconds),)
+
+
+def _price_as_burst(controller: ControllerSeries, reconciles: _Reconciles, time: float) -> tuple[Waiting, ...]:
+    """Return the keys that wait at a time, if all need a long reconcile but those that have come back after one."""
     depth = controller.depth.get(time) or 0.0
-    as_served = Waiting(depth, reconciles.mean_seconds)
-    returned_count = min(depth, _count_returned(controller, time, reconciles)) if can_return else 0.0
+    returned_count = min(depth, _count_returned(controller, time, reconciles))
     new = Waiting(depth - returned_count, reconciles.long_seconds)
     returned = Waiting(returned_count, USUAL_STATUS_SHARE * reconciles.long_seconds)
-    is_burst_lower = new.objects * new.seconds + returned.objects * returned.seconds < depth * as_served.seconds
-    return (new, returned) if is_burst_lower else (as_served,)
+    return new, returned
+
+
+def _sum_seconds(price_queue: _PriceQueue, time: float) -> float:
+    """Return the worker-seconds that wait at a time."""
+    return sum(group.objects * group.seconds for group in price_queue(time))
+
+
+def _find_trend_window(price_queue: _PriceQueue, times: Sequence[float]) -> Window:
+    """Return the time since most work waited, because a burst that is over says nothing about the next minutes.
+
+    If that peak is less than 30 s ago, the queue may still be rising, and the result is the whole time.
+    """
+    peak_at = max(times, key=partial(_sum_seconds, price_queue))
+    is_past_peak = times[-1] - peak_at >= _MIN_TREND_SECONDS
+    return Window(peak_at if is_past_peak else times[0], times[-1])
 
 
 def _count_returned(controller: ControllerSeries, time: float, reconciles: _Reconciles) -> float:
@@ -166,10 +212,11 @@ def _count_returned(controller: ControllerSeries, time: float, reconciles: _Reco
     The queue is first in, first out. So all that has come back since the oldest key arrived is still waiting.
     """
     depth = controller.depth.get(time) or 0.0
-    if depth < 1.0 or not controller.adds:
+    age_seconds = controller.estimate_age(time, depth)
+    if age_seconds <= 0.0:
         return 0.0
     adds = controller.all_adds
-    oldest_at = min(time, adds.find_time(adds.get(time) - depth))
+    oldest_at = time - age_seconds
     long_count = (increase(controller.work, Window(oldest_at, time)) or 0.0) / reconciles.long_seconds
     # Deleted objects do not come back. The burst itself is in the first half of the time, so the second half shows it.
     added_later_count = adds.get(time) - adds.get((oldest_at + time) / 2.0)

@@ -163,6 +163,11 @@ class Histogram:
         """Return the number of observations in the window; None without a sample."""
         return increase(self._count, window)
 
+    @property
+    def has_buckets(self) -> bool:
+        """Whether the samples have a bucket with a bound. The bucket `+Inf` alone says no more than the count."""
+        return any(bound < math.inf for bound in self._buckets)
+
     def list_observations(self, times: Sequence[float]) -> list[list[tuple[float, int]]]:
         """Return the middle and the count of each filled bucket, for each interval between consecutive times.
 
