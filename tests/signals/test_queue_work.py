@@ -6,7 +6,7 @@ import pytest
 
 from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
-from advisor.signals.requests.queue_work import estimate_work
+from advisor.signals.requests.queue_work import count_starved_keys, estimate_work
 from tests.signals.builders import controller, histogram, observations
 
 CREATION_SECONDS = 3.0
@@ -93,3 +93,21 @@ def test_work_is_that_of_the_named_controller_only_while_keys_wait_for_it(job_co
     found = [*make_series(clusters), *make_series(jobs, "rayjob")]
     time = WorkerTime(controller="rayjob", workers=1.0, busy_workers=1.0)
     assert estimate(found, Window(15.0, 120.0), time).controller == expected
+
+
+@pytest.mark.parametrize(
+    ("initial_keys", "new_keys", "expected"),
+    [
+        pytest.param([55, 55, 55, 55], 20, 55, id="none is served"),
+        pytest.param([55, 55, 58, 58], 20, 55, id="polls join the list"),
+        pytest.param([55, 52, 48, 44], 20, 44, id="events raise a fifth"),
+        pytest.param([55, 50, 45, 43], 20, 0, id="the list drains"),
+        pytest.param([55, 0, 0, 55], 20, 0, id="two waves of polls"),
+        pytest.param([55, 55, 55, 55], 0, 0, id="nothing overtakes it"),
+    ],
+)
+def test_keys_starve_if_they_stay_in_the_initial_list_while_newer_keys_queue(initial_keys, new_keys, expected):
+    times = [30.0, 60.0, 90.0, 120.0]
+    found = controller("raycluster", times, initial=initial_keys, depth=[new_keys] * 4, active=[1] * 4)
+    series = observations(found).select_series()
+    assert count_starved_keys(series.pod_controller, started_at=0.0, now=120.0) == expected

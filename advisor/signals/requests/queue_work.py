@@ -104,14 +104,20 @@ def estimate_controller_work(series: OperatorSeries, window: Window, name: str) 
 
 
 def count_starved_keys(controller: ControllerSeries | None, started_at: float, now: float) -> int:
-    """Count the keys of the RayCluster controller's initial list that newer keys keep overtaking."""
+    """Count the keys of the RayCluster controller's initial list that newer keys keep overtaking.
+
+    Those are the fewest keys that the list had in the last 90 s. Its present length may be more, because a poll keeps
+    the priority of the reconcile that asked for it.
+    """
     initial = None if controller is None else controller.depths.get(str(PRIORITY_INITIAL_LIST))
     if controller is None or initial is None or now - started_at < STARVED_SECONDS:
         return 0
-    keys, earlier_keys = initial.get(now) or 0.0, initial.get(now - STARVED_SECONDS) or 0.0
-    have_others_queued = (controller.backlog.get(now) or 0.0) > keys
-    is_stuck = _MIN_STARVED_SHARE * earlier_keys <= keys <= earlier_keys
-    return round(keys) if have_others_queued and is_stuck else 0
+    earlier_keys = initial.get(now - STARVED_SECONDS) or 0.0
+    _, later_keys = initial.slice(Window(now - STARVED_SECONDS, now))
+    stuck_keys = min((earlier_keys, *later_keys))
+    have_others_queued = (controller.backlog.get(now) or 0.0) > (initial.get(now) or 0.0)
+    is_stuck = stuck_keys >= _MIN_STARVED_SHARE * earlier_keys
+    return round(stuck_keys) if have_others_queued and is_stuck else 0
 
 
 def measure_long_seconds(controller: ControllerSeries, window: Window) -> float | None:
