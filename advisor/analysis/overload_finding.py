@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from advisor.advice.loads.backlog import Overload
 from advisor.advice.loads.server_capacity import SAME_FACTOR
 from advisor.analysis.diagnosing import Diagnosed
-from advisor.analysis.pod_rates import MIN_RATE_SECONDS, find_pod_controller, find_working_since, measure_pods
+from advisor.analysis.pod_rates import find_pod_controller, find_working_since, measure_pods
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import Writes
 from advisor.model.signal import Window
@@ -27,6 +27,8 @@ from advisor.signals.observations import Observations
 from advisor.signals.samples.curves import select_scrapes
 
 _LASTING_SECONDS: Final = 60.0
+_MIN_LASTING_SECONDS: Final = 30.0
+"""Timeouts are looked for in the last minute. A process that is younger than that must have worked for this long."""
 _MIN_LASTING_SHARE: Final = 0.1
 _PEAKS_SECONDS: Final = 600.0
 """Twice the usual time between two analyses, so that the few timeouts of several peaks add up."""
@@ -92,7 +94,7 @@ def _find_lasting(
     least a tenth of the Pods must have timed out.
     """
     times = select_scrapes(scrapes, Window(scrapes[-1] - _LASTING_SECONDS, scrapes[-1]))
-    if len(times) < 3 or times[-1] - times[0] < MIN_RATE_SECONDS:  # two halves have three ends
+    if len(times) < 3 or times[-1] - times[0] < _MIN_LASTING_SECONDS:  # two halves have three ends
         return None
     halves = _list_spans((times[0], times[len(times) // 2], times[-1]), controller, observed)
     if not all(half.timeout_count for half in halves) or _count_timeouts(halves) < _MIN_TIMEOUTS:

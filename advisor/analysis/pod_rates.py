@@ -24,8 +24,10 @@ from advisor.signals.requests.periods import skip_handover
 from advisor.signals.requests.queue_work import measure_long_seconds
 from advisor.signals.samples.curves import select_scrapes
 
-MIN_RATE_SECONDS: Final = 30.0
-"""The shortest time that gives a rate, for a backlog that is gone sooner or for writes that fail."""
+_MIN_BUSY_SECONDS: Final = 15.0
+"""The shortest time that gives a rate, for a backlog that is gone sooner or for writes that fail. Ten workers serve in
+20 s what one worker had left for three minutes. That may be the only time in which they show a webhook's capacity
+before the next step is recommended."""
 _MIN_PODS: Final = 10
 
 
@@ -119,7 +121,7 @@ def _select_busy(controller: ControllerSeries, times: Sequence[float]) -> Window
         seconds = abs(time - times[0])
         if seconds >= TRIAL_SECONDS:
             break
-    if seconds < MIN_RATE_SECONDS:
+    if seconds < _MIN_BUSY_SECONDS:
         return None
     return Window(times[0], times[0] + seconds) if times[0] < times[-1] else Window(times[0] - seconds, times[0])
 

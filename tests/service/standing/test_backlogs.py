@@ -82,6 +82,17 @@ def test_ten_workers_that_fall_behind_get_a_second_step_within_three_minutes():
         assert 16 <= platform.run(2).needed["concurrency"] <= 32
 
 
+def test_backlog_that_ten_workers_serve_in_under_half_a_minute_still_shows_the_capacity():
+    webhook = AdmissionQueue(Webhook(seats=5, seconds=1.0, timeout_seconds=10.0))
+    with open_behind(webhook, has_sidecar=True) as platform:
+        platform.watcher.options = UNSIMULATED
+        burst = tuple(Arrival(60.0, f"team-c/burst-{number}", POD_COUNT - 1) for number in range(95))
+        platform.run(3, arrivals=burst)
+        after = set_workers(platform, 10, minutes=2)
+        assert after.trial.after.count / after.trial.after.per_second < 30.0
+        assert after.capacity.served_writes == pytest.approx(5.0, rel=0.2)
+
+
 @pytest.mark.parametrize("has_sidecar", [False, True])
 @pytest.mark.parametrize("first_workers", [1, 10])
 @pytest.mark.long_except("1-False", "10-False")
