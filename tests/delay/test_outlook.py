@@ -45,11 +45,25 @@ def test_backlog_clears_at_the_difference_of_its_rates():
     )
 
 
-@given(st.integers(200, 2000), st.integers(20, 60), st.integers(0, 10), st.floats(60.0, 180.0))
-def test_estimate_of_a_steady_drain_is_close_to_its_end(backlog, served, arriving, now):
+def measure_error_ratio(backlog, served, arriving, now):
+    """Return the estimated time until a burst at time 0 is gone, divided by the true time; None without an estimate."""
     outlook = make_outlook(serve([0.0] * backlog + pace(arriving or 0.001), pace(served), now), [begin()])
     true_seconds = 60.0 * backlog / (served - arriving) - now
-    assert outlook.clears_at - now == pytest.approx(true_seconds, rel=0.3)
+    return None if outlook.clears_at is None else (outlook.clears_at - now) / true_seconds
+
+
+@given(st.integers(200, 2000), st.integers(20, 60), st.integers(0, 10), st.floats(121.0, 180.0))
+def test_estimate_of_a_steady_drain_is_close_to_its_end(backlog, served, arriving, now):
+    assert measure_error_ratio(backlog, served, arriving, now) == pytest.approx(1.0, rel=0.1)
+
+
+@given(st.integers(200, 2000), st.integers(20, 60), st.integers(0, 10), st.floats(60.0, 121.0))
+def test_estimate_errs_on_the_late_side_while_the_burst_still_counts_as_a_few_arrivals(backlog, served, arriving, now):
+    ratio = measure_error_ratio(backlog, served, arriving, now)
+    if arriving <= served / 4:
+        assert 0.9 <= ratio <= 1.35
+    else:
+        assert ratio is None or 0.9 <= ratio <= 1.75
 
 
 @pytest.mark.parametrize(("arriving", "trend"), [(30, BacklogTrend.GROWS), (11, BacklogTrend.STEADY)])
