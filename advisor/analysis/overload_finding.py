@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from advisor.advice.loads.backlog import Overload
 from advisor.advice.loads.server_capacity import SAME_FACTOR
 from advisor.analysis.diagnosing import Diagnosed
-from advisor.analysis.pod_rates import find_pod_controller, find_working_since, measure_pods
+from advisor.analysis.pod_rates import find_working_since, measure_pods
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import Writes
 from advisor.model.signal import Window
@@ -71,7 +71,7 @@ class _Span(NamedTuple):
 def find_overload(observed: Observations, diagnosed: Diagnosed) -> Overload | None:
     """Return the timeouts that the workers of the operator's present process cause; None if there are none."""
     working_since = find_working_since(observed)
-    controller = find_pod_controller(observed)
+    controller = observed.select_series().pod_controller
     if working_since is None or controller is None:
         return None
     scrapes = observed.answered_scrapes

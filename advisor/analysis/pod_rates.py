@@ -43,11 +43,6 @@ def find_working_since(observed: Observations) -> float | None:
     return since if since < scrapes[-1] else None
 
 
-def find_pod_controller(observed: Observations) -> ControllerSeries | None:
-    """Return the series of the controller that creates the Pods; None for an operator that has no such controller."""
-    return next((series for series in observed.controllers if series.name == POD_CONTROLLER), None)
-
-
 def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
     """Return how the creations of Pods went in the window of a diagnosis; None if there were too few.
 
@@ -79,12 +74,13 @@ def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
 
 def measure_trial(observed: Observations, diagnosed: Diagnosed) -> RolloutTrial | None:
     """Return the trial of the last rollout; None if it met no backlog, or its result is not known yet."""
-    controller = find_pod_controller(observed)
+    series = observed.select_series()
+    controller = series.pod_controller
     if controller is None or not observed.all_rollouts:
         return None
     time, scrapes = observed.all_rollouts[-1], observed.answered_scrapes
     next_start = min((start for start in observed.starts if start > time), default=max(time, scrapes[-1]))
-    working = skip_handover(observed.select_series(), Window(time, next_start))
+    working = skip_handover(series, Window(time, next_start))
     earlier = _select_busy(controller, scrapes[: bisect_left(scrapes, time)][::-1])
     later = _select_busy(controller, select_scrapes(scrapes, working))
     if earlier is None or later is None:
