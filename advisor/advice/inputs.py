@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from advisor.advice.changes import HarmfulChange, MeasuredChange
-from advisor.advice.loads.backlog import Backlog, Overload
+from advisor.advice.loads.backlog import Backlog, Crowding, Overload
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
 from advisor.advice.loads.server_capacity import SAME_FACTOR
@@ -78,7 +78,9 @@ class AdviceInputs:
     # that the operator's own workers cause them: they last through a minute while other Pods get through, or they come
     # at the peaks of the load (`advisor.analysis.overload_finding`).
     overload: Overload | None = None
-    # The API server's capacity that `trial.py` has learnt from `backlog`, `trial` and `overload`, now or earlier.
+    # The worst peak of those ten minutes at which Pods queued at a full webhook; None without such a peak.
+    crowding: Crowding | None = None
+    # The API server's capacity that `trial.py` has learnt from the four fields above, now or earlier.
     # `advise` fills it in. It is None if no capacity was learnt, or if the capacity has been refuted or is more than 14
     # days old.
     backlog_capacity: Capacity | None = None

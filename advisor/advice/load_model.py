@@ -33,7 +33,7 @@ from advisor.advice.loads.rulings import Effect
 from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR
 from advisor.advice.search import SETTINGS, Outcome, Sizing, size_burst
 from advisor.diagnosis import causes
-from advisor.model.advice import DelayForecast, Occurrence, Prediction, Writes
+from advisor.model.advice import DelayForecast, Occurrence, Prediction, Writes, narrow_to_pods
 from advisor.model.formatting import format_value
 from advisor.model.incident import Category
 from advisor.model.signal import Unit
@@ -312,19 +312,27 @@ class LoadModel:
         return writes.seconds if is_nearly_true else None
 
     @property
+    def pod_seconds(self) -> float | None:
+        """The time that a Pod took in the run of `write_seconds`; None if the metrics do not tell Pods apart."""
+        if self._most_parallel_writes is None or self.write_seconds is None:
+            return None
+        return self._most_parallel_writes.pod_seconds
+
+    @property
     def has_slowed_down(self) -> bool:
         """Whether the load's writes got slower when more of them were sent at the same time.
 
         The run with the most parallel writes is compared with each run that had at most two thirds as many. The result
-        is true if a write took at least a quarter longer than in one of these runs. It is false if there is no such
-        run, or if the time of a write is unknown.
+        is true if a write took at least a quarter longer than in one of these runs. If both runs have the time of a
+        Pod, that time is compared. The result is false if there is no such run, or if the time of a write is unknown.
         """
-        write_seconds = self.write_seconds or 0.0
+        if self._most_parallel_writes is None or self.write_seconds is None:
+            return False
         for trial in self._trials:
             if trial.writes is None:
                 continue
-            had_clearly_fewer = CLEAR_FACTOR * trial.writes.parallel <= self.parallel_writes
-            if had_clearly_fewer and write_seconds >= SAME_FACTOR * trial.writes.seconds:
+            fewer, most = narrow_to_pods(trial.writes, self._most_parallel_writes)
+            if CLEAR_FACTOR * fewer.parallel <= most.parallel and most.seconds >= SAME_FACTOR * fewer.seconds:
                 return True
         return False
 

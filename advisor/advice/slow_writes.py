@@ -17,18 +17,30 @@ from advisor.advice.loads.rulings import Effect
 from advisor.advice.loads.server_capacity import CLEAR_FACTOR
 from advisor.advice.search import Sizing, choose_at_least, estimate_needs
 from advisor.advice.step import count_whole_step_workers
+from advisor.advice.trial import find_unqueued
+from advisor.model.advice import RolloutTrial, Writes
+from advisor.model.formatting import format_value
+from advisor.model.signal import Unit
 
 
 def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     """Return the most workers of a try behind slow writes that already seem to queue: 1.5 times the present workers.
 
     The number is rounded up, so 1 worker may become 2. During a backlog, while the API server's capacity is unknown,
-    only the findings of that backlog count. Otherwise the findings of the kept loads that deserve a try count.
+    only that backlog counts. Its writes seem to queue if its Pods take twice as long as before the last rollout, or if
+    its findings say so. Otherwise the findings of the kept loads that deserve a try count.
 
-    The result is None unless these findings say both that more workers are untried and that they would do harm. So it
-    is None if there is neither such a backlog nor such a load, or if nothing suggests that the writes queue.
+    Findings suggest a queue if they say both that more workers are untried and that they would do harm. The result is
+    None if there is neither such a backlog nor such a load, if nothing suggests that the writes queue, or if the
+    present workers are unknown.
     """
+    if inputs.current.concurrency == math.inf:
+        return None
+    smallest_step = float(math.ceil(CLEAR_FACTOR * inputs.current.concurrency))
     if inputs.backlog is not None and inputs.capacity is None:
+        slowdown = _describe_slowdown(inputs.backlog.writes, inputs.trial)
+        if slowdown:
+            return Ceiling(smallest_step, slowdown)
         # The findings of the present backlog are newer than those of the kept loads.
         rulings = [inputs.backlog.load.rulings.concurrency]
     else:
@@ -36,8 +48,18 @@ def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
         rulings = [model.load.rulings.concurrency for model in models if model.deserves_try]
     for ruling in rulings:
         if ruling.is_untried and ruling.effect is Effect.HARMFUL:
-            return Ceiling(float(math.ceil(CLEAR_FACTOR * inputs.current.concurrency)), ruling.reason)
+            return Ceiling(smallest_step, ruling.reason)
     return None
+
+
+def _describe_slowdown(pods: Writes | None, trial: RolloutTrial | None) -> str:
+    """Say that the Pods of a backlog take twice as long as fewer Pods did before a rollout; empty if they do not."""
+    unqueued = None if pods is None else find_unqueued(pods, trial)
+    if pods is None or unqueued is None:
+        return ""
+    now = format_value(pods.seconds, Unit.SECONDS)
+    earlier = format_value(unqueued.seconds, Unit.SECONDS)
+    return f"a Pod takes {now}, and took {earlier} with fewer workers"
 
 
 def size_try(model: LoadModel, allowed: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:

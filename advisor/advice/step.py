@@ -177,14 +177,16 @@ def _count_bearable_writes(model: LoadModel, seconds: float) -> float:
 def _estimate_pod_seconds(model: LoadModel) -> float:
     """Return the time to create a Pod; 0 if it is unknown.
 
-    Metrics give only the mean time of all creations. A slow webhook usually sees Pods alone, so all the time that
-    creations take beyond an update is charged to the Pods. If creations take 0.3 s, updates take 0.1 s, and half of the
-    creations are Pods, then a Pod takes 0.1 + 0.2 / 0.5 = 0.5 s.
+    If that time was not measured, it is estimated from the mean time of all creations. A slow webhook usually sees Pods
+    alone, so all the time that creations take beyond an update is charged to the Pods. If creations take 0.3 s, updates
+    take 0.1 s, and half of the creations are Pods, then a Pod takes 0.1 + 0.2 / 0.5 = 0.5 s.
 
     If the time of an update is unknown, the mean time of all writes stands in for it, or else 0. An update counts as no
     slower than a creation, so a Pod never takes less time than the mean creation. `_estimate_pod_share` gives the share
     of Pods.
     """
+    if model.pod_seconds is not None:
+        return model.pod_seconds
     creation_seconds = model.write_seconds or 0.0
     rates = model.load.rates
     update_seconds = min(creation_seconds, rates.update_seconds_mean or rates.write_seconds_mean or 0.0)

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from advisor.advice.loads.backlog import Overload
 from advisor.advice.loads.server_capacity import SAME_FACTOR
 from advisor.analysis.diagnosing import Diagnosed
-from advisor.analysis.pod_rates import find_working_since, measure_pods
+from advisor.analysis.pod_rates import measure_pods, select_recent_scrapes, select_span_ends
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import Writes
 from advisor.model.signal import Window
@@ -30,11 +30,6 @@ _LASTING_SECONDS: Final = 60.0
 _MIN_LASTING_SECONDS: Final = 30.0
 """Timeouts are looked for in the last minute. A process that is younger than that must have worked for this long."""
 _MIN_LASTING_SHARE: Final = 0.1
-_PEAKS_SECONDS: Final = 600.0
-"""Twice the usual time between two analyses, so that the few timeouts of several peaks add up."""
-_SPAN_SECONDS: Final = 15.0
-"""Peaks are found in spans of at least this length. It is longer than a webhook's default timeout of 10 s, so a Pod
-that times out was sent in the same span or in the span before it."""
 _PEAK_SHARE: Final = 1.0 / 3.0
 """The peaks of a load are its busiest spans that together have this share of its creations."""
 _MIN_PEAKS: Final = 2
@@ -70,13 +65,11 @@ class _Span(NamedTuple):
 
 def find_overload(observed: Observations, diagnosed: Diagnosed) -> Overload | None:
     """Return the timeouts that the workers of the operator's present process cause; None if there are none."""
-    working_since = find_working_since(observed)
+    times = select_recent_scrapes(observed)
     controller = observed.select_series().pod_controller
-    if working_since is None or controller is None:
+    if not times or controller is None:
         return None
-    scrapes = observed.answered_scrapes
-    times = select_scrapes(scrapes, Window(max(working_since, scrapes[-1] - _PEAKS_SECONDS), scrapes[-1]))
-    spans = _list_spans(_select_span_ends(times), controller, observed)
+    spans = _list_spans(select_span_ends(times), controller, observed)
     lasting = _find_lasting(times, spans, controller, observed, diagnosed)
     return lasting or _find_at_peaks(spans, observed, diagnosed)
 
@@ -161,15 +154,6 @@ def _measure_timeouts(window: Window, observed: Observations, diagnosed: Diagnos
     if writes is None or writes.has_outage or writes.seconds < MIN_WEBHOOK_TIMEOUT_SECONDS:
         return None
     return writes
-
-
-def _select_span_ends(scrapes: Sequence[float]) -> list[float]:
-    """Return scrapes that are at least `_SPAN_SECONDS` apart, in rising order. The newest scrape is one of them."""
-    ends = [scrapes[-1]]
-    for time in reversed(scrapes):
-        if ends[-1] - time >= _SPAN_SECONDS:
-            ends.append(time)
-    return ends[::-1]
 
 
 def _list_spans(times: Sequence[float], controller: ControllerSeries, observed: Observations) -> list[_Span]:

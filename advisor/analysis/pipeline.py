@@ -158,9 +158,10 @@ def _add_loads(
 def _add_backlog(
     inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed, options: Options
 ) -> AdviceInputs:
-    """Add the present backlog, and what the last rollout and recent timeouts show of the API server's capacity."""
+    """Add the present backlog, and what the last rollout and the last minutes show of the API server's capacity."""
     # Imported here: facts have no present, and their reports are faster without.
     from advisor.analysis.backlog_finding import find_backlog
+    from advisor.analysis.crowding_finding import find_crowding
     from advisor.analysis.overload_finding import find_overload
     from advisor.analysis.pod_rates import measure_trial
 
@@ -169,6 +170,7 @@ def _add_backlog(
         backlog=find_backlog(observed, diagnosed, options),
         trial=measure_trial(observed, diagnosed),
         overload=find_overload(observed, diagnosed),
+        crowding=find_crowding(observed),
     )
 
 

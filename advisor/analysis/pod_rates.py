@@ -29,6 +29,11 @@ _MIN_BUSY_SECONDS: Final = 15.0
 20 s what one worker had left for three minutes. That may be the only time in which they show a webhook's capacity
 before the next step is recommended."""
 _MIN_PODS: Final = 10
+_RECENT_SECONDS: Final = 600.0
+"""Peaks of the load are looked for in twice the usual time between two analyses, so that several peaks add up."""
+_SPAN_SECONDS: Final = 15.0
+"""Peaks are found in spans of at least this length. It is longer than a webhook's default timeout of 10 s, so a Pod
+that times out was sent in the same span or in the span before it."""
 
 
 def find_working_since(observed: Observations) -> float | None:
@@ -43,10 +48,30 @@ def find_working_since(observed: Observations) -> float | None:
     return since if since < scrapes[-1] else None
 
 
+def select_recent_scrapes(observed: Observations) -> Sequence[float]:
+    """Return the scrapes of the last ten minutes at which the operator's present process worked."""
+    working_since = find_working_since(observed)
+    if working_since is None:
+        return ()
+    scrapes = observed.answered_scrapes
+    return select_scrapes(scrapes, Window(max(working_since, scrapes[-1] - _RECENT_SECONDS), scrapes[-1]))
+
+
+def select_span_ends(scrapes: Sequence[float]) -> list[float]:
+    """Return scrapes that are at least `_SPAN_SECONDS` apart, in rising order. The newest scrape is one of them."""
+    ends: list[float] = []
+    for time in reversed(scrapes):
+        if not ends or ends[-1] - time >= _SPAN_SECONDS:
+            ends.append(time)
+    return ends[::-1]
+
+
 def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
     """Return how the creations of Pods went in the window of a diagnosis; None if there were too few.
 
-    Their time is the RayCluster controller's busy time for each Pod that it tried to create.
+    Their time is the RayCluster controller's busy time for each Pod that it tried to create. The watcher counts the
+    Pods. Without it, the durations of the creations may tell Pods from other objects. If they do not, the number is
+    only an estimate, and the result has a `pod_share` of 0.
     """
     case = diagnosis.case
     window, controller = case.episode.window, case.signals.controller(POD_CONTROLLER)
@@ -54,6 +79,9 @@ def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
     if controller is None or creations is None or not controller.busy_worker_seconds.value:
         return None
     count = case.signals.demand.pods_created.value
+    if count is None and creations.pod_seconds is not None:
+        count = creations.pod_share * creations.count
+    is_counted = count is not None
     if count is None:
         # Metrics count all creations together. KubeRay records an Event for each Pod that it has created.
         # The RayClusters of new RayJobs are the work of another controller.
@@ -68,7 +96,7 @@ def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
         failed_count=creations.failed_count,
         is_distorted=bool(causes.is_cpu_bound(case) or causes.is_limiter_bound(case)),
         has_outage=creations.has_outage,
-        pod_share=1.0,
+        pod_share=1.0 if is_counted else 0.0,
     )
 
 
@@ -94,7 +122,8 @@ def measure_trial(observed: Observations, diagnosed: Diagnosed) -> RolloutTrial 
     is_complete = later.seconds >= TRIAL_SECONDS or later.end < scrapes[-1]
     if not (is_complete or has_new_failures(before, after)):
         return None
-    if not diagnosis.case.signals.demand.pods_created.known and not _have_turns_slowed(controller, earlier, later):
+    are_pods_counted = before.pod_share and after.pod_share
+    if not are_pods_counted and not _have_turns_slowed(controller, earlier, later):
         after = replace(after, is_distorted=True)
     return RolloutTrial(
         time=time,

@@ -216,7 +216,8 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
     is_distorted: bool = False  # whether that time includes waits for the CPU quota or the client limiter
     has_outage: bool = False  # whether most failures were server errors that came too quickly for any queue
     is_blurred: bool = False  # whether the scrapes were too sparse for the burst, so that ``parallel`` may be too low
-    pod_share: float = 0.0  # of the creations, those that were Pods; 0 from metrics, which do not show it
+    pod_share: float = 0.0  # of the creations, those that were Pods; 0 if the data does not show it
+    pod_seconds: float | None = None  # the usual time of a Pod; null unless Pods were clearly slower than the others
 
     @property
     def per_second(self) -> float:
@@ -234,6 +235,20 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
         return self.parallel * self.count / (self.count + self.failed_count)
 
 
+def narrow_to_pods(*writes: Writes) -> list[Writes]:
+    """Return several writes in a form in which they can be compared: the Pods alone, if each has the time of a Pod.
+
+    Otherwise all of them are returned unchanged, since the time of a Pod cannot be compared with that of any creation.
+    """
+    narrowed = []
+    for each in writes:
+        if each.pod_seconds is None:
+            return list(writes)
+        pod_count = max(1, round(each.pod_share * each.count))
+        narrowed.append(msgspec.structs.replace(each, seconds=each.pod_seconds, count=pod_count, pod_share=1.0))
+    return narrowed
+
+
 class RolloutTrial(msgspec.Struct, frozen=True, kw_only=True):
     """A rollout in the middle of a backlog, with the creations of Pods in up to two busy minutes on each side."""
 
@@ -243,6 +258,7 @@ class RolloutTrial(msgspec.Struct, frozen=True, kw_only=True):
     before: Writes
     after: Writes
     cpu_cores: float | None = None  # the operator's use after it
+    unqueued: Writes | None = None  # of an earlier rollout with fewer in parallel, if twice as quick as ``before``
 
 
 class Capacity(msgspec.Struct, frozen=True, kw_only=True):
@@ -264,7 +280,8 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def served_writes(self) -> float:
         """How many writes are served at the same time."""
-        return self.after.per_second * self.before.seconds
+        before, after = narrow_to_pods(self.before, self.after)
+        return after.per_second * before.seconds
 
 
 def find_latest(capacities: Iterable[Capacity | None]) -> Capacity | None:

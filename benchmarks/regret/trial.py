@@ -27,6 +27,7 @@ _WORLD_SOURCES: Final = (
     "advisor/simulator/simulation.py",
     "advisor/analysis/inputs/simulated_operator.py",
     "advisor/service/demo/ordinary_life.py",
+    "advisor/signals/samples/series_names.py",
     "benchmarks/regret/admission.py",
     "benchmarks/regret/world.py",
 )

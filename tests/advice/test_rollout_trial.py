@@ -3,12 +3,13 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
-from advisor.advice.loads.backlog import Overload
-from advisor.model.advice import KEPT_SECONDS
+from advisor.advice.loads.backlog import Crowding, Overload
+from advisor.model.advice import KEPT_SECONDS, LoadKind
 from advisor.model.advice import RecommendationState as State
 from tests.advice.backlogs import list_advised, make_backlog, make_pods, make_trial, recommend
-from tests.advice.trials import keep, occur
+from tests.advice.trials import keep, make_kept, make_queue, occur
 
 ONE = make_pods(1, 1.0)
 """One worker, whose Pods take a second each."""
@@ -127,3 +128,95 @@ def test_trial_and_capacity_are_forgotten_like_a_load():
     kept, forgotten = (recommend(10, None, learnt, now=KEPT_SECONDS + seconds) for seconds in (0.0, 200.0))
     assert (kept.trial, kept.capacity) == (learnt.trial, learnt.capacity)
     assert (forgotten.trial, forgotten.capacity) == (None, None)
+
+
+def make_crowding(served_count, pod_seconds=1.0, time=200.0):
+    """Return a peak at which twice as many Pods were under way as a webhook serves at a time."""
+    per_second = served_count / pod_seconds
+    quick = make_pods(0.6 * served_count, 0.6 * per_second)
+    return Crowding(time=time, quick=quick, slow=make_pods(2 * served_count, per_second))
+
+
+@pytest.mark.parametrize(
+    ("crowding", "capacity_workers", "advised"),
+    [
+        pytest.param(make_crowding(4), 6, {"concurrency": 6}, id="most workers only slow other clients"),
+        pytest.param(make_crowding(6), 9, {}, id="most workers are of use"),
+        pytest.param(make_crowding(4, pod_seconds=0.4), 6, {}, id="other clients do not notice the queue"),
+    ],
+)
+def test_crowded_peak_shows_a_capacity_although_nothing_is_late(crowding, capacity_workers, advised):
+    made = recommend(10, crowding=crowding)
+    assert (made.capacity.workers, list_advised(made)) == (capacity_workers, advised)
+
+
+@pytest.mark.parametrize(("polling_workers", "is_harmful"), [(7.0, True), (12.0, False)])
+def test_crowded_peak_is_no_harm_if_polls_need_more_than_half_of_the_workers(polling_workers, is_harmful):
+    queue = make_queue(steady_speedup=polling_workers, waits_for_calls=True)
+    polls = make_kept(replace(occur(1), writes=None), load={"kind": LoadKind.STEADY}, queues=(queue,))
+    assert recommend(16, loads=[polls], crowding=make_crowding(4)).capacity.is_harmful is is_harmful
+
+
+def test_capacity_from_a_harmless_peak_keeps_a_later_backlog_from_getting_more_workers():
+    learnt = recommend(10, crowding=make_crowding(6))
+    assert list_advised(follow(10, learnt, pods=make_pods(10, 6.0))) == {}
+    assert list_advised(follow(10, learnt, pods=make_pods(10, 10.0))) == {"concurrency": 24}
+
+
+def test_short_queue_after_a_step_back_does_not_raise_the_capacity():
+    back = recommend(10, overload=Overload(make_pods(10, 2.0, failed_count=160)))
+    assert recommend(3, None, back, crowding=make_crowding(2.5, time=400.0)).capacity == back.capacity
+
+
+@pytest.mark.parametrize(("time", "capacity_workers"), [(50.0, 9), (200.0, 3)])
+def test_harmful_peak_replaces_only_an_older_capacity(time, capacity_workers):
+    trial = make_trial(ONE, make_pods(10, 6.0), time=100.0)
+    assert recommend(10, trial=trial, crowding=make_crowding(2, time=time)).capacity.workers == capacity_workers
+
+
+ROOMY_TRIAL = make_trial(ONE, make_pods(10, 10.0))
+SLOWED = make_pods(10, 10.0 / 3.0)
+"""Each Pod takes three times as long as in that trial."""
+
+
+@pytest.mark.parametrize(
+    ("pods", "advised"),
+    [
+        pytest.param(SLOWED, 15, id="Pods take three times as long"),
+        pytest.param(make_pods(10, 6.0), 24, id="Pods take less than twice as long"),
+        pytest.param(make_pods(10, 3.0, is_distorted=True), 24, id="the operator's own limits make Pods slow"),
+    ],
+)
+def test_backlog_whose_pods_have_become_slower_gets_only_the_smallest_step(pods, advised):
+    assert list_advised(follow(10, pods=pods, trial=ROOMY_TRIAL)) == {"concurrency": advised}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "capacity_workers"),
+    [
+        pytest.param(SLOWED, make_pods(15, 10.0 / 3.0), 5, id="the webhook has lost seats"),
+        pytest.param(SLOWED, make_pods(15, 10.0 / 3.0, failed_count=80), 5, id="and Pods time out"),
+        pytest.param(make_pods(10, 1.0), make_pods(15, 1.0), 5, id="at least half of the earlier workers stay"),
+        pytest.param(SLOWED, make_pods(15, 5.0), None, id="the webhook has only become slower"),
+    ],
+)
+def test_step_without_gain_is_compared_with_the_pods_before_an_earlier_rollout(before, after, capacity_workers):
+    made = follow(15, follow(10, trial=ROOMY_TRIAL), trial=make_trial(before, after, time=200.0))
+    assert (made.capacity and made.capacity.workers) == capacity_workers
+
+
+@pytest.mark.parametrize(
+    ("failed_count", "with_five", "capacity_workers"),
+    [
+        pytest.param(0, make_pods(5, 10.0 / 3.0), 5, id="as many Pods get through"),
+        pytest.param(0, make_pods(5, 2.0), 12, id="the webhook serves eight at a time, but more slowly"),
+        pytest.param(200, make_pods(5, 2.0), 7, id="the same, with room below the timeouts"),
+        pytest.param(0, make_pods(5, 1.2), None, id="the rate fell with the workers"),
+        pytest.param(0, make_pods(5, 2.0, is_distorted=True), 5, id="the operator's own limits"),
+    ],
+)
+def test_step_back_that_loses_rate_measures_the_capacity_again(failed_count, with_five, capacity_workers):
+    with_fifteen = make_pods(15, 3.3, failed_count)
+    back = follow(15, follow(10, trial=ROOMY_TRIAL), trial=make_trial(SLOWED, with_fifteen, time=200.0))
+    made = follow(5, back, trial=make_trial(with_fifteen, with_five, time=250.0))
+    assert (made.capacity and made.capacity.workers) == capacity_workers

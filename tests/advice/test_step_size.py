@@ -71,6 +71,12 @@ def test_step_has_the_workers_for_polls(write_seconds, polls, workers):
     assert get_step_workers(make_kept(occur(1, write_seconds)), polls) == workers
 
 
+@pytest.mark.parametrize(("pod_seconds", "workers"), [(None, 4), (0.25, 8), (1.0, 2)])
+def test_measured_time_of_a_pod_replaces_its_estimate(pod_seconds, workers):
+    known = make_kept(occur(1, 0.25, pod_seconds=pod_seconds, pod_share=0.5), rates=Rates())
+    assert get_step_workers(known) == workers
+
+
 @pytest.mark.parametrize(
     ("write_seconds", "polls", "workers"),
     [

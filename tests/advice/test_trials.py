@@ -140,6 +140,46 @@ def test_capacity_follows_from_the_writes_of_a_step(before, after, learnt):
     assert (capacity and (capacity.workers, capacity.is_harmful)) == learnt
 
 
+def with_pods(workers, pod_seconds, day=0.0, **given):
+    """Return a burst whose mean creation takes 0.3 s with any number of workers."""
+    return occur(workers, 0.3, day, pod_seconds=pod_seconds, pod_share=0.5, **given)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "learnt"),
+    [
+        pytest.param(with_pods(2, 0.5), with_pods(10, 1.25), (5, True), id="Pods queue"),
+        pytest.param(with_pods(2, 0.5), with_pods(10, 0.55), None, id="Pods are as quick as before"),
+        pytest.param(occur(2, 0.1, pod_seconds=0.5), with_pods(10, 0.55), None, id="only their share has risen"),
+        pytest.param(occur(2, 0.3), with_pods(10, 1.25), None, id="a Pod is not compared with any creation"),
+    ],
+)
+def test_bursts_are_compared_by_their_pods_if_both_have_the_time_of_a_pod(before, after, learnt):
+    capacity = measure_capacity(after, [before], ())
+    assert (capacity and (capacity.workers, capacity.is_harmful)) == learnt
+
+
+@pytest.mark.parametrize(
+    ("quiet", "served_writes"),
+    [
+        pytest.param(with_pods(1, 0.5), 4.0, id="Pods are quick around it"),
+        pytest.param(with_pods(1, 1.2), None, id="the webhook has become slower"),
+        pytest.param(occur(1, 0.3), 4.0, id="creations are quick around it"),
+        pytest.param(occur(1, 0.7), None, id="creations have become slower"),
+    ],
+)
+def test_slow_pods_of_a_burst_are_no_capacity_if_the_writes_around_it_are_slow_too(quiet, served_writes):
+    capacity = measure_capacity(with_pods(10, 1.25), [with_pods(2, 0.5)], [quiet.writes])
+    assert (capacity and capacity.served_writes) == served_writes
+
+
+@pytest.mark.parametrize("earlier", [[], [with_pods(6, 0.75)]])
+@pytest.mark.parametrize(("pod_seconds", "is_higher"), [(0.75, False), (0.5, True)])
+def test_capacity_has_risen_if_pods_are_quicker_whatever_the_mean_creation_takes(earlier, pod_seconds, is_higher):
+    capacity = measure_capacity(with_pods(10, 1.25), [with_pods(2, 0.5)], ())
+    assert has_risen(capacity, with_pods(6, pod_seconds), earlier) is is_higher
+
+
 def test_lowest_capacity_of_all_comparisons_counts():
     capacity = measure_capacity(occur(16, 0.8, 2), [occur(8, 0.4), occur(1, 0.2)], ())
     assert (capacity.workers, capacity.tried_workers, capacity.time) == (5, 16, 2 * DAY_SECONDS)

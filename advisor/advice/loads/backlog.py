@@ -143,3 +143,11 @@ class Overload(NamedTuple):
     # process. The value is 0 if there was no such span, and also if the overload was found by timeouts that lasted
     # through the last minute.
     harmless_workers: float = 0.0
+
+
+class Crowding(NamedTuple):
+    """A peak of the load at which a webhook was full. `advisor.analysis.crowding_finding` finds it."""
+
+    time: float  # Unix time at which the peak ended
+    quick: Writes  # the creations of Pods in a busy time without a queue
+    slow: Writes  # the creations of Pods at the peak; each took at least 1.5 times as long

@@ -10,6 +10,9 @@ server fills gradually, and is fully used only with about twice the writes that 
 It can be lower if writes failed, got no more done, or became slow enough for other clients to notice.
 `_count_useful_workers` has these cases.
 
+A webhook usually slows only Pods, and the mean time of all writes then depends on their share. So two bursts are
+compared by their Pods alone if the metrics of both tell Pods from other objects (`narrow_to_pods`).
+
 A slow burst is not always the result of its settings. `mark_disturbed` recognises a burst during which the server had a
 problem of its own, and `has_risen` recognises that a capacity is out of date. `advisor.advice.trial` learns the same
 capacity from a rollout in the middle of a backlog.
@@ -23,7 +26,7 @@ from msgspec.structs import replace
 
 from advisor.advice.values import is_at_least, is_same
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
-from advisor.model.advice import OUTAGE_RATIO, Capacity, Occurrence, Writes
+from advisor.model.advice import OUTAGE_RATIO, Capacity, Occurrence, Writes, narrow_to_pods
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
 
@@ -52,7 +55,7 @@ _PROMISED_SECONDS: Final = 1.0
 """Kubernetes promises writes within this time (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
 MIN_POD_SHARE: Final = 1.0 / 3.0
 """At least a third of the creations are taken to be Pods, as in the start of a small cluster. This also applies where
-only metrics were seen, which do not show the kind of a created object."""
+the data does not show the kind of a created object."""
 _SLOW_SPELL_SECONDS: Final = 3600.0
 """Late bursts that meet a slow API server are excused as one slow spell, which means that they are marked as disturbed.
 A burst is no longer excused if an excused burst with the same settings ended an hour or more before it began. The
@@ -124,9 +127,8 @@ def measure_capacity(burst: Occurrence, earlier: Iterable[Occurrence], around: S
         return None
     capacities = []
     for reference in _list_references(burst, writes, earlier, quiet_writes):
-        comparison = _Comparison(before=reference, after=writes)
-        if _has_met_limit(comparison):
-            capacities.append(_make_capacity(comparison, workers, burst.since))
+        if _has_met_limit(reference, writes):
+            capacities.append(_make_capacity(reference, writes, workers, burst.since))
     return min(capacities, key=lambda capacity: capacity.workers, default=None)
 
 
@@ -142,21 +144,35 @@ def _list_references(
     quiet writes themselves are the reference. They contain fewer Pods, and are quicker for that reason alone. So they
     count only if the burst's writes took at least four times as long as the quickest of them, and also began to fail.
     """
-    quiet_seconds = min((other.seconds for other in quiet_writes), default=0.0)
     references = []
     for earlier_burst in earlier:
         if earlier_burst.is_disturbed:
             continue
         reference = _find_reference(earlier_burst, burst, writes)
         if reference is not None:
-            references.append(replace(reference, seconds=max(reference.seconds, quiet_seconds)))
+            references.append(_raise_to_quiet_time(reference, quiet_writes))
     if references:
         return references
 
+    quiet_seconds = min((other.seconds for other in quiet_writes), default=0.0)
     is_slower_than_pods_explain = writes.seconds >= _MIX_FACTOR * quiet_seconds
     if not is_slower_than_pods_explain:
         return []
     return [other for other in quiet_writes if has_new_failures(other, writes)]
+
+
+def _raise_to_quiet_time(reference: Writes, quiet_writes: Sequence[Writes]) -> Writes:
+    """Return an earlier burst's writes with at least the quickest times of the writes around the present burst.
+
+    If none of the quiet writes has the time of a Pod, that time is raised by the same factor as the time of a creation.
+    """
+    quiet_seconds = min((other.seconds for other in quiet_writes), default=0.0)
+    seconds = max(reference.seconds, quiet_seconds)
+    if reference.pod_seconds is None:
+        return replace(reference, seconds=seconds)
+    scaled_seconds = reference.pod_seconds * seconds / reference.seconds
+    quiet_pod_seconds = min((other.pod_seconds for other in quiet_writes if other.pod_seconds), default=scaled_seconds)
+    return replace(reference, seconds=seconds, pod_seconds=max(reference.pod_seconds, quiet_pod_seconds))
 
 
 def _find_reference(earlier_burst: Occurrence, burst: Occurrence, writes: Writes) -> Writes | None:
@@ -182,7 +198,7 @@ def _find_reference(earlier_burst: Occurrence, burst: Occurrence, writes: Writes
     return None
 
 
-def _has_met_limit(comparison: _Comparison) -> bool:
+def _has_met_limit(before: Writes, after: Writes) -> bool:
     """Whether more parallel writes ran into the server's limit, and no other cause explains why they were slower.
 
     Both the number of parallel writes and the time of a write must have risen by at least a quarter. In addition,
@@ -194,7 +210,7 @@ def _has_met_limit(comparison: _Comparison) -> bool:
       failures (`_is_overloaded`).
     - Writes have not begun to fail, and their time may include waits for the operator's CPU quota or client limiter.
     """
-    before, after = comparison
+    comparison = _Comparison(*narrow_to_pods(before, after))
     parallel_factor = after.parallel / before.parallel
     if parallel_factor < SAME_FACTOR or comparison.slowdown < SAME_FACTOR:
         return False
@@ -215,7 +231,7 @@ def _has_met_limit(comparison: _Comparison) -> bool:
     return not comparison.has_gained or comparison.slowdown >= FULL_SLOWDOWN
 
 
-def _make_capacity(comparison: _Comparison, tried_workers: float, time: float) -> Capacity:
+def _make_capacity(before: Writes, after: Writes, tried_workers: float, time: float) -> Capacity:
     """Return the capacity that a burst with ``tried_workers`` has shown. It never has more workers than were tried.
 
     Its workers are those of `_count_useful_workers`, rounded up. If the scrapes were too sparse for the burst, they are
@@ -224,7 +240,7 @@ def _make_capacity(comparison: _Comparison, tried_workers: float, time: float) -
     The tried workers count as harmful if writes began to fail, or got so slow that other clients would notice. That is
     from a mean of a third of a second to 0.8 s, depending on the share of Pods (`_get_noticed_seconds`).
     """
-    before, after = comparison
+    comparison = _Comparison(*narrow_to_pods(before, after))
     workers = _count_useful_workers(comparison)
     if after.is_blurred:
         workers = max(workers, MIN_SERVED_WRITES)
@@ -234,7 +250,7 @@ def _make_capacity(comparison: _Comparison, tried_workers: float, time: float) -
         before=before,
         after=after,
         workers=min(tried_workers, float(math.ceil(workers))),
-        is_harmful=comparison.has_failed or after.seconds >= _get_noticed_seconds(after),
+        is_harmful=comparison.has_failed or comparison.after.seconds >= _get_noticed_seconds(comparison.after),
     )
 
 
@@ -329,6 +345,7 @@ def has_risen(capacity: Capacity, burst: Occurrence, earlier: Iterable[Occurrenc
         return False
     comparable_writes = _select_comparable_writes(burst, earlier)
     if comparable_writes:
+        writes, *comparable_writes = narrow_to_pods(writes, *comparable_writes)
         return SAME_FACTOR * writes.seconds <= min(other.seconds for other in comparable_writes)
 
     # A webhook wastes its work on writes that time out. So fewer workers alone get somewhat more through, and only a
@@ -336,7 +353,8 @@ def has_risen(capacity: Capacity, burst: Occurrence, earlier: Iterable[Occurrenc
     had_timeouts = has_new_failures(capacity.before, capacity.after)
     needs_larger_gain = had_timeouts and not capacity.after.is_blurred
     min_gain_factor = CLEAR_FACTOR if needs_larger_gain else SAME_FACTOR
-    return writes.per_second >= min_gain_factor * capacity.after.per_second
+    writes, at_capacity = narrow_to_pods(writes, capacity.after)
+    return writes.per_second >= min_gain_factor * at_capacity.per_second
 
 
 def mark_disturbed(burst: Occurrence, earlier: Sequence[Occurrence], around: Sequence[Writes]) -> Occurrence:
@@ -422,11 +440,10 @@ def describe_capacity(capacity: Capacity) -> str:
     An example is "with 32 reconcile workers a write took 200 ms instead of 25 ms". The earlier time is left out if none
     was measured. If writes began to fail, the text ends like ", and 37 timed out or were refused".
     """
-    before = capacity.before
-    after = capacity.after
+    before, after = narrow_to_pods(capacity.before, capacity.after)
     text = f"with {capacity.tried_workers:g} reconcile workers a write took {format_value(after.seconds, Unit.SECONDS)}"
     if capacity.is_compared:
         text += f" instead of {format_value(before.seconds, Unit.SECONDS)}"
-    if has_new_failures(before, after):
+    if has_new_failures(capacity.before, capacity.after):
         text += f", and {after.failed_count:,} timed out or were refused"
     return text

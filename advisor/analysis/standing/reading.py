@@ -222,9 +222,9 @@ class LoadReader:
     def _describe_writes(self, window: Window, requests: Sequence[Request]) -> Writes | None:
         """Return how the API server answered the operator's creations in a window; None if fewer than 20 succeeded.
 
-        Beyond what the metrics show, the result says which share of the creations were Pods: at most 1, and 0 without
-        `requests`. The result is also marked as distorted if the operator's own CPU limit or client limiter may have
-        made the writes look slow. Otherwise that slowness would be taken for the API server's capacity.
+        If the metrics do not show which share of the creations were Pods, the `requests` give that share: at most 1,
+        and 0 without any. The result is also marked as distorted if the operator's own CPU limit or client limiter may
+        have made the writes look slow. Otherwise that slowness would be taken for the API server's capacity.
         """
         writes = self.measure_writes(window)
         if writes is None:
@@ -233,7 +233,7 @@ class LoadReader:
         # A short burst can reach the CPU limit although the mean use of the whole window stays far below it.
         is_distorted = writes.is_distorted or bool(causes.is_cpu_bound(self.diagnose(self._find_core(window)).case))
         pod_count = sum(request.pod_count for request in requests if request.category is not Category.CLEANUP)
-        pod_share = round(min(1.0, pod_count / writes.count), 2)
+        pod_share = writes.pod_share or round(min(1.0, pod_count / writes.count), 2)
         return replace(writes, is_distorted=is_distorted, pod_share=pod_share)
 
     def _find_core(self, window: Window) -> Window:

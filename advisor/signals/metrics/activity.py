@@ -10,6 +10,8 @@ from operator import itemgetter
 from statistics import fmean
 from typing import Final
 
+from msgspec.structs import replace
+
 from advisor.knowledge.defaults import (
     LEASE_WRITES_PER_SECOND,
     MIN_WEBHOOK_TIMEOUT_SECONDS,
@@ -22,6 +24,7 @@ from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Window, divide
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.metrics.server_parts import Calls
 from advisor.signals.samples.curves import Gauge, increase, increases
 from advisor.signals.samples.instances import Instances
 from advisor.signals.samples.series_names import OBJECT_SERIES, PROVISIONED
@@ -111,7 +114,7 @@ class ActivitySeries:
 
         The time is that of the interval with the median creation that succeeded. The rate is that of the busiest
         interval among those that were as slow. So neither the quiet ends of a burst count, nor an outage after which
-        it was served quickly.
+        it was served quickly. If the durations tell Pods from other objects, the result has their share and time too.
         """
         main = self._controllers.get("raycluster")
         if main is None or len(times) < 2:  # an interval has two ends
@@ -133,7 +136,7 @@ class ActivitySeries:
         (seconds, _, _), (_, _, busiest) = slow[0], max(slow, key=itemgetter(1))
         # An interval may be mostly quiet, unless the burst was under way before it and went on after it.
         is_inner = 0 < busiest < len(rates) - 1 and 2.0 * min(rates[busiest - 1], rates[busiest + 1]) >= rates[busiest]
-        return Writes(
+        writes = Writes(
             parallel=round(max(1.0, rates[busiest] * seconds), 1),
             seconds=float(f"{seconds:.3g}"),
             count=round(totals[-1]),
@@ -141,6 +144,8 @@ class ActivitySeries:
             has_outage=refused >= max(_MIN_REFUSED, sum(failures) / 2.0),
             is_blurred=not is_inner,
         )
+        pods = self._client.list_pod_creations(times)
+        return writes if pods is None else _add_pods(writes, pods)
 
     def list_outages(self, times: Sequence[float]) -> list[Window]:
         """Return the times in which the server refused the creation of Pods, whatever their number."""
@@ -282,6 +287,22 @@ class ActivitySeries:
     def _measure_ready_seconds(self, times: Sequence[float]) -> float | None:
         ready = list(self._list_ready(times))
         return fmean([seconds for _, _, seconds in ready], [count for _, count, _ in ready]) if ready else None
+
+
+def _add_pods(writes: Writes, pods: Sequence[Calls]) -> Writes:
+    """Return some writes with the share and the usual time of their Pods, given the attempts of each interval.
+
+    The time is that of the interval with the median attempt. A creation that timed out is among the attempts. If no
+    attempt is left without those, the writes are returned unchanged.
+    """
+    intervals = sorted(pods, key=lambda calls: calls.mean_seconds)
+    totals = list(accumulate(calls.number for calls in intervals))
+    created_count = totals[-1] - writes.failed_count
+    usual_seconds = intervals[bisect_left(totals, totals[-1] / 2.0)].mean_seconds
+    if created_count < 1.0 or not usual_seconds:
+        return writes
+    pod_share = min(1.0, created_count / writes.count)
+    return replace(writes, pod_share=float(f"{pod_share:.3g}"), pod_seconds=float(f"{usual_seconds:.3g}"))
 
 
 def _grow_around_worst(waits: Sequence[float], costs: Sequence[float], max_cost: float) -> tuple[int, int]:

@@ -11,10 +11,11 @@ from functools import cached_property
 from itertools import pairwise
 
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
-from advisor.model.inputs.source_data import SeriesStore
+from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Quality, Signal, Unit, Window, divide
 from advisor.model.signals import UNSTATED, ClientSignals, VerbSignals
 from advisor.signals.metrics.congestion import measure_queueing_seconds
+from advisor.signals.metrics.pod_creations import find_pod_bound, select_pods
 from advisor.signals.metrics.server_parts import OPERATIONS, ByOperation, Calls, sum_by_operation
 from advisor.signals.samples.curves import Curve, increase, increases
 from advisor.signals.samples.instances import Histogram, Instances
@@ -49,6 +50,11 @@ class ClientSeries:
         self._limiter_sum = curves(f"{LIMITER}_sum")
         self._limiter_count = curves(f"{LIMITER}_count")
         self._limiter = Histogram(LIMITER, store.get, instances)
+
+        def select_posts(name: str) -> list[Series]:
+            return [series for series in store.get(name) if series.labels.get("verb") == "POST"]
+
+        self._post_durations = Histogram(REQUEST_DURATION, select_posts, instances)
 
     @cached_property
     def _posted(self) -> Curve:
@@ -88,10 +94,31 @@ class ClientSeries:
 
     def list_creation_seconds(self, times: Sequence[float]) -> list[float | None]:
         """Return the mean time of a POST request at the API server in each interval between consecutive times."""
+        return [divide(calls.seconds, calls.number) for calls in self._list_calls("POST", times)]
+
+    def list_pod_creations(self, times: Sequence[float]) -> list[Calls] | None:
+        """Return the attempts to create a Pod in each interval between the times, with their time at the server.
+
+        The result is None unless the durations tell Pods from other creations (`pod_creations.py`). They do not if the
+        API server has answered 429, because the client then pauses and tries again, which makes any request slow.
+        """
+        window = Window(times[0], times[-1])
+        (creations,) = self._list_calls("POST", (window.start, window.end))
+        (updates,) = self._list_calls("PUT", (window.start, window.end))
+        if not updates.number or self.requests(window, lambda code, _: code == "429"):
+            return None
+        bound = find_pod_bound(self._post_durations.count_buckets(window), creations, updates.mean_seconds)
+        if bound is None:
+            return None
+        rows = zip(self._list_calls("POST", times), self._post_durations.list_counts_above(bound, times), strict=True)
+        return [select_pods(calls, pod_count, updates.mean_seconds) for calls, pod_count in rows]
+
+    def _list_calls(self, verb: str, times: Sequence[float]) -> list[Calls]:
+        """Return the requests of one verb in each interval between consecutive times, with their time at the server."""
         series = (self._duration_sum, self._limiter_sum, self._duration_count)
-        columns = (increases(curves.get("POST", ()), times) for curves in series)
+        columns = (increases(curves.get(verb, ()), times) for curves in series)
         return [
-            divide(max(0.0, (total or 0.0) - (waited or 0.0)), count)
+            Calls(seconds=max(0.0, (total or 0.0) - (waited or 0.0)), number=count or 0.0)
             for total, waited, count in zip(*columns, strict=True)
         ]
 

@@ -207,6 +207,11 @@ class Histogram:
         """Return each bound with the number of observations up to it."""
         return [(bound, increase(curves, window) or 0.0) for bound, curves in self._buckets.items()]
 
+    def list_counts_above(self, bound: float, times: Sequence[float]) -> list[float]:
+        """Return the observations above one of the bounds, in each interval between consecutive times."""
+        rows = zip(increases(self._buckets[bound], times), increases(self._count, times), strict=True)
+        return [max(0.0, (count or 0.0) - (below or 0.0)) for below, count in rows]
+
     def list_quantiles(self, part: float, times: Sequence[float]) -> list[Quantile | None]:
         """Return the ``part`` quantile of each interval between consecutive times."""
         columns = [[count or 0.0 for count in increases(curves, times)] for curves in self._buckets.values()]

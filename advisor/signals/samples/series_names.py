@@ -78,7 +78,7 @@ FAMILIES: Final = (
     SeriesFamily("workqueue_queue_duration_seconds", Scope.CONTROLLER, _MEAN),
     SeriesFamily("workqueue_work_duration_seconds", Scope.CONTROLLER, _MEAN),
     SeriesFamily("rest_client_requests_total", Scope.PROCESS),
-    SeriesFamily("rest_client_request_duration_seconds", Scope.PROCESS, _MEAN),
+    SeriesFamily("rest_client_request_duration_seconds", Scope.PROCESS, _HISTOGRAM),
     SeriesFamily("rest_client_rate_limiter_duration_seconds", Scope.PROCESS, _HISTOGRAM),
     SeriesFamily("rest_client_request_retries_total", Scope.PROCESS),
     SeriesFamily("leader_election_master_status", Scope.PROCESS),

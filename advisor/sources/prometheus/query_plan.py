@@ -160,7 +160,7 @@ class _Queries:
 
     def buckets(self) -> Query:
         """Return the query for histogram buckets."""
-        return self._make_query(self._list_buckets(), "distribution of reconcile time and limiter wait")
+        return self._make_query(self._list_buckets(), "distribution of reconcile time, API time and limiter wait")
 
     def get_all(self) -> Query:
         """Return the query for all series of the operator itself."""

@@ -19,6 +19,8 @@ from pathlib import Path
 import click
 import msgspec
 
+from advisor import RecordingSource
+from advisor.analysis import load_source
 from tests.lab.binaries import BuildError, KubeRayRelease
 from tests.lab.processes import LabError
 from tests.lab.scenario import ScenarioError
@@ -35,6 +37,7 @@ from tests.lab.shift.loops.scores import format_loop_table, list_false_loops, sc
 from tests.lab.shift.monitoring import PROGRAMS
 from tests.lab.shift.paging import PageScore, format_page_details, format_page_table, replay_pages, score_pages
 from tests.lab.shift.plan import LARGE_STOCK, Stock
+from tests.lab.shift.pod_counts import format_pod_counts, list_minutes, read_server_totals
 from tests.lab.shift.recurring.rounds import SWEEP, UNCHANGED_ROUNDS, Story, draw_rounds
 from tests.lab.shift.recurring.scores import format_scores
 from tests.lab.shift.replay import replay
@@ -235,6 +238,17 @@ def ends(folder: Path, *, live: bool) -> None:
     for source in (source for source in SOURCES if source in speakers):
         own = [statement for statement in said if statement.source == source]
         click.echo("\n".join(format_ends(shift, source, list_ends(shift, truth.requests, own))))
+
+
+@main.command()
+@click.argument("folders", type=_FOLDER, nargs=-1, required=True)
+def pods(folders: tuple[Path, ...]) -> None:
+    """Score the Pods that are counted from the operator's metrics, beside a baseline; needs `export` first."""
+    minutes = []
+    for folder in folders:
+        observed = load_source(RecordingSource(folder / "recording")).observed
+        minutes += list_minutes(list(read_server_totals(folder / "inputs")), observed)
+    click.echo("\n".join(format_pod_counts(minutes)))
 
 
 @main.command()
