@@ -81,13 +81,15 @@ def is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: AdviceI
 def _stays_as_late(model: LoadModel, choice: Choice) -> bool:
     """Whether a load is late, and the simulator predicts no shorter delay for the chosen values than was measured.
 
-    The result is False if the forecast meets the objective all the same, if it comes from formulas, or if there is
-    none.
+    The result is False if the forecast comes from formulas, or if there is none. It is also False if the forecast meets
+    the objective all the same, unless the load has filled the API server already. More workers then only share that
+    server in another way, and the forecast meets the objective by chance.
     """
     delay = None if model.kept is None else choice.delays.get(model.kept.name)
     if delay is None or not (delay.is_simulated and model.is_late_now):
         return False
-    return not delay.meets_objective and delay.seconds >= delay.now_seconds
+    is_fixed = delay.meets_objective and not model.load.is_at_server_capacity
+    return not is_fixed and delay.seconds >= delay.now_seconds
 
 
 def _calls_for_change(model: LoadModel) -> bool:

@@ -304,6 +304,7 @@ AT_LIMIT = {"needs": "concurrency", "request_count": 4, "is_at_server_capacity":
         pytest.param(occur(1), 0.01, 1.5, {}, True, id="less late"),
         pytest.param(occur(1), 0.01, 0.3, {}, False, id="as late"),
         pytest.param(occur(1), 2.0, 0.3, {}, True, id="no longer late"),
+        pytest.param(occur(1), 2.0, 0.3, {"is_at_server_capacity": True}, False, id="but no quicker at a full server"),
     ],
 )
 def test_simulated_gain_has_to_be_worth_a_restart(seen, allowed_seconds, measured_seconds, fields, restarts):

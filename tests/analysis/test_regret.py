@@ -131,10 +131,16 @@ def test_follower_remembers_loads_and_the_verdict_on_a_change(tmp_path, level):
 
 @pytest.mark.untraced
 @pytest.mark.long
-def test_no_rollout_is_advised_whose_forecast_is_no_better(tmp_path):
-    """The load is throttled by its QPS, which 429s forbid to raise."""
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(985576, id="the load is throttled by its QPS, which 429s forbid to raise"),
+        pytest.param(799094, id="at a full server, a best case meets the objective with a longer mean delay"),
+    ],
+)
+def test_no_rollout_is_advised_whose_forecast_is_no_better(tmp_path, seed):
     with closing(Follower()) as follower:
-        ((question, answer),) = follow_advice(World(draw_trial(985576)), tmp_path, LEVELS[0], follower.ask)
+        ((question, answer),) = follow_advice(World(draw_trial(seed)), tmp_path, LEVELS[0], follower.ask)
     assert (answer.settings, answer.status) == (question.settings, "nearest")
 
 
