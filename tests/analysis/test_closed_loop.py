@@ -145,7 +145,20 @@ def test_a_few_turns_that_come_and_go_are_no_backlog_that_drains():
 )
 def test_silence_counts_while_a_backlog_grows_needlessly(get_turns, get_sufficient_turns, values_at, silence_seconds):
     readings = [Reading(seconds=now, values={"qps": 9} if now in values_at else {}) for now in range(0, 1200, 15)]
-    assert find_silence(list_samples(get_turns), readings, list_samples(get_sufficient_turns)) == silence_seconds
+    sufficient = list_samples(get_sufficient_turns)
+    assert find_silence(list_samples(get_turns), readings, lambda _: sufficient) == silence_seconds
+
+
+def test_sufficient_settings_are_rolled_out_when_the_silence_began():
+    readings = [Reading(seconds=now, values={"qps": 9} if now <= 300 else {}) for now in range(0, 1200, 15)]
+    rollout_seconds = set()
+
+    def run_sufficient(seconds):
+        rollout_seconds.add(seconds)
+        return list_samples(lambda _: 0)
+
+    find_silence(list_samples(lambda seconds: seconds), readings, run_sufficient)
+    assert rollout_seconds == {315}
 
 
 def test_least_settings_come_near_the_best_waits_without_a_timeout():

@@ -5,7 +5,7 @@ then right if it is 4 to 9 minutes away, which is the true 6 minutes divided or 
 """
 
 from bisect import bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from benchmarks.regret.closed_loop.run import Reading, Sample
@@ -57,12 +57,14 @@ def list_estimated_ends(
         yield EstimatedEnd(now, gone - now, estimated_seconds)
 
 
-def find_silence(samples: Sequence[Sample], readings: Sequence[Reading], sufficient: Sequence[Sample]) -> float | None:
+def find_silence(
+    samples: Sequence[Sample], readings: Sequence[Reading], run_sufficient: Callable[[float], Sequence[Sample]]
+) -> float | None:
     """Return the end of the first five minutes without values, in which a backlog grew that settings could stop.
 
     A request must be late at each of those readings, and the backlog must grow in both halves of that time. Settings
-    could stop it if, in each half, it grows at most half as much in `sufficient`. Those are the samples of a run with
-    sufficient settings.
+    could stop it if, in each half, it grows at most half as much with sufficient settings. `run_sufficient` returns the
+    samples of the same run, in which such settings are rolled out at a given time: when the silence began.
     """
     silent_since: float | None = None
     for reading in readings:
@@ -72,19 +74,26 @@ def find_silence(samples: Sequence[Sample], readings: Sequence[Reading], suffici
             continue
         if silent_since is None:
             silent_since = now
-        if now - silent_since >= MAX_SILENT_SECONDS and _has_grown_needlessly(samples, sufficient, now):
+        if now - silent_since < MAX_SILENT_SECONDS or not _has_grown(samples, now):
+            continue
+        if _could_be_stopped(samples, run_sufficient(silent_since), now):
             return now
     return None
 
 
-def _has_grown_needlessly(samples: Sequence[Sample], sufficient: Sequence[Sample], now: float) -> bool:
-    begin, middle = now - MAX_SILENT_SECONDS, now - MAX_SILENT_SECONDS / 2.0
-    for since, until in ((begin, middle), (middle, now)):
-        growth = _measure_growth(samples, since, until)
-        could_be_stopped = _measure_growth(sufficient, since, until) <= growth / 2.0
-        if growth <= 0 or not could_be_stopped:
-            return False
-    return _measure_growth(samples, begin, now) >= _MIN_TURNS
+def _list_halves(now: float) -> list[tuple[float, float]]:
+    middle = now - MAX_SILENT_SECONDS / 2.0
+    return [(now - MAX_SILENT_SECONDS, middle), (middle, now)]
+
+
+def _has_grown(samples: Sequence[Sample], now: float) -> bool:
+    growths = [_measure_growth(samples, *half) for half in _list_halves(now)]
+    return min(growths) > 0 and sum(growths) >= _MIN_TURNS
+
+
+def _could_be_stopped(samples: Sequence[Sample], sufficient: Sequence[Sample], now: float) -> bool:
+    halves = _list_halves(now)
+    return all(_measure_growth(sufficient, *half) <= _measure_growth(samples, *half) / 2.0 for half in halves)
 
 
 def _measure_growth(samples: Sequence[Sample], since: float, until: float) -> int:

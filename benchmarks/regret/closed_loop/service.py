@@ -35,7 +35,7 @@ from advisor.simulator.parameters import OperatorSettings
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.specs import ScrapeSpec, SidecarSpec
 from benchmarks.regret.admission import WEBHOOK_ERROR
-from benchmarks.regret.closed_loop.run import REACTION_SECONDS, Reading, Run, Trace
+from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, REACTION_SECONDS, Reading, Run, Trace
 from benchmarks.regret.closed_loop.stories import Story, draw_story
 
 _OPERATOR: Final = "kuberay"
@@ -231,10 +231,14 @@ class Engineer:
 
 
 def follow_advice(story: Story) -> Trace:
-    """Run a story with the service and an engineer who follows it."""
+    """Run a story with the service and an engineer who follows it, until eight minutes after the load.
+
+    The service goes on even if all requests are served. Its next regular analysis may be the first that sees the last
+    minutes of the load, and the engineer needs two minutes more. So the last settings are those that would stay.
+    """
     run, engineer, readings = Run(story, story.settings, is_observed=True), Engineer(), []
     with closing(_Service(run, has_watcher=story.has_watcher)) as service:
-        while not run.is_over:
+        while run.now < LIMIT_SECONDS:
             for _ in range(_READ_SECONDS):
                 run.advance(1)
                 service.scrape_if_due()

@@ -6,7 +6,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Final
 
@@ -15,7 +15,7 @@ import msgspec
 from advisor.simulator.parameters import OperatorSettings
 from benchmarks.regret.closed_loop.backlog import find_silence, list_estimated_ends
 from benchmarks.regret.closed_loop.rules import RULES, keep_settings
-from benchmarks.regret.closed_loop.run import REACTION_SECONDS, Trace
+from benchmarks.regret.closed_loop.run import REACTION_SECONDS, SAMPLE_SECONDS, Rollout, Run, Sample, Trace
 from benchmarks.regret.closed_loop.scoring import Outcome, find_least_settings, list_excesses, list_harms
 from benchmarks.regret.closed_loop.service import follow_advice
 from benchmarks.regret.closed_loop.stories import Story
@@ -59,14 +59,29 @@ def run_trial(story: Story, cache: Path, policies: Sequence[str]) -> Trial:
     for policy in policies:
         trace = _run_policy(story, cache, policy)
         surprises = (*story.surprises, *(rollout.seconds for rollout in trace.rollouts))
+        run_sufficient = lru_cache(partial(_switch_settings, story, trace.rollouts, least))
         outcomes[policy] = Outcome(
             trace=trace,
             lasting_harms=list_harms(run_at_last_capacity, story.settings, trace.last_settings),
             excesses=list_excesses(story.settings, least, trace.last_settings),
-            silence_seconds=find_silence(trace.samples, trace.readings, run_fixed(least).samples),
+            silence_seconds=find_silence(trace.samples, trace.readings, run_sufficient),
             ends=tuple(list_estimated_ends(trace.samples, trace.readings, surprises)),
         )
     return Trial(story, least, outcomes)
+
+
+def _switch_settings(
+    story: Story, rollouts: Sequence[Rollout], settings: OperatorSettings, seconds: float
+) -> Sequence[Sample]:
+    """Run a story with the `rollouts` before a time. Then roll out other `settings`, and keep them to the end."""
+    run = Run(story, story.settings)
+    earlier_rollouts = [rollout for rollout in rollouts if rollout.seconds < seconds]
+    for rollout in (*earlier_rollouts, Rollout(seconds, settings)):
+        run.advance(round(rollout.seconds) - run.now)
+        run.roll_out(rollout.settings)
+    while not run.is_over:
+        run.advance(SAMPLE_SECONDS)
+    return run.samples
 
 
 def _run_policy(story: Story, cache: Path, policy: str) -> Trace:
