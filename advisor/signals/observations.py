@@ -156,6 +156,7 @@ class Observations:
             self._profile.is_kuberay,
             self._lease_outages,
             {name: seconds for name, seconds in pauses.items() if seconds is not None},
+            self.starts,
         )
 
     def read_creations(self) -> Creations:

@@ -1,6 +1,7 @@
 """The work that metrics show, against a first-in-first-out queue whose true work is known."""
 
 from collections import deque
+from dataclasses import replace
 
 import pytest
 
@@ -75,6 +76,31 @@ def test_burst_drains_although_its_queue_stays_equally_long(now):
     work = estimate(make_series(rows), Window(15.0, now))
     assert work.waiting_count >= 119
     assert work.clearing_seconds == pytest.approx(true_end - now, rel=0.3)  # a bucket hides the exact time
+
+
+def observe_burst_beside_initial_list(get_initial_keys, waiting_at_restart=0):
+    """Return the series of a burst of 120 RayClusters at second 15, in a process that started five seconds earlier."""
+    rows, _ = scrape_one_worker({15.0: [CREATION_SECONDS] * 120}, 180.0)
+    rows = {time: row | {"initial": get_initial_keys(time) if time else 0} for time, row in rows.items()}
+    rows[0.0]["depth"] = waiting_at_restart
+    return replace(observations(make_series(rows)).select_series(), starts=(10.0,))
+
+
+@pytest.mark.parametrize(
+    ("waiting_at_restart", "long_count"),
+    [pytest.param(0, 0, id="nothing waited at the restart"), pytest.param(50, 50, id="50 objects waited")],
+)
+def test_overtaken_keys_are_little_work_unless_they_waited_at_the_restart(waiting_at_restart, long_count):
+    window = Window(15.0, 180.0)
+    burst_alone = estimate_work(observe_burst_beside_initial_list(lambda _: 0), window)
+    work = estimate_work(observe_burst_beside_initial_list(lambda _: 200, waiting_at_restart), window)
+    assert work.waiting_count == burst_alone.waiting_count + 200
+    assert work.waiting[0].objects == pytest.approx(burst_alone.waiting[0].objects + long_count)
+
+
+def test_initial_list_that_is_being_served_is_priced_by_the_reconciles_that_are_seen():
+    work = estimate_work(observe_burst_beside_initial_list(lambda time: 380 - time), Window(15.0, 180.0))
+    assert work.waiting[0].objects > 200
 
 
 @pytest.mark.parametrize("now", [90.0, 300.0, 600.0])

@@ -60,6 +60,7 @@ class OperatorSeries:
     is_kuberay: bool
     lease_outages: Sequence[Stop] = ()
     poll_seconds: Mapping[str, float] = field(default_factory=dict)  # by controller, the pause between two polls
+    starts: Sequence[float] = ()  # Unix times at which a process of the operator started
 
     @cached_property
     def downtimes(self) -> list[Stop]:

@@ -12,12 +12,17 @@ So there are two estimates, and the lower one counts:
   reconcile times. With the mean alone, every reconcile would count as a long one, so most waiting keys would seem to
   have come back, and a growing queue would seem to drain.
 
+Keys at priority -100 get no turn while newer keys queue, so the reconciles of that time say nothing about them. Most of
+them are objects that need nothing, and are only checked after a restart or after five quiet minutes. So the second
+estimate takes overtaken keys for short reconciles, apart from the objects that already waited at the last restart.
+
 The arriving work is not measured directly. It is the work that was served, plus the growth of the work that waits. That
 growth is measured with the chosen estimate alone, since the gap between the two estimates would look like growth.
 """
 
 from collections.abc import Callable, Sequence
 from functools import partial
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from advisor.delay.work import MINUTE_SECONDS, POD_CONTROLLER, STARVED_SECONDS, USUAL_STATUS_SHARE, Waiting, Work
@@ -26,8 +31,9 @@ from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 from advisor.signals.metrics.controllers import ControllerSeries
 from advisor.signals.requests.estimate import OperatorSeries
+from advisor.signals.requests.restarts import count_inherited_keys
 from advisor.signals.requests.stops import count_failed_writes
-from advisor.signals.samples.curves import increase, select_scrapes
+from advisor.signals.samples.curves import Gauge, increase, select_scrapes
 
 _CHANCE_KEYS: Final = 5.0
 _CHANCE_SHARE: Final = 0.1
@@ -69,6 +75,13 @@ class _Reconciles(NamedTuple):
         return shares / self.total
 
 
+class _Overtaken(NamedTuple):
+    """The keys at priority -100, while newer keys keep overtaking them."""
+
+    keys: Gauge
+    inherited_count: float  # of these, the objects that already waited at the last restart
+
+
 _PriceQueue = Callable[[float], tuple[Waiting, ...]]
 """Returns the keys that wait at a time, by one of the two estimates."""
 
@@ -96,7 +109,7 @@ def estimate_controller_work(series: OperatorSeries, window: Window, name: str) 
     if len(times) < 2:  # an interval has two ends
         return Work()
     controller = next(controller for controller in series.controllers if controller.name == name)
-    work = _estimate_queue(controller, times, series.poll_seconds.get(name))
+    work = _estimate_queue(controller, times, series)
     return work._replace(
         served_count=work.served_count * window.seconds / (times[-1] - times[0]),
         failure_count=count_failed_writes(series.client, times),
@@ -126,15 +139,16 @@ def measure_long_seconds(controller: ControllerSeries, window: Window) -> float 
     return None if reconciles is None else reconciles.long_seconds
 
 
-def _estimate_queue(controller: ControllerSeries, times: Sequence[float], poll_seconds: float | None) -> Work:
+def _estimate_queue(controller: ControllerSeries, times: Sequence[float], series: OperatorSeries) -> Work:
     window = Window(times[0], times[-1])
     depth = controller.depth.get(window.end) or 0.0
     served_count = increase(controller.gets, window) or 0.0
     counted = Work(controller.name, waiting=(Waiting(depth, 0.0),), served_count=served_count, counts_keys=True)
-    if (reconciles := _list_reconciles(controller, _skip_time_without_queue(controller, times))) is None:
+    recent = _skip_time_without_queue(controller, times)
+    if (reconciles := _list_reconciles(controller, recent)) is None:
         return counted
 
-    price_queue = _choose_estimate(controller, reconciles, window.end)
+    price_queue = _choose_estimate(controller, reconciles, _find_overtaken(controller, recent, series), window.end)
     trend_window = _find_trend_window(price_queue, times)
     waiting_seconds = _sum_seconds(price_queue, window.end)
     growth_workers = (waiting_seconds - _sum_seconds(price_queue, trend_window.start)) / trend_window.seconds
@@ -142,6 +156,7 @@ def _estimate_queue(controller: ControllerSeries, times: Sequence[float], poll_s
     chance_seconds = max(_CHANCE_KEYS * reconciles.mean_seconds, _CHANCE_SHARE * waiting_seconds)
 
     polling_workers = 0.0
+    poll_seconds = series.poll_seconds.get(controller.name)
     if poll_seconds is not None:  # by Little's law, each polled object pauses, is reconciled, or waits in the queue
         polled_count = served_count / window.seconds * (poll_seconds + reconciles.mean_seconds) + depth
         # Two reconciles of which one hangs do not show that half of all objects do. Only those that were seen count.
@@ -175,11 +190,24 @@ def _list_reconciles(controller: ControllerSeries, window: Window) -> _Reconcile
     return _Reconciles([(seconds / count, count)]) if seconds and count else None
 
 
-def _choose_estimate(controller: ControllerSeries, reconciles: _Reconciles, time: float) -> _PriceQueue:
+def _find_overtaken(controller: ControllerSeries, recent: Window, series: OperatorSeries) -> _Overtaken | None:
+    """Return the keys at priority -100 if their number has not fallen in the ``recent`` time; otherwise None."""
+    initial = controller.depths.get(str(PRIORITY_INITIAL_LIST))
+    if initial is None:
+        return None
+    _, counts = initial.slice(recent)
+    if any(later < earlier for earlier, later in pairwise(counts)):
+        return None
+    return _Overtaken(initial, count_inherited_keys(controller, series.scrapes, series.starts, recent.end))
+
+
+def _choose_estimate(
+    controller: ControllerSeries, reconciles: _Reconciles, overtaken: _Overtaken | None, time: float
+) -> _PriceQueue:
     """Return the estimate by which less work waits at a time, of those that hold for the controller."""
     estimates = [partial(_price_as_stream, controller, reconciles)]
     if controller.name == POD_CONTROLLER and controller.time.has_buckets:
-        estimates.append(partial(_price_as_burst, controller, reconciles))
+        estimates.append(partial(_price_as_burst, controller, reconciles, overtaken))
     return min(estimates, key=lambda price_queue: _sum_seconds(price_queue, time))
 
 
@@ -188,13 +216,24 @@ def _price_as_stream(controller: ControllerSeries, reconciles: _Reconciles, time
     return (Waiting(controller.depth.get(time) or 0.0, reconciles.mean_seconds),)
 
 
-def _price_as_burst(controller: ControllerSeries, reconciles: _Reconciles, time: float) -> tuple[Waiting, ...]:
-    """Return the keys that wait at a time, if all need a long reconcile but those that have come back after one."""
+def _price_as_burst(
+    controller: ControllerSeries, reconciles: _Reconciles, overtaken: _Overtaken | None, time: float
+) -> tuple[Waiting, ...]:
+    """Return the keys that wait at a time, if all need a long reconcile but two kinds.
+
+    Those are the keys that have come back after a long reconcile, and the overtaken keys that are not inherited.
+    """
     depth = controller.depth.get(time) or 0.0
-    returned_count = min(depth, _count_returned(controller, time, reconciles))
-    new = Waiting(depth - returned_count, reconciles.long_seconds)
-    returned = Waiting(returned_count, USUAL_STATUS_SHARE * reconciles.long_seconds)
-    return new, returned
+    overtaken_count = 0.0
+    idle_count = 0.0
+    if overtaken is not None:
+        overtaken_count = overtaken.keys.get(time) or 0.0
+        idle_count = max(0.0, overtaken_count - overtaken.inherited_count)
+    newer_count = depth - overtaken_count
+    short_count = idle_count + min(newer_count, _count_returned(controller, time, newer_count, reconciles))
+    long = Waiting(depth - short_count, reconciles.long_seconds)
+    short = Waiting(short_count, USUAL_STATUS_SHARE * reconciles.long_seconds)
+    return long, short
 
 
 def _sum_seconds(price_queue: _PriceQueue, time: float) -> float:
@@ -212,12 +251,11 @@ def _find_trend_window(price_queue: _PriceQueue, times: Sequence[float]) -> Wind
     return Window(peak_at if is_past_peak else times[0], times[-1])
 
 
-def _count_returned(controller: ControllerSeries, time: float, reconciles: _Reconciles) -> float:
-    """Return how many of the keys that wait at a time have come back after a long reconcile.
+def _count_returned(controller: ControllerSeries, time: float, depth: float, reconciles: _Reconciles) -> float:
+    """Return how many of the ``depth`` newest keys that wait at a time have come back after a long reconcile.
 
     The queue is first in, first out. So all that has come back since the oldest key arrived is still waiting.
     """
-    depth = controller.depth.get(time) or 0.0
     age_seconds = controller.estimate_age(time, depth)
     if age_seconds <= 0.0:
         return 0.0

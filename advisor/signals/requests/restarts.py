@@ -9,8 +9,8 @@ quarter of what is left of the list is taken to be those objects, and they wait 
 """
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import dropwhile, pairwise
 
 from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
 from advisor.model.signal import Window
@@ -43,23 +43,43 @@ def list_inherited_backlogs(
         waiting_count = controller.backlog.get(last_scrape) or 0.0
         if waiting_count < 1.0:
             continue
-        until = _find_last_waiting(initial, waiting_count, select_scrapes(scrapes, later))
-        if until is not None:
-            yield Window(last_scrape, until)
+        counts = _count_in_list(initial, waiting_count, select_scrapes(scrapes, later))
+        if counts:
+            yield Window(last_scrape, max(counts))
 
 
-def _find_last_waiting(initial: Gauge, waiting_count: float, scrapes: Sequence[float]) -> float | None:
-    """Return the last scrape of a new process at which one of ``waiting_count`` objects is still in the initial list.
+def count_inherited_keys(
+    controller: ControllerSeries, scrapes: Sequence[float], starts: Sequence[float], now: float
+) -> float:
+    """Return how many keys of the initial list stand for objects that already waited at the last restart.
 
-    The result is None if they were all served before the first scrape. Keys that come back to -100 after the list is
-    done are polls, and do not count.
+    ``now`` is the time of a scrape. The result is 0 if none of the ``starts`` lies between the first scrape and then.
     """
-    last_waiting_at = None
+    initial = controller.depths.get(str(PRIORITY_INITIAL_LIST))
+    started_at = max((start for start in starts if scrapes[0] < start <= now), default=None)
+    if initial is None or started_at is None:
+        return 0.0
+    waiting_count = controller.backlog.get(scrapes[bisect_left(scrapes, started_at) - 1]) or 0.0
+    if waiting_count < 1.0:
+        return 0.0
+    # The new process has no list while it waits for the lease.
+    listed_scrapes = dropwhile(lambda time: not initial.get(time), select_scrapes(scrapes, Window(started_at, now)))
+    return _count_in_list(initial, waiting_count, listed_scrapes).get(now, 0.0)
+
+
+def _count_in_list(initial: Gauge, waiting_count: float, scrapes: Iterable[float]) -> dict[float, float]:
+    """Return how many of ``waiting_count`` objects are still in the initial list, by each scrape of a new process.
+
+    The result ends before the first scrape with less than one such object. Keys that come back to -100 after the list
+    is done are polls, and do not count.
+    """
+    counts = {}
     listed_count = waiting_count
     for time in scrapes:
         left_count = initial.get(time) or 0.0
         listed_count = max(listed_count, left_count)
-        if left_count * waiting_count / listed_count < 1.0:
+        inherited_count = left_count * waiting_count / listed_count
+        if inherited_count < 1.0:
             break
-        last_waiting_at = time
-    return last_waiting_at
+        counts[time] = inherited_count
+    return counts
