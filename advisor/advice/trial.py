@@ -202,8 +202,7 @@ def _measure_saturation(trial: RolloutTrial, inputs: AdviceInputs) -> Capacity |
     less than half, the operator's own QPS or CPU limit may have held the rate down, or the rate fell to less than half.
     """
     after = trial.after
-    may_lack_cpu = trial.cpu_cores is not None and inputs.may_be_at_unknown_limit(trial.cpu_cores)
-    if after.parallel < CLEAR_FACTOR * trial.before.parallel or after.is_distorted or may_lack_cpu:
+    if after.parallel < CLEAR_FACTOR * trial.before.parallel or after.is_distorted or _may_lack_cpu(trial, inputs):
         return None
     # More parallel writes never lower the rate by much. If it has halved, the load is not the reason.
     if FULL_SLOWDOWN * after.per_second * trial.before.seconds < trial.before.parallel:
@@ -224,6 +223,19 @@ def _measure_saturation(trial: RolloutTrial, inputs: AdviceInputs) -> Capacity |
         is_harmful=has_needless_workers and after.seconds >= _NOTICED_SECONDS,
         reached_per_second=after.per_second,
     )
+
+
+def _may_lack_cpu(trial: RolloutTrial, inputs: AdviceInputs) -> bool:
+    """Whether a CPU limit that the data does not show may have held the rate of Pods down after a rollout.
+
+    Such a limit delays every API request alike. So it is not the reason if the Pods alone take twice as long as before,
+    while updates stay quick. The time of a Pod is known only in that case (`signals/metrics/pod_creations.py`).
+    """
+    old_seconds = trial.before.pod_seconds
+    new_seconds = trial.after.pod_seconds
+    if old_seconds and new_seconds and new_seconds >= FULL_SLOWDOWN * old_seconds:
+        return False
+    return trial.cpu_cores is not None and inputs.may_be_at_unknown_limit(trial.cpu_cores)
 
 
 def _measure_overload(trial: RolloutTrial, after: Writes, time: float) -> Capacity | None:
@@ -259,6 +271,8 @@ def _follow_overload(overload: Overload, trial: RolloutTrial | None, inputs: Adv
     1. That rollout lowered the workers, and did not make the failures rarer: None.
     2. Clearly more Pods fail than before that rollout, and `_measure_overload` finds a capacity: that capacity.
     3. A kept load has met a capacity with the present workers already: None, because that capacity is more exact.
+       But if that load has only just begun, its capacity is returned. A restart can end such a load before it is kept
+       for good, and its capacity must not be forgotten with it.
     4. Otherwise the capacity is half of the parallel writes that got an answer, but at least two workers, and at least
        the most workers that were recently busy without a timeout. If that is not below the present workers: None.
     """
@@ -273,8 +287,9 @@ def _follow_overload(overload: Overload, trial: RolloutTrial | None, inputs: Adv
             if capacity is not None:
                 return capacity
     # A burst that is compared with an earlier one shows the capacity more exactly than its timeouts alone.
-    if any(kept.load.capacity and kept.load.capacity.tried_workers == workers for kept in inputs.loads):
-        return None
+    for kept in inputs.loads:
+        if kept.load.capacity is not None and kept.load.capacity.tried_workers == workers:
+            return kept.load.capacity if kept.model.has_just_begun else None
     answered_workers = round(_UNCOMPARED_SHARE * writes.answered_parallel)
     safe_workers = float(max(_MIN_WORKERS, answered_workers, round(overload.harmless_workers)))
     if safe_workers >= workers:

@@ -97,6 +97,7 @@ def measure_pods(observed: Observations, diagnosis: Diagnosis) -> Writes | None:
         is_distorted=bool(causes.is_cpu_bound(case) or causes.is_limiter_bound(case)),
         has_outage=creations.has_outage,
         pod_share=1.0 if is_counted else 0.0,
+        pod_seconds=creations.pod_seconds,
     )
 
 

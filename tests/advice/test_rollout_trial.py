@@ -62,6 +62,21 @@ def test_rate_that_an_unseen_cpu_limit_may_explain_is_no_capacity(cpu_cores, is_
     assert (made.capacity is not None) is is_learnt
 
 
+@pytest.mark.parametrize(("pod_seconds", "is_learnt"), [(2.4, True), (1.5, False), (None, False)])
+def test_unseen_cpu_limit_does_not_explain_that_only_pods_take_twice_as_long(pod_seconds, is_learnt):
+    before = make_pods(1, 1.0, pod_seconds=0.95)
+    made = follow(10, trial=make_trial(before, make_pods(10, 4.0, pod_seconds=pod_seconds), cpu_cores=0.1))
+    assert (made.capacity is not None) is is_learnt
+
+
+def test_capacity_that_a_young_burst_has_met_outlasts_that_load():
+    (kept,) = keep(occur(1, 0.25), occur(16, 1.0, day=0.001, failed_count=50))
+    young = replace(kept, model=replace(kept.model, has_just_begun=True))
+    back = recommend(16, loads=[young], overload=Overload(make_pods(16, 2.4, failed_count=90)))
+    assert young.load.capacity is not None
+    assert recommend(4, None, back).met_capacity == young.load.capacity
+
+
 def test_step_back_without_failures_waits_until_the_backlog_has_drained():
     draining = follow(10, trial=make_trial(ONE, make_pods(10, 4.0)), backlog={"clearing_seconds": 400.0})
     assert list_advised(draining) == {}

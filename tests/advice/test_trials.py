@@ -150,6 +150,7 @@ def with_pods(workers, pod_seconds, day=0.0, **given):
     [
         pytest.param(with_pods(2, 0.5), with_pods(10, 1.25), (5, True), id="Pods queue"),
         pytest.param(with_pods(2, 0.5), with_pods(10, 0.55), None, id="Pods are as quick as before"),
+        pytest.param(with_pods(10, 4.2), with_pods(16, 5.0, failed_count=130), (10, True), id="a timeout caps it"),
         pytest.param(occur(2, 0.1, pod_seconds=0.5), with_pods(10, 0.55), None, id="only their share has risen"),
         pytest.param(occur(2, 0.3), with_pods(10, 1.25), None, id="a Pod is not compared with any creation"),
     ],

@@ -83,6 +83,14 @@ class _Comparison(NamedTuple):
         return self.after.seconds / self.before.seconds
 
     @property
+    def slowdown_per_success(self) -> float:
+        """The same factor if the time of the failed writes is charged to those that succeeded.
+
+        A webhook's timeout caps the time of a write. Beyond that cap, further writes fail instead of taking longer.
+        """
+        return self.slowdown * (1.0 - self.before.failed_share) / (1.0 - self.after.failed_share)
+
+    @property
     def has_gained(self) -> bool:
         """Whether at least a quarter more writes succeed each second than before."""
         return self.after.per_second / self.before.per_second >= SAME_FACTOR
@@ -201,9 +209,9 @@ def _find_reference(earlier_burst: Occurrence, burst: Occurrence, writes: Writes
 def _has_met_limit(before: Writes, after: Writes) -> bool:
     """Whether more parallel writes ran into the server's limit, and no other cause explains why they were slower.
 
-    Both the number of parallel writes and the time of a write must have risen by at least a quarter. In addition,
-    writes must have begun to fail, or their rate must have risen by less than a quarter, or they must take at least
-    twice as long as before. Even then, the result is false in three cases:
+    Both the number of parallel writes and the time of a write must have risen by at least a quarter. The time for each
+    write that succeeds counts too. In addition, writes must have begun to fail, or their rate must have risen by less
+    than a quarter, or they must take at least twice as long as before. Even then, the result is false in three cases:
 
     - The slowdown is more than twice the factor by which the parallel writes rose. No queue explains that.
     - So many writes failed that it looks like an outage (`is_outage`), unless an overloaded webhook explains the
@@ -212,7 +220,7 @@ def _has_met_limit(before: Writes, after: Writes) -> bool:
     """
     comparison = _Comparison(*narrow_to_pods(before, after))
     parallel_factor = after.parallel / before.parallel
-    if parallel_factor < SAME_FACTOR or comparison.slowdown < SAME_FACTOR:
+    if parallel_factor < SAME_FACTOR or max(comparison.slowdown, comparison.slowdown_per_success) < SAME_FACTOR:
         return False
     is_slower_than_queue_explains = comparison.slowdown > _MAX_EXCESS_SLOWDOWN * parallel_factor
     if is_slower_than_queue_explains:
