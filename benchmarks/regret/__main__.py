@@ -20,7 +20,7 @@ PUBLISHED_SEEDS: Final = range(799047, 799137)
 
 The advice was developed with these seeds, so they are not unseen: below 135, 8415 to 8474, 75030 to 75059,
 96648 to 96692, 333327 to 333416, 433887 to 433976, 686230 to 686319, and 985491 to 985580.
-One bound of a step was added with the published seeds in view.
+Three rules were added with the published seeds in view.
 """
 
 

@@ -14,11 +14,11 @@ from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, run_t
 from benchmarks.regret.command import make_parser, publish
 from benchmarks.regret.earlier_advisor import extract_earlier
 
-PUBLISHED_SEEDS: Final = range(398018, 398048)
+PUBLISHED_SEEDS: Final = range(672920, 672950)
 """Draw the first at random, and draw again after a change that was made with these in view.
 
-The advice was developed with these seeds, so they are not unseen: 0 to 39, 370653 to 370682, 407395 to
-407424, and 877293 to 877322.
+The advice was developed with these seeds, so they are not unseen: 0 to 599, 370653 to 370682, 398018 to 398047,
+407395 to 407424, 877293 to 877322, 916814 to 916843, and 994675 to 994704.
 """
 
 
