@@ -54,8 +54,10 @@ def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
 
 def _describe_slowdown(pods: Writes | None, trial: RolloutTrial | None) -> str:
     """Say that the Pods of a backlog take twice as long as fewer Pods did before a rollout; empty if they do not."""
-    unqueued = None if pods is None else find_unqueued(pods, trial)
-    if pods is None or unqueued is None:
+    if pods is None:
+        return ""
+    unqueued = find_unqueued(pods, trial)
+    if unqueued is None:
         return ""
     now = format_value(pods.seconds, Unit.SECONDS)
     earlier = format_value(unqueued.seconds, Unit.SECONDS)

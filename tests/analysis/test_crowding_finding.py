@@ -1,4 +1,4 @@
-"""A webhook that is full at the peaks of a load is told from one that is merely slow for a while."""
+"""The advisor finds a webhook that is full at the peaks of a load, but not one that is merely slow for a while."""
 
 from random import Random
 

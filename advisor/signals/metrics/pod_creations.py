@@ -15,9 +15,6 @@ from typing import Final
 
 from advisor.signals.metrics.server_parts import Calls
 
-Buckets = Sequence[tuple[float, float]]
-"""The upper bounds of a histogram in rising order, each with the number of observations up to it."""
-
 _MIN_PODS: Final = 5
 _MAX_GAP_SHARE: Final = 0.1
 """A bucket counts as empty if it has at most a tenth as many creations as all higher buckets together."""
@@ -30,11 +27,12 @@ _MAX_MISSING_SHARE: Final = 0.05
 """A store may have the buckets for only a part of the time. They must have counted nearly all of the creations."""
 
 
-def find_pod_bound(buckets: Buckets, creations: Calls, update_seconds: float) -> float | None:
+def find_pod_bound(buckets: Sequence[tuple[float, float]], creations: Calls, update_seconds: float) -> float | None:
     """Return the lowest bucket bound above which all creations are Pods; None if the Pods are no group of their own.
 
     Args:
-        buckets: the durations of the creations, which include their waits in the client limiter.
+        buckets: each upper bound in rising order, with the number of creations that took at most that long. Their
+            durations include the waits in the client limiter.
         creations: the same creations, with their time at the API server alone.
         update_seconds: the mean time of an update at the API server.
     """

@@ -148,7 +148,7 @@ def _estimate_queue(controller: ControllerSeries, times: Sequence[float], series
     if (reconciles := _list_reconciles(controller, recent)) is None:
         return counted
 
-    price_queue = _choose_estimate(controller, reconciles, _find_overtaken(controller, recent, series), window.end)
+    price_queue = _choose_estimate(controller, reconciles, recent, series)
     trend_window = _find_trend_window(price_queue, times)
     waiting_seconds = _sum_seconds(price_queue, window.end)
     growth_workers = (waiting_seconds - _sum_seconds(price_queue, trend_window.start)) / trend_window.seconds
@@ -202,13 +202,14 @@ def _find_overtaken(controller: ControllerSeries, recent: Window, series: Operat
 
 
 def _choose_estimate(
-    controller: ControllerSeries, reconciles: _Reconciles, overtaken: _Overtaken | None, time: float
+    controller: ControllerSeries, reconciles: _Reconciles, recent: Window, series: OperatorSeries
 ) -> _PriceQueue:
-    """Return the estimate by which less work waits at a time, of those that hold for the controller."""
+    """Return the estimate by which less work waits at the end of the ``recent`` time, of those that hold."""
     estimates = [partial(_price_as_stream, controller, reconciles)]
     if controller.name == POD_CONTROLLER and controller.time.has_buckets:
+        overtaken = _find_overtaken(controller, recent, series)
         estimates.append(partial(_price_as_burst, controller, reconciles, overtaken))
-    return min(estimates, key=lambda price_queue: _sum_seconds(price_queue, time))
+    return min(estimates, key=lambda price_queue: _sum_seconds(price_queue, recent.end))
 
 
 def _price_as_stream(controller: ControllerSeries, reconciles: _Reconciles, time: float) -> tuple[Waiting, ...]:

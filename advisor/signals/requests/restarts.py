@@ -51,7 +51,7 @@ def list_inherited_backlogs(
 def count_inherited_keys(
     controller: ControllerSeries, scrapes: Sequence[float], starts: Sequence[float], now: float
 ) -> float:
-    """Return how many keys of the initial list stand for objects that already waited at the last restart.
+    """Estimate how many objects in the initial list were already waiting when the operator last restarted.
 
     ``now`` is the time of a scrape. The result is 0 if none of the ``starts`` lies between the first scrape and then.
     """
