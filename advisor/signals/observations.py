@@ -31,8 +31,10 @@ from advisor.signals.metrics.controllers import ControllerSeries, LogShare, cont
 from advisor.signals.metrics.identity import list_compatible_releases, observe_operator
 from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
+from advisor.signals.metrics.server_parts import Calls
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from advisor.signals.metrics.timeline import make_timeline
+from advisor.signals.metrics.unchecked_calls import OwnCreations, count_own_timeouts
 from advisor.signals.objects.log_signals import LogDigest, log_signals, missing_external_signals
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import CpuResize, OperatorSignals
@@ -384,6 +386,37 @@ class Observations:
     def count_failed_writes(self, window: Window) -> float:
         """Return the writes that got 5xx or no answer, between the scrapes around a time."""
         return count_failed_writes(self._client, select_scrapes(self.scrapes, self._widen_to_scrapes(window)))
+
+    def list_unchecked_calls(self, times: Sequence[float]) -> list[float]:
+        """Return the operator's creations that can have skipped a webhook by a timeout, between consecutive times.
+
+        The numbers are estimates (`unchecked_calls.py`). They are 0 after the last read of the API server.
+        """
+        counts = [0.0] * (len(times) - 1)
+        for scrape, count in self._own_timeouts.items():
+            index = bisect_left(times, scrape) - 1
+            if 0 <= index < len(counts):
+                counts[index] += count
+        return counts
+
+    @cached_property
+    def _own_timeouts(self) -> dict[float, float]:
+        failures = self._api_server.failed_open
+        return count_own_timeouts(failures, self._own_creations) if failures else {}
+
+    @cached_property
+    def _own_creations(self) -> OwnCreations:
+        times = self.answered_scrapes
+        counts = self._client.list_requests("POST", times)
+        main = next((controller for controller in self.controllers if controller.name == "raycluster"), None)
+        unknown = [None] * len(counts)
+        if self._client.exposes_durations:
+            calls = self._client.list_timed_creations(times)
+        else:  # a worker that creates objects does little else
+            busy = main.busy_seconds_each(times) if main else unknown
+            calls = [Calls(seconds or 0.0, count) for seconds, count in zip(busy, counts, strict=True)]
+        workers = main.workers.last_each(times) if main else unknown
+        return OwnCreations(times, calls, [count or 0.0 for count in workers])
 
     def measure_loop(self, loop: Loop) -> Loop:
         """Return a loop with its shares of the operator's work during its last minutes."""

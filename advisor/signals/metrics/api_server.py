@@ -2,9 +2,10 @@
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
-from advisor.model.inputs.source_data import SeriesStore, cut_label
+from advisor.model.inputs.source_data import Series, SeriesStore, cut_label
 from advisor.model.signal import Quality, Signal, Unit, Window, divide
 from advisor.model.signals import UNSTATED, ApiServerSignals, Webhook
 from advisor.signals.metrics.client import ClientSeries
@@ -19,9 +20,16 @@ from advisor.signals.metrics.server_parts import (
     sum_by_operation,
     sum_calls,
 )
+from advisor.signals.metrics.unchecked_calls import FailedOpen
 from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, merge_times
 from advisor.signals.samples.instances import get_instance
-from advisor.signals.samples.series_names import FOREIGN_SCHEMAS, LEASES, SERVICE_ACCOUNT_LEVEL, WEBHOOK_TYPES
+from advisor.signals.samples.series_names import (
+    FAILED_OPEN,
+    FOREIGN_SCHEMAS,
+    LEASES,
+    SERVICE_ACCOUNT_LEVEL,
+    WEBHOOK_TYPES,
+)
 from advisor.signals.samples.signal_factory import SignalFactory
 
 _SERVER_DURATION = "apiserver_request_duration_seconds"
@@ -32,6 +40,9 @@ _WEBHOOK = "apiserver_admission_webhook_admission_duration_seconds"
 _SERVER_WRITES = ("POST", "PUT", "PATCH", "APPLY")
 _MIN_OVERLAP = 0.25
 """Share of the operator's request time that a window and the reads around it need in common to be compared."""
+_MAX_FAILURES_PER_CALL = 2.0
+"""A counter that appears with more failures is not new, but was not collected before. This is above 1, since the calls
+for deletions are not read."""
 _Groups = dict[str, list[Curve]]
 _View = dict[tuple[str, str], ByOperation]
 
@@ -72,6 +83,11 @@ def _classify_request(labels: Mapping[str, str]) -> str:
     return LEASES if labels.get("resource") == LEASES else labels["verb"]
 
 
+def _clean_name(label: str) -> str:
+    """Return the name of a webhook or priority level as it can stand in a sentence."""
+    return cut_label(" ".join(label.split()))
+
+
 class ApiServerSeries:
     """Curves of the API server's own series, which contain neither the client's limiter nor the network.
 
@@ -87,8 +103,9 @@ class ApiServerSeries:
         self._client = client if client is not None and client.exposes_durations else None
         self._origin = store.origin
         sampled: dict[str, list[Sequence[float]]] = {}
-        for series in store.get(f"{_SERVER_DURATION}_count"):
-            sampled.setdefault(get_instance(series.labels), []).append(series.times)
+        for family in (_SERVER_DURATION, _FAIRNESS_WAIT, _WEBHOOK):
+            for series in store.get(f"{family}_count"):
+                sampled.setdefault(get_instance(series.labels), []).append(series.times)
         self._scrapes = scrapes = {instance: merge_times(times) for instance, times in sampled.items()}
 
         def group(name: str, get_key: Callable[[Mapping[str, str]], str | None]) -> _Groups:
@@ -104,6 +121,7 @@ class ApiServerSeries:
         self._webhooks = list(self._list_part_curves(store, _WEBHOOK, "name"))
         self._rejected = group(_SERVER_REQUESTS, lambda labels: labels.get("code")).get("429", [])
         self._executing = combine_gauges([Gauge(series.times, series.values) for series in store.get(_EXECUTING)])
+        self.failed_open = [failure for series in store.get(FAILED_OPEN) for failure in self._list_failed_open(series)]
 
     def signals(self, window: Window) -> ApiServerSignals | None:
         """Return the signals of one window; None without two samples for it."""
@@ -174,10 +192,24 @@ class ApiServerSeries:
             count = counts.get(frozenset(labels.items()))
             if count is not None and labels.get(label) and labels.get("flow_schema") not in FOREIGN_SCHEMAS:
                 seconds, number = (Curve(series, scrapes=self._scrapes.get(instance, ())) for series in (sums, count))
-                self._scrapes.setdefault(instance, sums.times)
                 kind, operation = labels.get("type", ""), labels.get("operation", "")
-                name = cut_label(" ".join(labels[label].split()))  # it becomes part of a sentence
-                yield _PartCurves(name, kind, instance, operation, seconds, number)
+                yield _PartCurves(_clean_name(labels[label]), kind, instance, operation, seconds, number)
+
+    def _list_failed_open(self, series: Series) -> Iterator[FailedOpen]:
+        """Yield the intervals between reads in which a webhook's counter of calls that failed open has risen."""
+        name, instance = _clean_name(series.labels.get("name", "")), get_instance(series.labels)
+        webhook = (name, series.labels.get("type", ""), instance)
+        durations = [part for part in self._webhooks if (part.name, part.kind, part.instance) == webhook]
+        curve = Curve(series, scrapes=self._scrapes.get(instance, ()))
+        for (start, end), (before, after) in zip(pairwise(curve.times), pairwise(curve.totals), strict=True):
+            if not name or after <= before:
+                continue
+            span = Window(start, end)
+            calls = sum_by_operation((part.operation, part.measure(span)) for part in durations)
+            exceeds_calls = bool(durations) and after > _MAX_FAILURES_PER_CALL * sum_calls(calls.values()).number
+            is_old_total = end == series.times[0] and exceeds_calls
+            if not is_old_total:
+                yield FailedOpen(name, span, after - before, calls)
 
     def _sum_writes(self, verb: str, window: Window) -> Calls:
         return Calls(*(increase(groups.get(verb, ()), window) or 0.0 for groups in self._writes))

@@ -92,6 +92,10 @@ class ClientSeries:
         """Return the POST requests with an accepted code in each interval between consecutive times."""
         return self.list_requests("POST", times, accept)
 
+    def list_timed_creations(self, times: Sequence[float]) -> list[Calls]:
+        """Return the POST requests in each interval between consecutive times, with their time at the API server."""
+        return self._list_calls("POST", times)
+
     def list_creation_seconds(self, times: Sequence[float]) -> list[float | None]:
         """Return the mean time of a POST request at the API server in each interval between consecutive times."""
         return [divide(calls.seconds, calls.number) for calls in self._list_calls("POST", times)]

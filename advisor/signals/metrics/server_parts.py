@@ -65,6 +65,11 @@ def attribute_to_level(level: ByOperation, own: ByOperation) -> float:
     return _attribute(waits, sum_calls(own.values()), min_share=1.0)
 
 
+def attribute_to_creations(webhook: Calls, creations: Calls) -> float:
+    """Return the seconds that the operator's creations can have spent in a webhook's calls for creations."""
+    return _attribute(webhook, creations, _MIN_POD_SHARE)
+
+
 class WebhookCalls(NamedTuple):
     """The calls of all clients to one webhook."""
 

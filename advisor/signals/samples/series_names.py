@@ -51,6 +51,9 @@ FOREIGN_SCHEMAS: Final = (
     *("system-leader-election", "workload-leader-election"),
 )
 """The FlowSchemas of that file which no request of a reconcile matches."""
+FAILED_OPEN: Final = "apiserver_admission_webhook_fail_open_count"
+"""A counter, despite its name."""
+LEVEL_REJECTIONS: Final = "apiserver_flowcontrol_rejected_requests_total"
 
 OPERATOR_INFO: Final = "kuberay_advisor_operator_info"
 OPERATOR_SETTING: Final = "kuberay_advisor_operator_setting"
@@ -125,6 +128,9 @@ FAMILIES: Final = (
         ("name", "type", "operation", "instance"),
         (("operation", ("CREATE", "UPDATE")),),
     ),
+    SeriesFamily(FAILED_OPEN, Scope.API_SERVER, sum_by=("name", "type", "instance")),
+    # Without the reason it would have the labels of the waits, and PromQL's `or` would drop it.
+    SeriesFamily(LEVEL_REJECTIONS, Scope.API_SERVER, sum_by=("priority_level", "flow_schema", "reason", "instance")),
 )
 SERIES: Final[Mapping[str, SeriesFamily]] = {
     family.name + suffix: family for family in FAMILIES for suffix in family.suffixes

@@ -1,0 +1,62 @@
+"""Calls that fail open count as the operator's only as far as its own creations fit them."""
+
+from array import array
+
+import pytest
+
+from advisor.model.inputs.source_data import Series
+from tests.signals.failing_open import LOAD, READS, SCRAPES, make_operator, make_webhook, observe
+
+BUSY = make_operator(pods=600, seconds=2.5)
+FULL = make_webhook(calls=600, seconds=2.5, failed=180)
+
+
+def count_own(series):
+    return sum(observe(series).list_unchecked_calls(SCRAPES))
+
+
+@pytest.mark.parametrize("has_durations", [True, False])
+def test_timeouts_are_spread_over_the_load_from_the_first_event(has_durations):
+    observations = observe(make_operator(pods=600, seconds=2.5, has_durations=has_durations) + FULL)
+    times = (0.0, LOAD.start, LOAD.start + 10.0, LOAD.end, 900.0)
+    assert observations.list_unchecked_calls(times) == pytest.approx([0.0, 10.0, 170.0, 0.0])
+
+
+@pytest.mark.parametrize(
+    "series",
+    [
+        pytest.param(BUSY, id="no series"),
+        pytest.param(make_operator(pods=0, seconds=0.0) + FULL, id="idle operator"),
+        pytest.param(make_operator(pods=600, seconds=0.03) + FULL, id="webhook for other objects"),
+        pytest.param(BUSY + make_webhook(calls=600, seconds=0.002, failed=600), id="dead webhook"),
+    ],
+)
+def test_no_timeout_is_the_operators(series):
+    assert observe(series).list_unchecked_calls(SCRAPES) == [0.0] * (len(SCRAPES) - 1)
+
+
+def test_other_clients_keep_their_share():
+    assert count_own(BUSY + make_webhook(calls=1800, seconds=2.5, failed=180)) == pytest.approx(60.0)
+
+
+def test_api_servers_that_are_read_in_turn_add_up():
+    first = make_webhook(calls=300, seconds=2.5, failed=90, instance="a", reads=READS[::2])
+    second = make_webhook(calls=300, seconds=2.5, failed=90, instance="b", reads=READS[1::2])
+    assert count_own(BUSY + first + second) == pytest.approx(180.0)
+
+
+def test_pod_that_skips_two_webhooks_counts_once():
+    second = make_webhook(calls=600, seconds=2.5, failed=90, name="second")
+    assert count_own(BUSY + FULL + second) == pytest.approx(180.0)
+
+
+def test_step_back_between_two_reads_gets_none_of_their_timeouts():
+    stepped_back = LOAD.end - 30.0
+    operator = make_operator(pods=600, seconds=2.5, get_workers=lambda time: 10 if time <= stepped_back else 5)
+    assert observe(operator + FULL).list_unchecked_calls((0.0, stepped_back, 900.0)) == pytest.approx([180.0, 0.0])
+
+
+def test_counter_that_is_collected_only_later_brings_no_old_failures():
+    *durations, counter = FULL
+    old = Series(counter.name, counter.labels, counter.times, array("d", [5000.0] * len(counter)))
+    assert count_own([*BUSY, *durations, old]) == 0.0
