@@ -21,11 +21,19 @@ from advisor.signals.samples.curves import (
     merge_times,
     sum_gauges,
 )
-from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_SETTING
+from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_SETTING, POD_WEBHOOKS, WEBHOOK_TIMEOUT
 
 LEASE = "leader_election_master_status"
 _START = "process_start_time_seconds"
-_FOREIGN_PREFIXES = ("apiserver_", "container_", "kube_", OPERATOR_INFO, OPERATOR_SETTING)
+_FOREIGN_PREFIXES = (
+    "apiserver_",
+    "container_",
+    "kube_",
+    OPERATOR_INFO,
+    OPERATOR_SETTING,
+    POD_WEBHOOKS,
+    WEBHOOK_TIMEOUT,
+)
 
 
 def is_foreign(name: str) -> bool:

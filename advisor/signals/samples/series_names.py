@@ -18,6 +18,7 @@ class Scope(enum.Enum):
     RAY_OBJECTS = enum.auto()
     API_SERVER = enum.auto()
     OPERATOR_PODS = enum.auto()
+    WEBHOOKS = enum.auto()
 
 
 class SeriesFamily(NamedTuple):
@@ -61,6 +62,11 @@ OPERATOR_NAMESPACE_LABEL: Final = "operator_namespace"
 OPERATOR_POD_LABEL: Final = "operator_pod"
 """A sidecar's series about the operator's Pods; ``namespace`` and ``pod`` are those of the sidecar itself."""
 
+POD_WEBHOOKS: Final = "kuberay_advisor_pod_webhooks"
+WEBHOOK_TIMEOUT: Final = "kuberay_advisor_pod_webhook_timeout_seconds"
+WEBHOOK_LABELS: Final = ("name", "type", "failure_policy", "sees_events")
+"""The labels of `WEBHOOK_TIMEOUT`; ``name`` and ``type`` are as in the API server's own series."""
+
 VANISHED_LABEL: Final = "vanished"
 """Marks the zeros of ``up`` that a source adds while the operator is no scrape target."""
 
@@ -97,6 +103,8 @@ FAMILIES: Final = (
     SeriesFamily("kube_pod_container_resource_limits", Scope.CONTAINER),
     SeriesFamily(OPERATOR_INFO, Scope.OPERATOR_PODS),
     SeriesFamily(OPERATOR_SETTING, Scope.OPERATOR_PODS),
+    SeriesFamily(POD_WEBHOOKS, Scope.WEBHOOKS),
+    SeriesFamily(WEBHOOK_TIMEOUT, Scope.WEBHOOKS),
     SeriesFamily("kuberay_cluster_info", Scope.RAY_OBJECTS, sum_by=("owner_kind", "instance", "pod")),
     SeriesFamily("kuberay_cluster_condition_provisioned", Scope.RAY_OBJECTS, sum_by=("condition", "instance", "pod")),
     SeriesFamily("kuberay_cluster_provisioned_duration_seconds", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),

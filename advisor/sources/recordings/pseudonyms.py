@@ -60,6 +60,7 @@ _OPEN_LABELS = frozenset(
         "code",
         "condition",
         "controller",
+        "failure_policy",
         "le",
         "method",
         "operation",
@@ -68,6 +69,7 @@ _OPEN_LABELS = frozenset(
         "quantile",
         "resource",
         "result",
+        "sees_events",
         "unit",
         "verb",
     }
