@@ -134,7 +134,7 @@ def _can_settings_help(report: Report) -> bool:
 
     1. No setting is to change, and no upgrade is recommended: False.
     2. The setting that fixes the first finding is to change: True.
-    3. The first finding is a stated failure, or is about stuck objects: False.
+    3. The first finding is a stated failure or is about stuck objects, or the operator is down: False.
     4. The values are for the present backlog, or late requests wait for full workers now: True.
     5. The kept loads need some values: `_do_needed_values_fit_first_finding` decides.
     6. Otherwise `_do_other_values_fit_first_finding` decides.
@@ -147,6 +147,9 @@ def _can_settings_help(report: Report) -> bool:
         return True
     first_finding = report.findings[0]
     if first_finding.is_stated or rule_for(first_finding.code).is_about_stuck_objects:
+        return False
+    incident = get_leading_incident(report)
+    if incident is not None and incident.is_operator_down:
         return False
 
     recommendation = report.recommendation

@@ -246,6 +246,11 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         is_serving = self.outlook is not None and self.outlook.trend is not BacklogTrend.STOPPED
         return is_serving and self.leading_phase.kind is PhaseKind.DOWN
 
+    @property
+    def is_operator_down(self) -> bool:
+        """Whether it lasts, and the operator has stopped and does not serve requests again yet."""
+        return self.until is None and self.leading_phase.kind is PhaseKind.DOWN and not self.has_resumed
+
     def with_phases(self, phases: Sequence[IncidentPhase]) -> "Incident":
         """Return it with these phases, and with the cause of the one that leads.
 

@@ -137,3 +137,11 @@ def test_cluster_that_is_scaled_again_and_again_is_to_be_stopped_but_one_large_s
 @pytest.mark.parametrize(("trend", "cause"), [(BacklogTrend.STOPPED, "does not run"), (BacklogTrend.GROWS, "was down")])
 def test_operator_that_serves_requests_again_was_down(trend, cause):
     assert cause in make_summary(add_outlook(make_report(FindingCode.OPERATOR_FAILS), trend)).headline
+
+
+@pytest.mark.parametrize("sized_for", ["is_provisional", "has_backlog"])
+def test_operator_that_stops_during_a_backlog_gets_more_workers_only_once_it_runs_again(sized_for):
+    report = make_report(FindingCode.OPERATOR_FAILS, "check its Pod", MORE_WORKERS, **{sized_for: True}, **ASKING)
+    while_down = decide_action(add_outlook(report, BacklogTrend.STOPPED))
+    assert (while_down.instruction, while_down.changes_settings) == ("check its Pod", False)
+    assert decide_action(add_outlook(report, BacklogTrend.GROWS)).changes_settings

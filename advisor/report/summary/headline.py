@@ -139,10 +139,10 @@ def _describe_leading_incident(report: Report, incident: Incident) -> str:
     """Describe an incident, and add the object or namespace that causes most of the load, if there is one.
 
     Nothing is added if the incident already names the objects that occupy the workers, or has a stated reason. Nothing
-    is added either if the report's figures were measured during another problem.
+    is added either if the report's figures were measured during another problem, or while the operator is down.
     """
     text = describe_incident(incident, report.data_until)
-    if incident.holders or incident.reason or not has_own_figures(report):
+    if incident.holders or incident.reason or incident.is_operator_down or not has_own_figures(report):
         return text
     return text + _describe_standout(report, is_over=incident.until is not None)
 
