@@ -1,4 +1,4 @@
-"""Reads each operator's delay into the record, and analyses immediately when an incident begins, changes or ends."""
+"""Reads each operator's delay into the record, and starts an analysis when the last report may no longer be true."""
 
 import logging
 import math
@@ -19,6 +19,7 @@ from advisor.report.rendering.markup import printable
 from advisor.service.background import run_in_background
 from advisor.service.record.follower import CONTEXT_SECONDS, Entry, Follower
 from advisor.service.record.phase_watch import PhaseWatch
+from advisor.service.record.report_watch import ReportWatch
 from advisor.service.scheduling.catching_up import PART_SECONDS, fill_gaps
 from advisor.service.scheduling.targets import OperatorTarget
 from advisor.service.state.history import StoreSink
@@ -41,6 +42,7 @@ class _Watch:
     reports: deque[tuple[float, Report]] = field(default_factory=lambda: deque(maxlen=1))  # for the next reading
     analysed_at: float = -math.inf  # for a begin, a phase or an end
     phases: PhaseWatch = field(default_factory=PhaseWatch)  # of the ongoing incident
+    last_report: ReportWatch = field(default_factory=ReportWatch)
     estimated_at: float = -math.inf
     heard_at: float = 0.0  # when the source last had anything new
     patience_seconds: float = CALM_SECONDS
@@ -155,8 +157,9 @@ class Recorder:
         # Otherwise the summary waits for the incidents in the gaps.
         if has_turned and (watch.catch_up_at is None or target.spec.prometheus is None):
             self._sink.summarise_missed(name, now)
-        if needs_report and follower.ongoing is None:
-            self._hurry(name)  # a load is sized when it is over
+        _follow_report(watch.last_report, entry, analysed, now)
+        if follower.ongoing is None and (watch.last_report.take_due(now) or needs_report):
+            self._hurry(name)  # only a regular analysis sizes a load that is over, and renews the recommendation
         elif was_silent and not watch.is_silent and self._sink.has_failed(name):
             self._hurry(name)  # the pauses between failed analyses have grown
         stays_blind = self.get_reading(name).is_blind and follower.is_undecided
@@ -267,6 +270,14 @@ class Recorder:
         finally:  # an analysis that has started meanwhile does not know of this one's advice
             watch.analysed_at = target.context.clock.wall()
             watch.phases.add_analysis(started_at)
+
+
+def _follow_report(watch: ReportWatch, entry: Entry | None, analysed: tuple[float, Report] | None, now: float) -> None:
+    if entry is not None and entry.measure is not None:
+        watch.add_reading(entry.measure.started_at, entry.measure.now, now)
+    if analysed is not None:
+        time, report = analysed
+        watch.add_report(time, report.findings)
 
 
 def _is_current(report: Report, follower: Follower) -> bool:
