@@ -15,7 +15,7 @@ _Rows = Iterator[tuple[str, str]]
 EARLIER_TITLES: Final = {
     "41a8d26": "without steps (41a8d26)",
     "01e563f": "without states (01e563f)",
-    "d035991": "by past loads (d035991)",
+    "b9a496c": "without the bound (b9a496c)",
 }
 """The earlier advisors, by what sets each apart from the present one."""
 VERDICTS: Final = {True: "met", False: "**missed**", None: "not measured"}

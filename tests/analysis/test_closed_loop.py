@@ -1,43 +1,57 @@
 """The stories, policies and scoring rules of the closed loop in `make regret`."""
 
 from collections import Counter
+from contextlib import closing
 from dataclasses import replace
 
 import pytest
 
+from advisor.model.formatting import format_setting
+from advisor.model.results.comparison import Outcome
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
-from benchmarks.regret.admission import Webhook
-from benchmarks.regret.closed_loop import rules
-from benchmarks.regret.closed_loop.backlog import EstimatedEnd, find_silence, list_estimated_ends
-from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, Reading, Run, Sample, Trace
-from benchmarks.regret.closed_loop.scoring import Outcome, find_least_settings, list_excesses, list_harms
-from benchmarks.regret.closed_loop.service import Engineer
-from benchmarks.regret.closed_loop.stories import SHAPES, draw_story
+from benchmarks.regret.admission import WEBHOOK_NAME, PriorityLevel, Webhook
+from benchmarks.regret.closed_loop.backlog import EstimatedEnd, list_estimated_ends
+from benchmarks.regret.closed_loop.engineer import Engineer, read_order
+from benchmarks.regret.closed_loop.rules import follow_rule_of_thumb
+from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, Message, Reading, Rollout, Run, Sample, Trace
+from benchmarks.regret.closed_loop.scoring import score_trace
+from benchmarks.regret.closed_loop.service import ServedRun
+from benchmarks.regret.closed_loop.stories import SHAPES, Story, draw_shape, draw_story, make_stream
 from benchmarks.regret.closed_loop.table import format_tables, judge_bars
 from benchmarks.regret.closed_loop.timeline import describe_trial
-from benchmarks.regret.closed_loop.trial import ADVICE, POLICIES, Trial, run_trial
+from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, THUMB, Trial, run_trial
+from tests.lab.side_effects import sum_series
 
 START = OperatorSettings(cpu_limit_cores=0.5)
 ROOMY = Webhook(seats=64, seconds=1.0, timeout_seconds=10.0)
 FEW_SEATS = Webhook(seats=2, seconds=1.0, timeout_seconds=3.0)
+FAILS_OPEN = replace(FEW_SEATS, is_failing_open=True)
+WEBHOOK_CALLS = "apiserver_admission_webhook_request_total"
 
 
 def make_burst(webhook=ROOMY, count=300, **fields):
     """Return a story in which clusters of five Pods arrive at second 120."""
     workload = Workload(arrivals=tuple(Arrival(120.0, f"a/new-{number}", 4) for number in range(count)))
-    return replace(draw_story(0), settings=START, webhook=webhook, workload=workload, **fields)
+    return replace(draw_shape("growing-stream", 0), settings=START, webhook=webhook, workload=workload, **fields)
 
 
-def make_trace(wait_seconds, timeouts=0, in_time_ratio=0.0, crowded_seconds=0.0):
-    return Trace(
-        wait_seconds=wait_seconds,
-        in_time_ratio=in_time_ratio,
-        crowded_seconds=crowded_seconds,
-        last_settings=START,
-        rollouts=(),
-        samples=(Sample(0.0, late_count=1, owed_turns=1, timeouts=timeouts),),
-    )
+def make_trace(wait_seconds=100.0, workers=(10,), **failures):
+    """Return a trace with a rollout each 100 s."""
+    rollouts = (Rollout(100.0 * number, replace(START, concurrency=count)) for number, count in enumerate(workers, 1))
+    sample = Sample(0.0, late_count=1, owed_turns=1, **failures)
+    return Trace(wait_seconds=wait_seconds, rollouts=tuple(rollouts), samples=(sample,))
+
+
+def make_trial(story, traces):
+    return Trial(story, {policy: score_trace(story, trace) for policy, trace in traces.items()})
+
+
+def run_with_workers(story, workers, seconds=300):
+    """Return the trace, and the API server's metrics once all calls have ended."""
+    run = Run(story, replace(START, concurrency=workers), is_observed=True)
+    run.advance(seconds)
+    return run.make_trace(), run.server.format_metrics(seconds + 60).decode()
 
 
 def list_samples(get_turns):
@@ -49,8 +63,8 @@ def list_workers(trace):
     return [rollout.settings.concurrency for rollout in trace.rollouts]
 
 
-def test_thirty_seeds_have_each_shape_twice_with_the_watcher_and_once_without():
-    counts = Counter((story.shape, story.has_watcher) for story in map(draw_story, range(7, 37)))
+def test_45_seeds_have_each_shape_twice_with_the_watcher_and_once_without():
+    counts = Counter((story.shape, story.has_watcher) for story in map(draw_story, range(7, 52)))
     assert counts == {(shape, has_watcher): 1 + has_watcher for shape in SHAPES for has_watcher in (False, True)}
 
 
@@ -64,7 +78,7 @@ def test_story_is_late_with_its_starting_settings(seed):
 
 
 def test_requests_that_still_wait_count_up_to_the_end():
-    trace = rules.keep_settings(make_burst(replace(ROOMY, seconds=9.0), count=100), START)
+    trace = follow_rule_of_thumb(make_burst(replace(ROOMY, seconds=9.0), count=100), rollout_seconds=LIMIT_SECONDS)
     assert trace.samples[-1].seconds == LIMIT_SECONDS
     assert trace.wait_seconds == pytest.approx(100 * (LIMIT_SECONDS - 120.0), rel=0.02)
 
@@ -82,22 +96,69 @@ def test_rollout_changes_the_cpu_limit():
 
 
 def test_later_webhook_ends_the_timeouts():
-    trace = rules.keep_settings(make_burst(FEW_SEATS, later_webhook=(180.0, ROOMY)), replace(START, concurrency=10))
+    trace = follow_rule_of_thumb(make_burst(FEW_SEATS, later_webhook=(180.0, ROOMY)), rollout_seconds=60)
     assert 0 < next(sample.timeouts for sample in trace.samples if sample.seconds == 180) == trace.timeouts
 
 
-@pytest.mark.parametrize(("webhook", "workers"), [(ROOMY, [32]), (FEW_SEATS, [32, 1])])
-def test_generous_values_are_undone_after_a_timeout(webhook, workers):
-    assert list_workers(rules.set_generous_values(make_burst(webhook), begin_seconds=255.0)) == workers
+@pytest.mark.parametrize(("workers", "is_overloaded"), [(5, False), (10, True)])
+def test_overloaded_webhook_that_fails_open_admits_pods_unchecked(workers, is_overloaded):
+    trace, metrics = run_with_workers(make_burst(FAILS_OPEN, count=20), workers)
+    assert (trace.unchecked_pods > 0) is is_overloaded
+    assert sum_series(metrics, "apiserver_admission_webhook_fail_open_count") == trace.unchecked_pods
+    assert sum_series(metrics, WEBHOOK_CALLS, rejected="false") == 20 * 5
 
 
-@pytest.mark.parametrize(("webhook", "workers"), [(ROOMY, [2, 4, 8]), (FEW_SEATS, [2, 4, 2])])
-def test_doubling_is_undone_if_it_gains_nothing(webhook, workers):
-    assert list_workers(rules.double_workers(make_burst(webhook, count=400), begin_seconds=255.0))[:3] == workers
+def test_webhook_for_every_write_also_judges_events_and_updates():
+    _, metrics = run_with_workers(make_burst(replace(ROOMY, is_for_every_write=True), count=10), workers=10)
+    assert sum_series(metrics, WEBHOOK_CALLS, operation="CREATE") > 10 * (5 + 1)  # the Pods and the Service
+    assert sum_series(metrics, WEBHOOK_CALLS, operation="UPDATE") >= 10
+
+
+def test_random_hangs_fail_calls_and_are_no_timeouts():
+    trace, metrics = run_with_workers(make_burst(replace(ROOMY, hang_ratio=0.2), count=60), workers=10)
+    failed_ratio = sum_series(metrics, WEBHOOK_CALLS, rejected="true") / sum_series(metrics, WEBHOOK_CALLS)
+    assert failed_ratio == pytest.approx(0.2, abs=0.06)
+    assert trace.timeouts == 0
+
+
+@pytest.mark.parametrize(("workers", "is_overloaded"), [(3, False), (10, True)])
+def test_priority_level_rejects_while_the_webhook_holds_its_seats(workers, is_overloaded):
+    level = PriorityLevel(seats=3, seconds=0.0, queue_length=2)
+    trace, metrics = run_with_workers(make_burst(count=20, level=level), workers)
+    assert (trace.rejections > 0) is is_overloaded
+    assert sum_series(metrics, "apiserver_flowcontrol_rejected_requests_total") == trace.rejections
+
+
+def test_rule_of_thumb_raises_a_low_qps_and_the_cpu_limit_in_one_rollout():
+    story = replace(make_burst(count=5), settings=replace(START, qps=5.0, burst=10))
+    thumb = OperatorSettings(concurrency=10, qps=100.0, burst=200, cpu_limit_cores=1.0)
+    assert follow_rule_of_thumb(story, rollout_seconds=255).rollouts == (Rollout(255, thumb),)
+
+
+@pytest.mark.parametrize("cores", [0.1, 0.5, 2.0])
+def test_order_of_a_notice_is_read_with_its_units(cores):
+    text = f"Set --qps from 20 to 5 and the operator's CPU limit to {format_setting('cpu_cores', cores)}."
+    assert read_order(text) == {"qps": 5.0, "cpu_cores": cores}
+
+
+@pytest.mark.parametrize(
+    ("recommended", "recommended_later", "workers"),
+    [
+        pytest.param({}, {}, 10, id="only the notice asks"),
+        pytest.param({}, {"concurrency": 3}, 3, id="a newer recommendation replaces it"),
+        pytest.param({"concurrency": 10}, {}, None, id="it repeats a recommendation that is withdrawn"),
+    ],
+)
+def test_engineer_obeys_a_notice(recommended, recommended_later, workers):
+    engineer = Engineer(reaction_seconds=300)
+    notice = Message("change", "worse", "Go back: set --reconcile-concurrency to 10.")
+    assert engineer.decide(Reading(seconds=0, values=recommended, notices=(notice,)), START) is None
+    settings = engineer.decide(Reading(seconds=300, values=recommended_later), START)
+    assert (settings and settings.concurrency) == workers
 
 
 def test_engineer_applies_the_present_values_after_two_minutes_of_asking():
-    engineer = Engineer()
+    engineer = Engineer(reaction_seconds=120)
     asked = {0: {"concurrency": 2}, 60: {}, 75: {"concurrency": 4}, 180: {"concurrency": 4}, 195: {"cpu_cores": 2.0}}
     decisions = [engineer.decide(Reading(seconds=seconds, values=values), START) for seconds, values in asked.items()]
     assert decisions == [None, None, None, None, replace(START, cpu_limit_cores=2.0)]
@@ -112,11 +173,11 @@ def test_end_is_right_within_a_factor_or_a_minute(true_seconds, estimated_second
 
 
 @pytest.mark.parametrize(
-    ("surprises", "counted"), [((), [400, 500]), ((420,), [500]), ((450,), []), ((700,), [400, 500])]
+    ("surprises", "counted"), [((), [400, 470]), ((405,), [470]), ((450,), []), ((700,), [400, 470])]
 )
-def test_only_readings_of_an_undisturbed_drain_count(surprises, counted):
+def test_only_readings_of_an_undisturbed_drain_with_over_two_minutes_left_count(surprises, counted):
     samples = list_samples(lambda seconds: max(0, 300 - abs(seconds - 300)))  # peaks at 300 s, and is gone at 600 s
-    readings = [Reading(seconds=seconds, clears_seconds=650.0) for seconds in (200, 400, 500, 800)]
+    readings = [Reading(seconds=seconds, clears_seconds=650.0) for seconds in (200, 400, 470, 480, 800)]
     expected = [EstimatedEnd(seconds, 600 - seconds, 650 - seconds) for seconds in counted]
     assert list(list_estimated_ends(samples, readings, surprises)) == expected
 
@@ -127,75 +188,56 @@ def test_a_few_turns_that_come_and_go_are_no_backlog_that_drains():
 
 
 @pytest.mark.parametrize(
-    ("get_turns", "get_sufficient_turns", "values_at", "silence_seconds"),
+    ("workers", "later_webhook", "settings"),
     [
-        pytest.param(lambda seconds: seconds, lambda _: 0, (), 315, id="grows"),
-        pytest.param(lambda seconds: seconds, lambda _: 0, (300,), 615, id="values begin the five minutes anew"),
-        pytest.param(lambda seconds: seconds, lambda seconds: seconds, (), None, id="no settings could stop it"),
-        pytest.param(
-            lambda seconds: min(seconds, 315),
-            lambda seconds: max(0, min(seconds, 300 - 10 * (seconds - 300))),
-            (),
-            None,
-            id="settings could stop it only at the end",
-        ),
-        pytest.param(lambda seconds: 1200 - seconds, lambda _: 0, (), None, id="drains"),
-        pytest.param(lambda seconds: 100 if seconds > 600 else 5, lambda _: 0, (), None, id="a burst comes"),
+        ((10, 5, 3), None, ()),
+        ((10, 4, 10), None, ()),
+        ((10, 4, 2, 10, 4), None, ("concurrency",)),
+        ((10, 4, 8, 4), None, ("concurrency",)),
+        ((10, 4, 8, 4), (350.0, FEW_SEATS), ()),
     ],
 )
-def test_silence_counts_while_a_backlog_grows_needlessly(get_turns, get_sufficient_turns, values_at, silence_seconds):
-    readings = [Reading(seconds=now, values={"qps": 9} if now in values_at else {}) for now in range(0, 1200, 15)]
-    sufficient = list_samples(get_sufficient_turns)
-    assert find_silence(list_samples(get_turns), readings, lambda _: sufficient) == silence_seconds
+def test_value_is_taken_back_twice_only_behind_the_same_webhook(workers, later_webhook, settings):
+    story = make_burst(later_webhook=later_webhook)
+    assert score_trace(story, make_trace(workers=workers)).taken_back_twice == settings
 
 
-def test_sufficient_settings_are_rolled_out_when_the_silence_began():
-    readings = [Reading(seconds=now, values={"qps": 9} if now <= 300 else {}) for now in range(0, 1200, 15)]
-    rollout_seconds = set()
-
-    def run_sufficient(seconds):
-        rollout_seconds.add(seconds)
-        return list_samples(lambda _: 0)
-
-    find_silence(list_samples(lambda seconds: seconds), readings, run_sufficient)
-    assert rollout_seconds == {315}
-
-
-def test_least_settings_come_near_the_best_waits_without_a_timeout():
-    def run_fixed(settings):
-        rate = min(settings.concurrency, 6.5, 12.0 * settings.cpu_limit_cores)
-        return make_trace(1000.0 / rate, timeouts=int(settings.concurrency > 12))
-
-    least = find_least_settings(run_fixed, START)
-    assert (least.concurrency, least.cpu_limit_cores) == (6, 0.5)
-
-
-@pytest.mark.parametrize(("workers", "harms"), [(6, ()), (8, ("slows others for no gain",)), (7, ("timeouts",))])
-def test_slowing_others_is_harm_only_for_no_gain(workers, harms):
-    def run_fixed(settings):
-        count = settings.concurrency
-        return make_trace(1000.0 / min(count, 4), timeouts=int(count == 7), crowded_seconds=60.0 * (count > 4))
-
-    assert list_harms(run_fixed, START, replace(START, concurrency=workers)) == harms
+@pytest.mark.parametrize(("unchecked_pods", "is_met"), [(10, True), (11, False)])
+def test_unchecked_pods_are_judged_against_the_rule_only_with_the_watcher(unchecked_pods, is_met):
+    thumb = make_trace(unchecked_pods=100)
+    trials = [
+        make_trial(make_burst(FAILS_OPEN), {ADVICE: make_trace(7200.0, unchecked_pods=unchecked_pods), THUMB: thumb}),
+        make_trial(make_burst(FAILS_OPEN, has_watcher=False), {ADVICE: thumb, THUMB: thumb}),
+    ]
+    assert next(judge_bars(trials)).is_met is is_met
+    assert "waits | 2.00 h | 0.03 h" in format_tables(trials)
 
 
 @pytest.mark.parametrize(
-    ("least_workers", "workers", "cores", "excesses"),
-    [(2, 10, 0.5, ()), (2, 11, 0.5, ("too many workers",)), (8, 16, 0.5, ()), (8, 8, 1.0, ("too much CPU",))],
+    ("advice", "verdicts"),
+    [
+        (make_trace(109.0, timeouts=11), [True, True, True]),
+        (make_trace(111.0), [False, True, True]),
+        (make_trace(workers=(10, 5), timeouts=12), [True, False, False]),
+    ],
 )
-def test_twice_the_least_ten_workers_and_the_starting_cpu_are_no_excess(least_workers, workers, cores, excesses):
-    least = OperatorSettings(concurrency=least_workers, cpu_limit_cores=0.1)
-    assert list_excesses(START, least, OperatorSettings(concurrency=workers, cpu_limit_cores=cores)) == excesses
+def test_waits_restarts_and_timeouts_are_judged_only_where_no_webhook_fails_open(advice, verdicts):
+    earlier = make_trace(100.0, timeouts=10)
+    trials = [
+        make_trial(make_burst(FEW_SEATS), {ADVICE: advice, EARLIER: earlier}),
+        make_trial(make_burst(FAILS_OPEN), {ADVICE: make_trace(900.0), EARLIER: earlier}),
+    ]
+    assert [bar.is_met for bar in judge_bars(trials)][1:4] == verdicts
 
 
-@pytest.mark.parametrize(
-    ("wait_seconds", "verdicts"), [(90, [True, True]), (140, [False, True]), (160, [False, False])]
-)
-def test_waits_are_judged_against_the_baselines_but_generous(wait_seconds, verdicts):
-    waits = dict(zip(POLICIES, (wait_seconds, 300.0, 100.0, 200.0, 10.0), strict=True))
-    trial = Trial(draw_story(0), START, {name: Outcome(make_trace(waits[name]), (), ()) for name in POLICIES})
-    assert [bar.is_met for bar in judge_bars([trial])][:2] == verdicts
-    assert "10 workers: 0.03 h" in format_tables([trial])
+@pytest.mark.untraced
+def test_scripted_rollout_gets_a_verdict_and_a_notice_names_the_webhook():
+    with closing(ServedRun(Story(webhook=ROOMY, workload=make_stream(clusters_per_minute=24)))) as served:
+        served.run_until(300)
+        served.roll_out(concurrency=10)
+        served.run_until(660)
+        assert [change.outcome for change in served.list_changes()] == [Outcome.BETTER]
+        assert any(WEBHOOK_NAME in notice.summary for notice in served.notices)
 
 
 @pytest.mark.untraced

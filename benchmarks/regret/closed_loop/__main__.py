@@ -1,4 +1,4 @@
-"""Follows the advice during drawn backlogs, beside simple rules: ``python -m benchmarks.regret.closed_loop --help``.
+"""Follows the advice during drawn backlogs, beside two baselines: ``python -m benchmarks.regret.closed_loop --help``.
 
 It prints the totals of each story, and tables that it also writes into the manual if it ran the published seeds.
 """
@@ -14,11 +14,11 @@ from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, run_t
 from benchmarks.regret.command import make_parser, publish
 from benchmarks.regret.earlier_advisor import extract_earlier
 
-PUBLISHED_SEEDS: Final = range(672920, 672950)
+PUBLISHED_SEEDS: Final = range(132547, 132592)
 """Draw the first at random, and draw again after a change that was made with these in view.
 
 The advice was developed with these seeds, so they are not unseen: 0 to 599, 370653 to 370682, 398018 to 398047,
-407395 to 407424, 877293 to 877322, 916814 to 916843, and 994675 to 994704.
+407395 to 407424, 672920 to 672949, 877293 to 877322, 916814 to 916843, and 994675 to 994704.
 """
 
 
@@ -30,7 +30,7 @@ def main() -> None:
     policies = [policy for policy in POLICIES if policy in (given.policy or POLICIES)]
     if given.without_advice:
         policies = [policy for policy in policies if policy != ADVICE]
-    if given.without_earlier:  # the rules begin after its first notice, so they are left out too
+    if given.without_earlier:  # the rule of thumb begins after its first notice, so it is left out too
         policies = [policy for policy in policies if policy == ADVICE]
     if not policies:
         parser.error("these options leave no policy to run")

@@ -5,7 +5,6 @@ The advisor of an earlier commit runs this module too, so it may only use what b
 
 from dataclasses import replace
 from random import Random
-from statistics import fmean
 from typing import Final
 
 import msgspec
@@ -17,21 +16,17 @@ from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.simulation import Simulation
 from advisor.simulator.workload import Deletion, Restart, Workload
-from advisor.simulator.world import api_client
 from advisor.simulator.world.ray_clusters import Cluster
 from advisor.simulator.world.virtual_time import CpuQuota
 from advisor.sources.files.workload_file import WorkloadFile
-from benchmarks.regret.admission import AdmissionQueue
+from benchmarks.regret.closed_loop.api_server import ApiServer
 from benchmarks.regret.closed_loop.stories import END_SECONDS, VISITS, Story
 
 SAMPLE_SECONDS: Final = 5
-REACTION_SECONDS: Final = 120
-"""From a notice or a recommendation until the engineer has rolled out other settings."""
 LIMIT_SECONDS: Final = END_SECONDS + 480
 """Requests that still wait eight minutes after the load count with what they have waited."""
 _DOWN_SECONDS: Final = 5.0
 _VISIT_SECONDS: Final = 30.0
-_CROWDED_SECONDS: Final = 1.0
 _OBJECTIVE: Final = Objective()
 
 
@@ -43,8 +38,10 @@ class Sample(msgspec.Struct, frozen=True, array_like=True):
     # The backlog: the turns that the waiting requests still need. A new object needs one turn for its Pods and one
     # for its status, so the number of waiting requests would stay the same while the operator creates their Pods.
     owed_turns: int
-    timeouts: int = 0  # since the beginning
-    started_pods: int = 0  # since the beginning
+    # These three count since the beginning.
+    timeouts: int = 0
+    unchecked_pods: int = 0
+    rejections: int = 0
 
 
 class Rollout(msgspec.Struct, frozen=True):
@@ -52,6 +49,14 @@ class Rollout(msgspec.Struct, frozen=True):
 
     seconds: float
     settings: OperatorSettings
+
+
+class Message(msgspec.Struct, frozen=True):
+    """What the engineer reads of a notice."""
+
+    kind: str
+    summary: str
+    instruction: str
 
 
 class Reading(msgspec.Struct, frozen=True, kw_only=True):
@@ -63,15 +68,13 @@ class Reading(msgspec.Struct, frozen=True, kw_only=True):
     reason: str = ""
     trend: str = ""  # of the ongoing incident's backlog
     clears_seconds: float | None = None  # when that backlog is expected to be gone
+    notices: tuple[Message, ...] = ()  # since the reading before
 
 
 class Trace(msgspec.Struct, frozen=True, kw_only=True):
     """What came of one policy in one story. Times are seconds of the run."""
 
     wait_seconds: float  # the operator delay of all requests, added up
-    in_time_ratio: float
-    crowded_seconds: float  # time in which another client's Pod would have queued for over a second
-    last_settings: OperatorSettings
     rollouts: tuple[Rollout, ...]
     samples: tuple[Sample, ...]
     readings: tuple[Reading, ...] = ()  # only with the service
@@ -79,8 +82,18 @@ class Trace(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def timeouts(self) -> int:
-        """The creations of Pods that ran into the webhook's timeout."""
+        """The writes that queued at the webhook until its timeout. Events and random hangs do not count."""
         return self.samples[-1].timeouts
+
+    @property
+    def unchecked_pods(self) -> int:
+        """The Pods that were admitted without the webhook's answer."""
+        return self.samples[-1].unchecked_pods
+
+    @property
+    def rejections(self) -> int:
+        """The API requests that the priority level answered with status 429."""
+        return self.samples[-1].rejections
 
     @property
     def late_seconds(self) -> float | None:
@@ -104,11 +117,8 @@ class Run:
         self.settings = settings
         self.samples = [Sample(seconds=0, late_count=0, owed_turns=0)]
         self._rollouts: list[Rollout] = []
-        self._crowded_seconds = 0.0
-        self._webhooks = [(0.0, AdmissionQueue(story.webhook))]  # each with the time from which it answers
-        if story.later_webhook is not None:
-            self._webhooks.append((story.later_webhook[0], AdmissionQueue(story.later_webhook[1])))
-        self._simulation.client.limit_admission(self._admit)
+        self.server = ApiServer(story, is_scraped=is_observed and story.has_watcher)
+        self._simulation.client.limit_admission(self.server.admit)
         self._count_ready = self._simulation.clusters.on_ready
         self._simulation.clusters.on_ready = self._end_visit
 
@@ -118,12 +128,6 @@ class Run:
         is_served = self._simulation.is_complete and not self.samples[-1].owed_turns
         return self.now >= LIMIT_SECONDS or (self.now >= END_SECONDS and is_served)
 
-    @property
-    def are_workers_busy(self) -> bool:
-        """Whether all workers of some controller are at work."""
-        controllers = self._simulation.controllers.values()
-        return any(len(controller.loop.in_work) >= self.settings.concurrency for controller in controllers)
-
     def advance(self, seconds: int) -> None:
         """Let time pass, and note the truth every `SAMPLE_SECONDS`."""
         for _ in range(seconds):
@@ -132,8 +136,6 @@ class Run:
                 self._simulation.advance(self.now)
             else:
                 self.operator.live(to_ns(self.now))
-            if self._get_webhook().shared_free_ns > to_ns(self.now + _CROWDED_SECONDS):
-                self._crowded_seconds += 1.0
             if self.now % SAMPLE_SECONDS == 0:
                 self.samples.append(self._take_sample())
 
@@ -153,9 +155,6 @@ class Run:
         requests = self._simulation.clusters.requests.list_requests()
         return Trace(
             wait_seconds=sum(request.get_delay_seconds(self.now) for request in requests),
-            in_time_ratio=fmean(not _OBJECTIVE.is_late(request, self.now) for request in requests),
-            crowded_seconds=self._crowded_seconds,
-            last_settings=self.settings,
             rollouts=tuple(self._rollouts),
             samples=tuple(self.samples),
         )
@@ -167,15 +166,10 @@ class Run:
             seconds=self.now,
             late_count=sum(_OBJECTIVE.is_late(request, self.now) for request in waiting),
             owed_turns=sum(map(_count_owed_turns, waiting)),
-            timeouts=sum(webhook.failures for _, webhook in self._webhooks),
-            started_pods=clusters.pods.started,
+            timeouts=self.server.timeouts,
+            unchecked_pods=self.server.unchecked_pods,
+            rejections=self.server.rejections,
         )
-
-    def _get_webhook(self) -> AdmissionQueue:
-        return next(webhook for since, webhook in reversed(self._webhooks) if since <= self.now)
-
-    def _admit(self, now_ns: int, request: api_client.Request) -> tuple[int, int]:
-        return self._get_webhook().admit(now_ns, request)
 
     def _end_visit(self, cluster: Cluster) -> None:
         self._count_ready(cluster)

@@ -1,15 +1,24 @@
-"""Runs the service during a story, in virtual time, with an engineer who applies its recommendation.
+"""Runs the service during a story, in virtual time, with an engineer who follows it.
+
+A test can state a story and roll out settings itself::
+
+    story = Story(webhook=Webhook(2, 1.2, 3.0), workload=make_stream(clusters_per_minute=18))
+    with closing(ServedRun(story)) as served:
+        served.run_until(165)
+        served.roll_out(concurrency=10)
+        served.run_until(450)
+        print(served.notices, served.list_changes(), served.report, served.readings)
 
 As a program it takes a seed and prints the trace as JSON. The advisor of an earlier commit runs that way, so this
 module may only use what both versions of `advisor` have.
 """
 
+import math
 import sys
 import threading
-from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
@@ -19,23 +28,27 @@ from advisor.analysis.inputs.simulated_operator import DEFAULT_START
 from advisor.cli.serving.demo_sidecar import DemoSidecar
 from advisor.errors import AdvisorError
 from advisor.model.advice import Recommendation, RecommendationState
+from advisor.model.report import Report
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget
+from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
 from advisor.service.state.service_state import decode_report
 from advisor.service.store.store import Store
 from advisor.sidecar.embedded.operator_pods import PodSettingsView
 from advisor.sidecar.export.metrics_collector import list_pod_samples
+from advisor.sidecar.server_scraper import is_read_due
 from advisor.signals.samples.series_names import SELECTION
-from advisor.simulator.parameters import OperatorSettings
+from advisor.sources.kubernetes.server_metrics import parse_server_metrics
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.specs import ScrapeSpec, SidecarSpec
 from benchmarks.regret.admission import WEBHOOK_ERROR
-from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, REACTION_SECONDS, Reading, Run, Trace
+from benchmarks.regret.closed_loop.engineer import Engineer, get_values
+from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, Message, Reading, Run, Trace
 from benchmarks.regret.closed_loop.stories import Story, draw_story
 
 _OPERATOR: Final = "kuberay"
@@ -71,33 +84,42 @@ class _Operator(DemoOperator):
 
 
 class _Watcher(DemoSidecar):
-    """Keeps as many object changes as a real watcher; that of the demo keeps fewer."""
+    """Reads the API server and keeps as many object changes as a real watcher, unlike that of the demo."""
 
     def __init__(self, operator: DemoOperator) -> None:
         super().__init__(operator, WatchIntervals(_WATCHER_SCRAPE_SECONDS))
         self._data.limit_changes(1.0)
+        self._server_read_seconds = -math.inf
+
+    def read_server_if_due(self, run: Run) -> None:
+        time = DEFAULT_START + run.now
+        if is_read_due(time, run.now - self._server_read_seconds, self._data.requests.list_waiting):
+            self._server_read_seconds = run.now
+            self._data.server_samples.take(time, parse_server_metrics([run.server.format_metrics(run.now)]))
 
 
-class _Service:
-    """The service's recorder, analyses and history. Its threads are replaced by calls at the times of a run."""
+class ServedRun:
+    """A story in progress with the service beside it. The service's threads are replaced by calls in virtual time."""
 
-    def __init__(self, run: Run, *, has_watcher: bool) -> None:
+    def __init__(self, story: Story) -> None:
+        self.run = run = Run(story, story.settings, is_observed=True)
         assert run.operator is not None
-        self.notice_seconds: float | None = None
-        self._run = run
+        self.readings: list[Reading] = []
+        self.notices: list[Notice] = []
+        self.report: Report | None = None  # the latest
+        self._story = story
         self._clock = _RunClock(run)
         self._stop = threading.Event()
         self._operator = _Operator(_OPERATOR, run.operator)
         self._operator.serve()
-        if has_watcher:
-            self._operator.sidecar = _Watcher(self._operator)
+        self._watcher = _Watcher(self._operator) if story.has_watcher else None
+        self._operator.sidecar = self._watcher
         self._store = Store.open(None, now=self._clock.wall())
         self._history = SampleHistory(self._store)
-        self._sink = StoreSink(self._store, Notifier(NotifyRules(), {}), self._receive)
+        self._sink = StoreSink(self._store, Notifier(NotifyRules(), {}), self.notices.extend)
         self._recorder = Recorder(self._store, self._sink, self._hurry)
         self._analysis_due = 0
         self._report_id: int | None = None
-        self._recommendation: Recommendation | None = None
         self._context = AnalysisContext(
             Options(),
             _TIMEOUT_SECONDS,
@@ -115,33 +137,69 @@ class _Service:
         self._operator.end()
         self._store.close()
 
-    def scrape_if_due(self) -> None:
+    def run_until(self, seconds: int) -> None:
+        """Let time pass without a rollout."""
+        while self.run.now < seconds:
+            self.run.advance(1)
+            self._scrape_if_due()
+            if self.run.now % _READ_SECONDS == 0:
+                self.readings.append(self._read())
+
+    def follow_until(self, seconds: int) -> None:
+        """Let time pass, while the story's engineer follows what the service says from now on."""
+        engineer = Engineer(self._story.reaction_seconds)
+        while self.run.now < seconds:
+            self.run_until(self.run.now + 1)
+            if self.run.now % _READ_SECONDS == 0:
+                settings = engineer.decide(self.readings[-1], self.run.settings)
+                if settings is not None:
+                    self.run.roll_out(settings)
+
+    def roll_out(self, **values: Any) -> None:
+        """Restart the operator now, with other values of some `OperatorSettings`."""
+        self.run.roll_out(replace(self.run.settings, **values))
+
+    def list_changes(self) -> list[Change]:
+        """Return the changes of settings that the service has seen, with their verdicts, oldest first."""
+        return list_changes(self._store, _OPERATOR, self._clock.wall(), self._sink.changes.rules)[::-1]
+
+    def make_trace(self) -> Trace:
+        """Return what has happened so far, and what the service has said."""
+        alarms = (reading.seconds for reading in self.readings for notice in reading.notices if notice.kind in _ALARMS)
+        trace = self.run.make_trace()
+        return msgspec.structs.replace(trace, readings=tuple(self.readings), notice_seconds=next(alarms, None))
+
+    def _scrape_if_due(self) -> None:
         """Let the watcher or the service scrape the operator."""
-        watcher = self._operator.sidecar
-        if self._run.now % (_SERVICE_SCRAPE_SECONDS if watcher is None else _WATCHER_SCRAPE_SECONDS):
+        watcher = self._watcher
+        if self.run.now % (_SERVICE_SCRAPE_SECONDS if watcher is None else _WATCHER_SCRAPE_SECONDS):
             return
         scrape = self._operator.answer(SELECTION)
         if watcher is not None:
             if scrape is not None:  # a real watcher also reads the settings from the operator's Pod
-                pod = PodSettingsView("kuberay", "operator", "v1.8.0", _get_values(self._run.settings))
+                pod = PodSettingsView("kuberay", "operator", "v1.8.0", get_values(self.run.settings))
                 scrape.samples.extend(list_pod_samples([pod]))
             watcher.read(self._clock.wall(), scrape)
+            watcher.read_server_if_due(self.run)
         elif scrape is not None:
             self._history.keep(_OPERATOR, self._clock.wall(), scrape)
 
-    def read(self) -> Reading:
+    def _read(self) -> Reading:
         """Read the delay, analyse if that is due, and return what the service says afterwards."""
+        earlier_count = len(self.notices)
         target = self._make_target()
         self._recorder.read(target, self._stop)
-        if self._run.now >= self._analysis_due:
+        if self.run.now >= self._analysis_due:
             self._analyse(target)
         latest = self._store.latest(_OPERATOR)
         if latest is not None and latest.id != self._report_id:
             document = self._store.document(latest.id)
             assert document is not None
             self._report_id = latest.id
-            self._recommendation = decode_report(document).recommendation
-        return self._add_outlook(_make_reading(self._run, self._recommendation))
+            self.report = decode_report(document)
+        reading = _make_reading(self.run, None if self.report is None else self.report.recommendation)
+        notices = (Message(new.kind.value, new.summary, new.next_step) for new in self.notices[earlier_count:])
+        return self._add_outlook(msgspec.structs.replace(reading, notices=tuple(notices)))
 
     def _make_target(self) -> OperatorTarget:
         """Return the operator as the configuration names it. The engineer keeps its QPS and burst up to date there."""
@@ -156,12 +214,12 @@ class _Service:
         return OperatorTarget(spec, self._context, watcher or self._history)
 
     def _analyse(self, target: OperatorTarget) -> None:
-        self._analysis_due = self._run.now + _ANALYSIS_SECONDS
+        self._analysis_due = self.run.now + _ANALYSIS_SECONDS
         try:
             report = target.analyse(self._stop)
         except AdvisorError as error:
             self._sink.failure(_OPERATOR, self._clock.wall(), describe_failure(error))
-            self._analysis_due = self._run.now + _RETRY_SECONDS
+            self._analysis_due = self.run.now + _RETRY_SECONDS
             return
         self._recorder.add_report(target, self._clock.wall(), report, self._stop)
 
@@ -174,28 +232,13 @@ class _Service:
         return msgspec.structs.replace(reading, trend=outlook.trend.value, clears_seconds=clears_seconds)
 
     def _hurry(self, _operator: str) -> None:
-        self._analysis_due = self._run.now
-
-    def _receive(self, notices: Sequence[Notice]) -> None:
-        if self.notice_seconds is None and any(notice.kind in _ALARMS for notice in notices):
-            self.notice_seconds = self._run.now
-
-
-def _get_values(settings: OperatorSettings) -> dict[str, float]:
-    """Return the settings by the names that the advice has for them."""
-    assert settings.cpu_limit_cores is not None
-    return {
-        "concurrency": settings.concurrency,
-        "qps": settings.qps,
-        "burst": settings.burst,
-        "cpu_cores": settings.cpu_limit_cores,
-    }
+        self._analysis_due = self.run.now
 
 
 def _make_reading(run: Run, recommendation: Recommendation | None) -> Reading:
     if recommendation is None:
         return Reading(seconds=run.now)
-    present, values = _get_values(run.settings), dict[str, float]()
+    present, values = get_values(run.settings), dict[str, float]()
     if recommendation.state is not RecommendationState.OFFERED:
         for name, knob in recommendation.advice.knobs():
             if knob.moves and knob.value is not None and present.get(name, knob.value) != knob.value:
@@ -204,49 +247,14 @@ def _make_reading(run: Run, recommendation: Recommendation | None) -> Reading:
     return Reading(seconds=run.now, state=str(recommendation.state), values=values, reason=reason)
 
 
-class Engineer:
-    """Acts when the recommendation has asked for other values for two minutes, and applies its values of that time."""
-
-    def __init__(self) -> None:
-        self._asked_since: float | None = None
-
-    def decide(self, reading: Reading, settings: OperatorSettings) -> OperatorSettings | None:
-        """Return the settings to roll out now, if any."""
-        if not reading.values:
-            self._asked_since = None
-            return None
-        if self._asked_since is None:
-            self._asked_since = reading.seconds
-        if reading.seconds - self._asked_since < REACTION_SECONDS:
-            return None
-        self._asked_since = None
-        values = _get_values(settings) | reading.values
-        return replace(
-            settings,
-            concurrency=round(values["concurrency"]),
-            qps=values["qps"],
-            burst=round(values["burst"]),
-            cpu_limit_cores=values["cpu_cores"],
-        )
-
-
 def follow_advice(story: Story) -> Trace:
-    """Run a story with the service and an engineer who follows it, until eight minutes after the load.
+    """Run a story with the service and an engineer who follows it, until `LIMIT_SECONDS`.
 
-    The service goes on even if all requests are served. Its next regular analysis may be the first that sees the last
-    minutes of the load, and the engineer needs two minutes more. So the last settings are those that would stay.
+    The service goes on even if all requests are served, since a restart that it asks for after the load counts too.
     """
-    run, engineer, readings = Run(story, story.settings, is_observed=True), Engineer(), []
-    with closing(_Service(run, has_watcher=story.has_watcher)) as service:
-        while run.now < LIMIT_SECONDS:
-            for _ in range(_READ_SECONDS):
-                run.advance(1)
-                service.scrape_if_due()
-            readings.append(service.read())
-            settings = engineer.decide(readings[-1], run.settings)
-            if settings is not None:
-                run.roll_out(settings)
-    return msgspec.structs.replace(run.make_trace(), readings=tuple(readings), notice_seconds=service.notice_seconds)
+    with closing(ServedRun(story)) as served:
+        served.follow_until(LIMIT_SECONDS)
+        return served.make_trace()
 
 
 if __name__ == "__main__":

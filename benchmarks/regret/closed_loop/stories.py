@@ -12,7 +12,7 @@ from typing import Final
 
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Existing, Scaling, Workload
-from benchmarks.regret.admission import Webhook
+from benchmarks.regret.admission import PriorityLevel, Webhook
 from benchmarks.regret.loads import draw_log
 
 BEGIN_SECONDS: Final = 120
@@ -31,22 +31,26 @@ _MAX_STREAM_PODS: Final = {"RayCluster": 3600, "RayJob": 2000}
 _MAX_BURST_PODS: Final = 1200
 _MAX_BURST_OBJECTS: Final = 150
 """These three limits keep a run with the service at about half a minute of CPU."""
+_ONE_WORKER: Final = OperatorSettings(concurrency=1, cpu_limit_cores=1.0)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Story:
     """A load and the platform that it meets. Times are seconds of the run."""
 
-    seed: int
-    shape: str
-    has_watcher: bool  # otherwise the service scrapes the operator's metrics
-    settings: OperatorSettings
-    write_seconds: float
-    pod_start_seconds: float
-    dashboard_seconds: float
-    cpu_factor: float  # CPU time, as a multiple of that in the lab
     webhook: Webhook
     workload: Workload
+    seed: int = 0
+    shape: str = "stated"
+    has_watcher: bool = True  # otherwise the service scrapes the operator's metrics
+    can_list_webhooks: bool = True  # whether a watcher has the right to read the webhook configurations
+    settings: OperatorSettings = _ONE_WORKER
+    reaction_seconds: int = 120  # from a notice or a recommendation until the engineer has rolled out other settings
+    write_seconds: float = 0.03
+    pod_start_seconds: float = 5.0
+    dashboard_seconds: float = 0.01
+    cpu_factor: float = 1.0  # CPU time, as a multiple of that in the lab
+    level: PriorityLevel | None = None
     later_webhook: tuple[float, Webhook] | None = None  # replaces the first webhook from a time on
     surprises: tuple[float, ...] = ()  # when the load or the capacity changes abruptly, which nobody can foresee
 
@@ -55,11 +59,31 @@ class Story:
         """Seed and shape."""
         return f"{self.seed}-{self.shape}"
 
-    def with_last_capacity(self) -> "Story":
-        """Return the story as if its last webhook had been there from the beginning."""
-        if self.later_webhook is None:
-            return self
-        return replace(self, webhook=self.later_webhook[1], later_webhook=None)
+    @property
+    def webhooks(self) -> tuple[Webhook, ...]:
+        """The first webhook, and the later one if there is one."""
+        return (self.webhook,) if self.later_webhook is None else (self.webhook, self.later_webhook[1])
+
+    @property
+    def is_failing_open(self) -> bool:
+        """Whether a Pod can be admitted unchecked."""
+        return any(webhook.is_failing_open for webhook in self.webhooks)
+
+    def get_webhook(self, seconds: float) -> Webhook:
+        """Return the webhook that answers at a time."""
+        if self.later_webhook is not None and seconds >= self.later_webhook[0]:
+            return self.later_webhook[1]
+        return self.webhook
+
+
+def make_stream(*, clusters_per_minute: float, pod_count: int = 5) -> Workload:
+    """Return RayClusters that arrive evenly from `BEGIN_SECONDS` to `END_SECONDS`, for a story that a test states."""
+    numbers = range(round(clusters_per_minute * LOAD_SECONDS / 60.0))
+    gap_seconds = 60.0 / clusters_per_minute
+    arrivals = (
+        Arrival(BEGIN_SECONDS + number * gap_seconds, f"{VISITS}/stream-{number}", pod_count - 1) for number in numbers
+    )
+    return Workload(arrivals=tuple(arrivals))
 
 
 def _draw_stream(random: Random, story: Story, kind: str, peak_workers: float, *, is_growing: bool) -> Story:
@@ -228,8 +252,48 @@ def _draw_changing_capacity(random: Random, story: Story) -> Story:
     story = _draw_stream(random, story, "RayCluster", few.seats * random.uniform(1.1, 1.5), is_growing=False)
     few = _keep_timeout_above_service(story).webhook
     first, later = random.sample((few, replace(few, seats=4 * few.seats)), 2)
-    seconds = BEGIN_SECONDS + 60.0 * random.uniform(8.0, 12.0)
-    return replace(story, webhook=first, later_webhook=(seconds, later), surprises=(*story.surprises, seconds))
+    return _change_webhook(replace(story, webhook=first), later, minute=random.uniform(8.0, 12.0))
+
+
+def _draw_failing_open(random: Random, story: Story) -> Story:
+    """A stream or bursts meet a small policy webhook, which lets a Pod pass after Gatekeeper's timeout of 3 s."""
+    webhook = Webhook(random.choice((2, 3)), random.uniform(0.8, 1.4), 3.0, is_failing_open=True)
+    story = replace(story, webhook=webhook, settings=replace(story.settings, concurrency=1))
+    if random.random() < 0.5:
+        return _draw_mixed_bursts(random, story)
+    return _draw_stream(random, story, "RayCluster", webhook.seats * random.uniform(0.7, 1.1), is_growing=False)
+
+
+def _draw_every_write(random: Random, story: Story) -> Story:
+    """Bursts fill a webhook that also judges Events, Services and each status. It fails open in half of the stories."""
+    webhook = replace(_draw_few_seats(random), is_for_every_write=True, is_failing_open=random.random() < 0.5)
+    return _draw_mixed_bursts(random, replace(story, webhook=webhook))
+
+
+def _draw_random_hangs(random: Random, story: Story) -> Story:
+    """During a steady stream, some calls of a roomy webhook begin to hang. Fewer workers do not help."""
+    story = _draw_steady_stream(random, story)
+    hanging = replace(story.webhook, hang_ratio=random.uniform(0.05, 0.15))
+    return _change_webhook(story, hanging, minute=random.uniform(0.0, 12.0))
+
+
+def _draw_slower_webhook(random: Random, story: Story) -> Story:
+    """During a steady stream, a roomy webhook becomes slower and keeps its seats. More workers help."""
+    story = _draw_steady_stream(random, story)
+    slower = replace(story.webhook, seconds=story.webhook.seconds * random.uniform(2.0, 3.0))
+    return _change_webhook(story, slower, minute=random.uniform(8.0, 12.0))
+
+
+def _draw_priority_level(random: Random, story: Story) -> Story:
+    """A stream needs most seats of a priority level, whose queue is too short for ten workers."""
+    level = PriorityLevel(random.choice((3, 4, 5)), story.write_seconds, queue_length=random.choice((2, 3, 4)))
+    story = replace(story, level=level, settings=replace(story.settings, concurrency=1))
+    return _draw_stream(random, story, "RayCluster", level.seats * random.uniform(0.6, 1.0), is_growing=False)
+
+
+def _change_webhook(story: Story, later: Webhook, minute: float) -> Story:
+    seconds = BEGIN_SECONDS + 60.0 * minute
+    return replace(story, later_webhook=(seconds, later), surprises=(*story.surprises, seconds))
 
 
 def _keep_timeout_above_service(story: Story) -> Story:
@@ -249,14 +313,26 @@ SHAPES: Final[Mapping[str, Callable[[Random, Story], Story]]] = {
     "low-cpu": _draw_low_cpu,
     "changing-capacity": _draw_changing_capacity,
     "bursts-few-seats": _draw_bursts_at_few_seats,
+    "fail-open": _draw_failing_open,
+    "every-write": _draw_every_write,
+    "random-hangs": _draw_random_hangs,
+    "slower-webhook": _draw_slower_webhook,
+    "priority-level": _draw_priority_level,
 }
 """Consecutive seeds take the shapes in turn."""
 
 
 def draw_story(seed: int) -> Story:
-    """Draw a story. In 30 consecutive seeds, each shape comes twice with the watcher and once with metrics alone."""
+    """Draw a story. In 45 consecutive seeds, each shape comes twice with the watcher and once with metrics alone."""
+    turn, index = divmod(seed, len(SHAPES))
+    story = draw_shape(list(SHAPES)[index], seed)
+    reaction_minutes = Random(f"engineer-{seed}").randint(1, 10)
+    return replace(story, has_watcher=(turn + index) % 3 != 2, reaction_seconds=60 * reaction_minutes)
+
+
+def draw_shape(shape: str, seed: int) -> Story:
+    """Draw a story of one shape, with the default engineer. It stays the same when shapes are added, as tests need."""
     random = Random(f"closed-loop-{seed}")
-    shape = list(SHAPES)[seed % len(SHAPES)]
     standing = (Existing(f"standing/cluster-{number}", 2) for number in range(random.randint(10, 40)))
     platform = Story(
         seed=seed,

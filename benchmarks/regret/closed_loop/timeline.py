@@ -12,13 +12,14 @@ def describe_trial(trial: Trial, timelines: Sequence[str] = ()) -> Iterator[str]
     """Return the story and a line of totals for each policy; for the advisors in `timelines` also what they said."""
     story = trial.story
     evidence = "watcher" if story.has_watcher else "metrics alone"
-    later = ""
+    parts = [str(story.webhook)]
     if story.later_webhook is not None:
-        later = f", {story.later_webhook[1].seats} seats from minute {_format_minute(story.later_webhook[0])}"
-    yield (
-        f"{story.name}, {evidence}: {story.webhook}{later}; starts with {format_settings(story.settings)}; "
-        f"{trial.least.concurrency} workers and {trial.least.cpu_limit_cores} cores suffice"
-    )
+        parts.append(f"from minute {_format_minute(story.later_webhook[0])} {story.later_webhook[1]}")
+    if story.level is not None:
+        parts.append(str(story.level))
+    parts.append(f"starts with {format_settings(story.settings)}")
+    parts.append(f"the engineer takes {story.reaction_seconds} s")
+    yield f"{story.name}, {evidence}: {'; '.join(parts)}"
     for policy, outcome in trial.outcomes.items():
         yield f"  {policy}: {_describe_totals(outcome)}"
         if policy in timelines:
@@ -27,10 +28,8 @@ def describe_trial(trial: Trial, timelines: Sequence[str] = ()) -> Iterator[str]
 
 def _describe_totals(outcome: Outcome) -> str:
     trace = outcome.trace
-    parts = [f"waits {trace.wait_seconds / 3600.0:.2f} h", f"{trace.timeouts} timeouts"]
-    parts += [*outcome.lasting_harms, *outcome.excesses]
-    if outcome.silence_seconds is not None:
-        parts.append(f"no values in the five minutes before {_format_minute(outcome.silence_seconds)}")
+    parts = [f"waits {trace.wait_seconds / 3600.0:.2f} h", _describe_failures(trace.samples[-1])]
+    parts += [f"{setting} is taken back twice" for setting in outcome.taken_back_twice]
     if trace.readings:
         named_count = sum(end.estimated_seconds is not None for end in outcome.ends)
         right_count = sum(end.is_right for end in outcome.ends)
@@ -41,7 +40,7 @@ def _describe_totals(outcome: Outcome) -> str:
 
 
 def _describe_readings(trial: Trial, outcome: Outcome) -> Iterator[str]:
-    """Return a line for each rollout, each other state, values or trend, and each minute of a draining backlog."""
+    """Return a line for each rollout and notice, each other state, values or trend, and each minute of a drain."""
     trace, settings = outcome.trace, trial.story.settings
     samples = {sample.seconds: sample for sample in trace.samples}
     rollouts = {rollout.seconds: rollout.settings for rollout in trace.rollouts}
@@ -58,6 +57,10 @@ def _describe_readings(trial: Trial, outcome: Outcome) -> Iterator[str]:
                 f"{now / 60.0:5.2f} {settings.concurrency:2}w {_describe_truth(samples[now])} "
                 f"{reading.state}{values}{_describe_outlook(reading, true_ends.get(now))}{reason}"
             )
+        for notice in reading.notices:
+            yield " ".join(
+                f"{now / 60.0:5.2f} NOTICE {notice.kind}: {notice.summary} {notice.instruction}".splitlines()
+            )
         if now in rollouts:
             settings = rollouts[now]
             yield f"{now / 60.0:5.2f} ROLLOUT {format_settings(settings)}"
@@ -65,7 +68,16 @@ def _describe_readings(trial: Trial, outcome: Outcome) -> Iterator[str]:
 
 
 def _describe_truth(sample: Sample) -> str:
-    return f"[{sample.late_count} late, {sample.owed_turns} turns, {sample.timeouts} timeouts]"
+    return f"[{sample.late_count} late, {sample.owed_turns} turns, {_describe_failures(sample)}]"
+
+
+def _describe_failures(sample: Sample) -> str:
+    text = f"{sample.timeouts} timeouts"
+    if sample.unchecked_pods:
+        text += f", {sample.unchecked_pods} unchecked Pods"
+    if sample.rejections:
+        text += f", {sample.rejections} rejections"
+    return text
 
 
 def _describe_outlook(reading: Reading, true_seconds: float | None) -> str:

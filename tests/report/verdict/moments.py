@@ -1,17 +1,16 @@
 """Collects what the service has rendered during a replayed shift or a story of the closed loop."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import closing
 from typing import Any, Final
-from unittest import mock
 
 import httpx
 import msgspec
 
-from advisor.service.state.notices import Notice
 from advisor.service.state.service_state import Service
 from advisor.service.web.security import AccessPolicy
 from benchmarks.regret.closed_loop import service as closed_loop
-from benchmarks.regret.closed_loop.run import Reading, Run
+from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, Reading
 from benchmarks.regret.closed_loop.stories import draw_story
 from tests.lab.shift.channels import Said
 from tests.lab.shift.orders import ORDER_SECONDS, read_pages
@@ -39,26 +38,25 @@ def list_moments(statements: Iterable[Said]) -> Iterator[tuple[float, Mapping[st
 def watch_closed_loop(seed: int) -> list[Said]:
     """Follow the advice during a drawn story, and return the pages of each minute and the notices."""
     said: list[Said] = []
+    story = draw_story(seed)
+    kind = "sidecar" if story.has_watcher else "scrape"
 
     # The benchmark caches its baselines by the source of its modules, so the pages are read from outside of them.
-    class WatchedService(closed_loop._Service):
-        def __init__(self, run: Run, *, has_watcher: bool) -> None:
-            super().__init__(run, has_watcher=has_watcher)
-            kind = "sidecar" if has_watcher else "scrape"
+    class WatchedRun(closed_loop.ServedRun):
+        def __init__(self) -> None:
+            super().__init__(story)
             service = Service(self._store, tuple, self._clock.wall, lambda _: kind, reading=self._recorder.get_reading)
             transport = httpx.WSGITransport(make_app(service, AccessPolicy()))
             self._client = httpx.Client(transport=transport, base_url=_ADDRESS)
 
-        def read(self) -> Reading:
-            reading = super().read()
-            if self._run.now % ORDER_SECONDS == 0:
+        def _read(self) -> Reading:
+            earlier_count = len(self.notices)
+            reading = super()._read()
+            said.extend(Said(new.time, "", "notice", msgspec.to_builtins(new)) for new in self.notices[earlier_count:])
+            if self.run.now % ORDER_SECONDS == 0:
                 said.append(Said(self._clock.wall(), "", "texts", read_pages(self._client, closed_loop._OPERATOR)))
             return reading
 
-        def _receive(self, notices: Sequence[Notice]) -> None:
-            super()._receive(notices)
-            said.extend(Said(notice.time, "", "notice", msgspec.to_builtins(notice)) for notice in notices)
-
-    with mock.patch.object(closed_loop, "_Service", WatchedService):
-        closed_loop.follow_advice(draw_story(seed))
+    with closing(WatchedRun()) as served:
+        served.follow_until(LIMIT_SECONDS)
     return said
