@@ -18,6 +18,7 @@ from tests.chart.checked_cluster import NAMESPACE, STACK, CheckedCluster, read_k
 from tests.chart.containers import configuration, deployments, get_main_container, sidecar_settings
 from tests.chart.helm import Helm, Manifest
 from tests.docs.pages import read_readme_installation
+from tests.shell_blocks import copy_commands
 
 NO_LOGIN = {**STACK, "watcher.login.existingSecret": ""}
 
@@ -70,6 +71,22 @@ def test_readme_and_check_create_the_secret_that_they_name(helm: Helm, check, tm
         ((namespace, *secret),) = list_created_secrets(commands)
         assert namespace == NAMESPACE
         assert find_tokens(helm.rendered({}, list_value_options(commands)), tmp_path) == [tuple(secret)] * 2
+
+
+@pytest.mark.parametrize("form", ["text", "markdown"])
+@pytest.mark.parametrize("is_installed", [False, True])
+def test_printed_commands_create_the_secret_and_then_run_helm(install, check, form: str, *, is_installed: bool) -> None:
+    cluster = install(NO_LOGIN) if is_installed else CheckedCluster([], time.time())
+    creation, helm_command = copy_commands(check(cluster, code=0 if is_installed else 1, form=form), form)
+    assert list(list_created_secrets(creation)) == [(NAMESPACE, "advisor-watcher", "token")]
+    assert shlex.split(helm_command)[:2] == ["helm", "upgrade" if is_installed else "install"]
+    assert "watcher.login.existingSecret=advisor-watcher" in list_value_options(helm_command)
+
+
+def test_line_break_in_an_option_does_not_become_another_command(check) -> None:
+    output = check(CheckedCluster([], time.time()), "--image-registry=first\nsecond", code=1, form="text")
+    (line,) = (line for line in output.splitlines() if "second" in line)
+    assert shlex.split(line)[:2] == ["helm", "install"]
 
 
 def test_check_warns_without_a_login_until_its_commands_are_run(install, check) -> None:

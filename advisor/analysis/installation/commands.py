@@ -41,15 +41,20 @@ class Commands:
 
     def kubectl(self, namespace: str, *words: str) -> str:
         """Return a kubectl command in a namespace."""
-        return shlex.join(("kubectl", *self._select_cluster("--context"), "--namespace", namespace, *words))
+        return _join_words(("kubectl", *self._select_cluster("--context"), "--namespace", namespace, *words))
 
     def _helm(self, words: tuple[str, ...], values: Values) -> str:
         options = [word for path, value in values.items() for word in _format_value(path, value)]
-        return shlex.join(("helm", *words, *self._select_cluster("--kube-context"), *options))
+        return _join_words(("helm", *words, *self._select_cluster("--kube-context"), *options))
 
     def _select_cluster(self, context_option: str) -> list[str]:
         options = {"--kubeconfig": self.client.kubeconfig, context_option: self.client.context}
         return [f"{option}={value}" for option, value in options.items() if value]
+
+
+def _join_words(words: tuple[str, ...]) -> str:
+    """Return a command as one line. Each line of a check is shown as a command, so no name may begin another one."""
+    return shlex.join(words).replace("\n", "\N{REPLACEMENT CHARACTER}")
 
 
 def _format_value(path: str, value: str | bool | list[str] | dict[str, str]) -> list[str]:

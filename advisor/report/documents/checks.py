@@ -22,7 +22,8 @@ def make_check_document(report: CheckReport) -> Document:
     for check in report.checks:
         blocks: list[Block] = [Paragraph((Span(f"{check.link}: ", "strong"), check.text))]
         if (check.command or check.fix) not in shown:
-            blocks += [Paragraph(check.fix), Code(check.command, "sh")]
+            blocks.append(Paragraph(check.fix))
+            blocks += [Code(command, "sh") for command in check.command.split("\n")]
         elif check.fix:
             blocks.append(Paragraph("The same fix as above.", is_note=True))
         shown.add(check.command or check.fix)
