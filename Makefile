@@ -342,8 +342,9 @@ lab-recordings/shift-%/truth.json: | .venv-test/.stamp
 NODE_TOOLS := containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins buildah:buildah debootstrap:debootstrap \
   busybox:busybox-static docker-registry:docker-registry iptables:iptables ip:iproute2 curl:curl
 
+# The node's tests run `kubectl kuberay-advisor`, which the wheel installs beside their Python.
 .PHONY: lab-node-build
-lab-node-build: .venv-test/.stamp ## install and build what a real node needs (needs root, Go and micromamba)
+lab-node-build: wheel ## install and build what a real node needs (needs root, Go and micromamba)
 	@scripts/system-deps.sh $(NODE_TOOLS)
 	$(LAB).node build
 

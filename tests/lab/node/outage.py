@@ -45,8 +45,12 @@ def try_outage(node: Node, out: Path, say: Callable[[str], None]) -> list[str]:
                 states.append(status["platform_state"])
             time.sleep(_POLL_SECONDS)
 
+    # The watcher has to forget earlier steps first, or the service would keep their incidents on the new volume.
+    start_afresh(node, 1)
     with _keep_history(node):
         start_afresh(node, 1)
+        if earlier := _list_incidents(node):
+            return [f"the service has incidents before the outage: {earlier}"]
         run_kubectl(node, "scale", OPERATOR, "--replicas=0")
         run_kubectl(node, "delete", "pods", OPERATOR_PODS)
         apply(node, [make_small_cluster(f"waiting-{number}") for number in range(_CLUSTERS)], NAMESPACE)
