@@ -8,8 +8,11 @@ import pytest
 
 from advisor.model.formatting import format_setting
 from advisor.model.results.comparison import Outcome
+from advisor.model.webhooks import PodWebhook
+from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
+from advisor.sources.metrics.webhook_samples import list_webhook_samples
 from benchmarks.regret.admission import WEBHOOK_NAME, PriorityLevel, Webhook
 from benchmarks.regret.closed_loop.backlog import EstimatedEnd, list_estimated_ends
 from benchmarks.regret.closed_loop.engineer import Engineer, read_order
@@ -112,6 +115,13 @@ def test_webhook_for_every_write_also_judges_events_and_updates():
     _, metrics = run_with_workers(make_burst(replace(ROOMY, is_for_every_write=True), count=10), workers=10)
     assert sum_series(metrics, WEBHOOK_CALLS, operation="CREATE") > 10 * (5 + 1)  # the Pods and the Service
     assert sum_series(metrics, WEBHOOK_CALLS, operation="UPDATE") >= 10
+
+
+def test_webhook_configuration_has_the_samples_of_a_real_watcher():
+    webhook = PodWebhook(name=WEBHOOK_NAME, is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
+    samples = Run(make_burst(FAILS_OPEN), START).server.list_configuration_samples(0.0)
+    assert samples == list_webhook_samples([webhook])
+    assert {sample.name for sample in samples} <= SELECTION.names
 
 
 def test_random_hangs_fail_calls_and_are_no_timeouts():

@@ -11,6 +11,7 @@ from typing import Final
 
 from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, to_ns
 from advisor.simulator.world.api_client import Request, Status
+from advisor.sources.metrics.exposition_parser import Sample
 from benchmarks.regret.admission import WEBHOOK_NAME, AdmissionQueue
 from benchmarks.regret.closed_loop.stories import Story
 
@@ -71,6 +72,25 @@ class ApiServer:
             self._totals[series] += increase
         lines = [f"{series} {total}\n" for series, total in sorted(self._totals.items())]
         return "".join([*lines, "process_start_time_seconds 1\n"]).encode()
+
+    def list_configuration_samples(self, seconds: float) -> list[Sample]:
+        """Return what a watcher makes of the webhook configurations.
+
+        This repeats `list_webhook_samples`, which the earlier advisor lacks.
+        """
+        if not self._story.can_list_webhooks:
+            return []
+        webhook = self._story.get_webhook(seconds)
+        labels = (
+            ("failure_policy", "Ignore" if webhook.is_failing_open else "Fail"),
+            ("name", WEBHOOK_NAME),
+            ("sees_events", str(webhook.is_for_every_write).lower()),
+            ("type", "validating"),
+        )
+        return [
+            Sample("kuberay_advisor_pod_webhooks", (), 1.0),
+            Sample("kuberay_advisor_pod_webhook_timeout_seconds", labels, webhook.timeout_seconds),
+        ]
 
     def _call_webhook(self, now_ns: int, request: Request) -> tuple[int, int]:
         webhook = self._story.get_webhook(now_ns / NANOSECONDS_PER_SECOND)

@@ -176,9 +176,12 @@ class ServedRun:
             return
         scrape = self._operator.answer(SELECTION)
         if watcher is not None:
-            if scrape is not None:  # a real watcher also reads the settings from the operator's Pod
+            if scrape is not None:  # a real watcher also reads the settings from the operator's Pod, and the webhooks
                 pod = PodSettingsView("kuberay", "operator", "v1.8.0", get_values(self.run.settings))
                 scrape.samples.extend(list_pod_samples([pod]))
+                webhooks = self.run.server.list_configuration_samples(self.run.now)
+                # The earlier advisor does not select them.
+                scrape.samples.extend(sample for sample in webhooks if sample.name in SELECTION.names)
             watcher.read(self._clock.wall(), scrape)
             watcher.read_server_if_due(self.run)
         elif scrape is not None:
