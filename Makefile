@@ -311,10 +311,10 @@ rounds: | .venv-test/.stamp ## run two shifts with a recurring sweep, and score 
 	  test -d $$folder || $(LAB).shift run $$folder --seed $$seed --release $(RELEASE) --recurring $$story || exit; \
 	  $(LAB).shift rounds --live $$folder || exit; done; done
 
-BACKLOGS ?= stream few-seats
+BACKLOGS ?= stream few-seats fail-open level
 
 .PHONY: lab-backlogs
-lab-backlogs: | .venv-test/.stamp ## obey the recommendation during lasting loads, and show until when requests were late (BACKLOGS, RELEASE; 40 minutes)
+lab-backlogs: | .venv-test/.stamp ## obey the recommendation during lasting loads, and show until when requests were late (BACKLOGS, RELEASE; 75 minutes)
 	for backlog in $(BACKLOGS); do folder=lab-recordings/backlog-$$backlog; \
 	  test -d $$folder || $(LAB).shift run $$folder --seed 905 --release $(RELEASE) --backlog $$backlog $(SHIFT_ARGS) || exit; \
 	  $(LAB).shift backlog $$folder || exit; done

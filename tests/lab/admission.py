@@ -118,6 +118,7 @@ def _add_webhook(stack: contextlib.ExitStack, cluster: Cluster, webhook: Webhook
         "admissionReviewVersions": ["v1"],
         "sideEffects": "None",
         "timeoutSeconds": webhook.timeout_seconds,
+        "failurePolicy": webhook.failure_policy,
         "clientConfig": {
             "url": f"https://127.0.0.1:{server.server_port}/",
             "caBundle": base64.b64encode(authority.cert.read_bytes()).decode(),

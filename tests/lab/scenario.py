@@ -86,6 +86,7 @@ class Webhook(_Record, frozen=True, kw_only=True):
     seconds_per_pod: float
     at_a_time: int
     timeout_seconds: int = 10
+    failure_policy: Literal["Fail", "Ignore"] = "Fail"
 
 
 class PriorityLevel(_Record, frozen=True, kw_only=True):

@@ -24,7 +24,7 @@ from advisor.analysis import load_source
 from tests.lab.binaries import BuildError, KubeRayRelease
 from tests.lab.processes import LabError
 from tests.lab.scenario import ScenarioError
-from tests.lab.shift.backlog_scores import format_backlog, format_ends, list_ends, read_timeouts
+from tests.lab.shift.backlog_scores import format_backlog, format_ends, list_ends, read_failures
 from tests.lab.shift.backlogs import BACKLOGS, draw_backlog
 from tests.lab.shift.baseline import BASELINES, run_baselines
 from tests.lab.shift.channels import SOURCES, Said, read_said
@@ -223,9 +223,9 @@ def loops(folders: tuple[Path, ...], *, live: bool) -> None:
 @main.command("backlog")
 @click.argument("folder", type=_FOLDER)
 def show_backlog(folder: Path) -> None:
-    """Show from the driver's record until when requests were late, the rollouts, and the webhook's timeouts."""
+    """Show from the driver's record until when requests were late, the rollouts, and the failures of admission."""
     shift, inputs = read_shift(folder), folder / "inputs"
-    click.echo("\n".join(format_backlog(shift, find_truth(shift, inputs).requests, read_timeouts(inputs))))
+    click.echo("\n".join(format_backlog(shift, find_truth(shift, inputs).requests, read_failures(inputs))))
 
 
 @main.command()

@@ -1,8 +1,7 @@
 """What became of a shift's backlog by the driver's record, and how well the service estimated its end."""
 
 import statistics
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from pathlib import Path
 from typing import Final
@@ -21,25 +20,33 @@ from tests.lab.side_effects import sum_series
 
 _MIN_TURN_SECONDS: Final = 1.0
 """A late request has one more turn when its Pods are ready. If that turn is quicker than this, nobody waits in it."""
-Timeouts = Sequence[tuple[float, int]]
-"""Unix times, each with the number of the webhook's timeouts since the time before."""
+_COUNTERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
+    "timeouts": ("apiserver_admission_webhook_rejection_count", {"error_type": "calling_webhook_error"}),
+    "unchecked Pods": ("apiserver_admission_webhook_fail_open_count", {}),
+    "rejections": ("apiserver_flowcontrol_rejected_requests_total", {}),
+}
+"""The series and labels of each kind of failure. The lab's webhook sees only Pods, and fails only by its timeout."""
+Failures = Mapping[str, Sequence[tuple[float, int]]]
+"""For each kind of failure: Unix times, each with the number of failures since the time before."""
 
 
-def read_timeouts(inputs: Path) -> Timeouts:
-    """Return the timeouts that the API server counted. A call to the lab's webhook fails in no other way."""
-    name = "apiserver_admission_webhook_rejection_count"
-    scrapes = read_server_scrapes(inputs)
-    totals = ((one.time, sum_series(one.text or "", name, error_type="calling_webhook_error")) for one in scrapes)
-    return [(time, total - before) for (_, before), (time, total) in pairwise(totals) if total > before]
+def read_failures(inputs: Path) -> Failures:
+    """Return the failures that the API server counted."""
+    scrapes = list(read_server_scrapes(inputs))
+    failures = {}
+    for kind, (name, labels) in _COUNTERS.items():
+        totals = ((scrape.time, sum_series(scrape.text or "", name, **labels)) for scrape in scrapes)
+        failures[kind] = [(time, total - before) for (_, before), (time, total) in pairwise(totals) if total > before]
+    return failures
 
 
-def format_backlog(shift: Shift, requests: Sequence[Request], timeouts: Timeouts) -> Iterator[str]:
-    """Yield a row for each minute, the rollouts, and the last late request and timeout."""
+def format_backlog(shift: Shift, requests: Sequence[Request], failures: Failures) -> Iterator[str]:
+    """Yield a row for each minute, the rollouts, and until when requests were late and writes failed."""
 
     def format_minute(times: Sequence[float]) -> str:
         return f"minute {(max(times) - shift.start) / 60.0:.1f}" if times else "never"
 
-    yield from _format_minutes(shift, requests, timeouts)
+    yield from _format_minutes(shift, requests, failures)
     yield ""
     for time, settings in shift.settings[1:]:
         values = f"{settings.concurrency} workers, QPS {settings.qps:g}, {settings.cpu_limit_cores} cores"
@@ -47,26 +54,29 @@ def format_backlog(shift: Shift, requests: Sequence[Request], timeouts: Timeouts
     late = [request for request in requests if request.is_late]
     waits = [turn for request in late for turn in request.turns if turn.until - turn.since >= _MIN_TURN_SECONDS]
     yield f"Rollouts: {len(shift.settings) - 1}"
+    workers = [settings.concurrency for _, settings in shift.settings]
+    yield f"Workers: {' -> '.join(map(str, workers))}"
+    yield f"Steps back: {sum(after < before for before, after in pairwise(workers))}"
     yield f"Late requests: {len(late)} of {len(requests)}"
     yield f"The last late request arrived: {format_minute([request.turns[0].since for request in late])}"
     yield f"A late request last waited: {format_minute([turn.until for turn in waits])}"
-    yield f"The last timeout: {format_minute([time for time, _ in timeouts])}"
+    for kind, increases in failures.items():
+        last = format_minute([time for time, _ in increases])
+        yield f"All {kind}: {sum(count for _, count in increases)}; the last: {last}"
     yield from (f"Problem of the driver: {problem}" for problem in shift.problems)
 
 
-def _format_minutes(shift: Shift, requests: Sequence[Request], timeouts: Timeouts) -> Iterator[str]:
+def _format_minutes(shift: Shift, requests: Sequence[Request], failures: Failures) -> Iterator[str]:
     def get_minute(time: float) -> int:
         return int((time - shift.start) // 60.0)
 
-    timeout_counts = Counter[int]()
-    for time, count in timeouts:
-        timeout_counts[get_minute(time)] += count
-    yield from table("minute", "workers at its end", "new requests", "of these, late", "median delay", "timeouts")
+    yield from table("minute", "workers at its end", "new requests", "of these, late", "median delay", *failures)
     for minute in range(get_minute(shift.end - 1.0) + 1):
         workers = [settings.concurrency for time, settings in shift.settings if get_minute(time) <= minute][-1]
         new = [request for request in requests if get_minute(request.turns[0].since) == minute]
         delay = f"{statistics.median(request.delay_seconds for request in new):.0f} s" if new else ""
-        yield row(minute, workers, len(new), sum(request.is_late for request in new), delay, timeout_counts[minute])
+        counts = [sum(count for time, count in own if get_minute(time) == minute) for own in failures.values()]
+        yield row(minute, workers, len(new), sum(request.is_late for request in new), delay, *counts)
 
 
 def list_ends(shift: Shift, requests: Sequence[Request], said: Sequence[Said]) -> list[EstimatedEnd]:

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from tests.lab.binaries import KubeRayRelease
 from tests.lab.processes import LabError
 from tests.lab.ray_objects import is_ready
-from tests.lab.scenario import OperatorSettings, Webhook
+from tests.lab.scenario import OperatorSettings, PriorityLevel, Webhook
 from tests.lab.shift.plan import Happening, Plan, Platform, Stock
 from tests.lab.shift.recurring.rounds import get_values, read_recommendation
 
@@ -32,6 +32,7 @@ class Backlog(NamedTuple):
     get_clusters_per_minute: Callable[[float], float]  # takes the seconds since the begin
     obeying_minutes: tuple[int, ...]
     causes: tuple[str, ...]
+    level: PriorityLevel | None = None
 
 
 BACKLOGS: Final = {
@@ -51,6 +52,24 @@ BACKLOGS: Final = {
         obeying_minutes=(4, 6, 8, 10, 12, 14),
         causes=("api-server-slow", "workers-saturated", "error-retries"),
     ),
+    "fail-open": Backlog(
+        minutes=12.0,
+        concurrency=1,
+        webhook=Webhook(seconds_per_pod=0.9, at_a_time=2, timeout_seconds=3, failure_policy="Ignore"),
+        # The later rate is more than the webhook can judge, so the backlog keeps calling for more workers.
+        get_clusters_per_minute=lambda seconds: 20.0 if seconds < 240.0 else 34.0,
+        obeying_minutes=(2, 4, 6, 8, 10),
+        causes=("api-server-slow", "workers-saturated"),
+    ),
+    "level": Backlog(
+        minutes=12.0,
+        concurrency=1,
+        webhook=Webhook(seconds_per_pod=0.8, at_a_time=64),
+        level=PriorityLevel(seats=3, queue_length=2),
+        get_clusters_per_minute=lambda _seconds: 26.0,
+        obeying_minutes=(3, 5, 7, 9, 11),
+        causes=("api-server-slow", "workers-saturated"),
+    ),
 }
 
 
@@ -61,7 +80,7 @@ def draw_backlog(name: str, seed: int, release: KubeRayRelease, minutes: float |
         release=release, concurrency=backlog.concurrency, cpu_limit_cores=1.0, args=("--use-kubernetes-proxy=true",)
     )
     plan = Plan(random.Random(seed), 60.0 * (minutes or backlog.minutes), settings, Stock(finished_jobs=20))
-    plan.at(1.0, lambda platform: platform.infrastructure.limit_admission(backlog.webhook, None))
+    plan.at(1.0, lambda platform: platform.infrastructure.limit_admission(backlog.webhook, backlog.level))
     plan.happenings.append(Happening(name, _FIRST_ARRIVAL_SECONDS, plan.seconds, backlog.causes))
     seconds, number = _FIRST_ARRIVAL_SECONDS, 0
     while seconds < plan.seconds:

@@ -4,7 +4,7 @@ from unittest.mock import Mock, patch
 import pytest
 
 from tests.lab.scenario import OperatorSettings
-from tests.lab.shift.backlog_scores import format_backlog, format_ends, list_ends, read_timeouts
+from tests.lab.shift.backlog_scores import format_backlog, format_ends, list_ends, read_failures
 from tests.lab.shift.backlogs import BACKLOGS, apply_recommendation, draw_backlog
 from tests.lab.shift.channels import Said
 from tests.lab.shift.driver import Shift
@@ -47,23 +47,35 @@ def test_engineer_rolls_out_the_same_recommendation_once():
     assert platform.users.create.call_count == pytest.approx(15 * 18, rel=0.2)
 
 
-def test_timeouts_are_the_increases_of_failed_calls(tmp_path):
+def test_failures_are_the_increases_of_the_api_servers_counters(tmp_path):
     series = 'apiserver_admission_webhook_rejection_count{{error_type="{}",name="policy"}} {}\n'
     texts = ["", series.format("calling_webhook_error", 4), series.format("calling_webhook_error", 4)]
     texts[-1] += series.format("no_error", 9)
+    texts[-1] += 'apiserver_admission_webhook_fail_open_count{name="policy"} 2\n'
+    texts[-1] += 'apiserver_flowcontrol_rejected_requests_total{reason="queue-full"} 3\n'
     for number, text in enumerate(texts):
         JsonLines(tmp_path / SERVER_SCRAPES).append(Scrape(10.0 * number, "apiserver", text))
-    assert read_timeouts(tmp_path) == [(10.0, 4)]
+    assert read_failures(tmp_path) == {
+        "timeouts": [(10.0, 4)],
+        "unchecked Pods": [(20.0, 2)],
+        "rejections": [(20.0, 3)],
+    }
 
 
 def test_quick_last_turn_of_a_late_request_is_no_wait():
     shift = Shift(0, 0.0, 180.0, [(0.0, START), (90.0, OperatorSettings(concurrency=3))], [])
     late = Request("start", "RayCluster a/late", 5, [Turn(30.0, 90.0), Turn(150.0, 150.2)])
     timely = Request("start", "RayCluster a/timely", 5, [Turn(130.0, 136.0)])
-    lines = list(format_backlog(shift, [late, timely], [(20.0, 4), (50.0, 1)]))
+    lines = list(format_backlog(shift, [late, timely], {"timeouts": [(20.0, 4), (50.0, 1)]}))
     assert "| 0 | 10 | 1 | 1 | 60 s | 5 |" in lines
     assert "| 2 | 3 | 1 | 0 | 6 s | 0 |" in lines
     assert "A late request last waited: minute 1.5" in lines
+
+
+def test_only_a_rollout_of_fewer_workers_is_a_step_back():
+    settings = [(60.0 * minute, OperatorSettings(concurrency=count)) for minute, count in enumerate((1, 10, 4, 4))]
+    lines = set(format_backlog(Shift(0, 0.0, 240.0, settings, []), [], {"rejections": [(70.0, 4), (90.0, 1)]}))
+    assert {"Rollouts: 3", "Steps back: 1", "All rejections: 5; the last: minute 1.5"} <= lines
 
 
 def test_backlog_drains_while_its_requests_get_their_first_turns():
