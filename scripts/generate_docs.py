@@ -169,7 +169,7 @@ def _settings() -> str:
         first = (inspect.getdoc(section) or "").splitlines()[0]
         parts.append(f"## {field.name}\n\n{first}")
         rows = [
-            f"| `{name}` | {'unset' if default is None else f'{default:g}'} | {reason} |"
+            f"| `{name}` | {'unset' if default in (None, ()) else f'{default:g}'} | {reason} |"
             for name, default, reason in _documented_fields(section, getattr(Options(), field.name))
         ]
         parts.append("\n".join(("| name | default | what it is and why |", "| --- | --- | --- |", *rows)))

@@ -5,7 +5,8 @@ which that load ran is the setting's *ceiling*. Suppose that the API server answ
 workers and a QPS of 100. Then the ceilings are 4 workers and a QPS of 100, and no chosen value raises a setting above
 them. Only the recommendation to undo a harmful change is not checked against these ceilings. A setting that is above
 its ceiling already is not lowered for that reason alone. A capacity of the API server that was learnt from a step is a
-ceiling on the workers too (`capacity_step.py`). `list_forbidden` says when a ruling no longer counts.
+ceiling on the workers too (`capacity_step.py`), and so is the bound of a webhook that fails open (`webhook_bound.py`).
+`list_forbidden` says when a ruling no longer counts.
 """
 
 import math
@@ -20,6 +21,7 @@ from advisor.advice.loads.rulings import Effect
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.slow_writes import find_try_ceiling
 from advisor.advice.values import rank_value
+from advisor.advice.webhook_bound import find_webhook_bound
 
 
 def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
@@ -48,6 +50,11 @@ def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
             if ruling.effect is Effect.HARMFUL and not is_lifted:
                 ceiling = Ceiling(Sizing.from_settings(load.settings).get(name), ruling.reason)
                 ceilings[name] = min(ceilings.get(name, ceiling), ceiling)
+    bound = find_webhook_bound(inputs)
+    most_workers = ceilings["concurrency"].value if "concurrency" in ceilings else math.inf
+    if bound is not None and bound.workers < most_workers:
+        # Mostly this bound is not why the workers stay. `add_webhook_limit` gives the reason where it is.
+        ceilings["concurrency"] = Ceiling(bound.workers, reason="")
     return ceilings
 
 

@@ -44,6 +44,7 @@ from advisor.advice.results.choice import Choice, SizingMethod, make_choice
 from advisor.advice.results.upgrade import find_upgraded_target, upgrade_for_workers
 from advisor.advice.search import SETTINGS, Sizing, size_burst
 from advisor.advice.values import list_moves, rank_value
+from advisor.advice.webhook_bound import limit_workers
 
 
 def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
@@ -69,10 +70,11 @@ def _choose(inputs: AdviceInputs) -> Choice:
 
     at_capacity = find_step_to_capacity(models, inputs)
     if at_capacity is not None:
+        at_capacity = at_capacity.with_value("concurrency", limit_workers(at_capacity.concurrency, inputs))
         # A step down is always allowed. A step up to the capacity must not pass the ceiling of the workers.
         # If it would, the other methods choose instead.
         max_workers = max(inputs.current.concurrency, ceilings["concurrency"].value)
-        if at_capacity.concurrency <= max_workers:
+        if at_capacity != inputs.current and at_capacity.concurrency <= max_workers:
             return make_choice(models, sized, at_capacity, ceilings, inputs, SizingMethod.CAPACITY)
 
     method, chosen = _find_values(deciding, ceilings, inputs)

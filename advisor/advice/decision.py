@@ -41,6 +41,7 @@ from advisor.advice.values import (
     rank_value,
     select_unapplied,
 )
+from advisor.advice.webhook_bound import limit_earlier_values
 from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
 
 
@@ -77,7 +78,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     """
     previous = previous or Previous()
     last = previous.recommendation
-    inputs = _add_needed_values(inputs, last)
+    inputs = limit_earlier_values(_add_needed_values(inputs, last))
     trial, capacity = follow_trials(inputs, last)
     loads = [drop_refuted_capacity(kept, trial) for kept in inputs.loads]
     backlog = _select_backlog(inputs)

@@ -23,6 +23,7 @@ from advisor.model.advice import Capacity, Day, RolloutTrial, find_latest
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.model.webhooks import MeasuredWebhook
 from advisor.signals.settings import get_known_values
 
 if TYPE_CHECKING:
@@ -53,6 +54,8 @@ class AdviceInputs:
     # The last change of the settings, if the ongoing problem began with it, or if it was measured to do worse and the
     # latest comparison still shows a longer delay and a late load. Otherwise None.
     harmful: HarmfulChange | None = None
+    # The admission webhooks that can see Ray's Pods; None if their configurations have not been read.
+    webhooks: tuple[MeasuredWebhook, ...] | None = None
     # How well the objective was met on each day, the oldest day first. The days are only passed on to the
     # recommendation, and decide nothing.
     days: tuple[Day, ...] = ()

@@ -98,6 +98,9 @@ def override(options: Options, assignments: tuple[str, ...]) -> Options:
             raise UnknownNameError(
                 f"{section_name} has no {name!r}", where=f"--set {text}", hint=nearest(name, sorted(known))
             )
+        if isinstance(known[name].default, tuple):
+            options = with_setting(options, section_name, known[name].name, tuple(value.replace(",", " ").split()))
+            continue
         try:
             number = msgspec.convert(value.strip(), known[name].type, strict=False)
         except msgspec.ValidationError as error:
@@ -110,7 +113,7 @@ def override(options: Options, assignments: tuple[str, ...]) -> Options:
     return options
 
 
-def with_setting(options: Options, section_name: str, name: str, value: float) -> Options:
+def with_setting(options: Options, section_name: str, name: str, value: float | tuple[str, ...]) -> Options:
     """Return options in which one setting, and its alias if it has one, has a value that was checked before."""
     section_names = ("thresholds", "policy") if name in SHARED_NAMES else (section_name,)
     sections = {

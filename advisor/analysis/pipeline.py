@@ -12,6 +12,7 @@ from advisor.advice.loads.findings import read_findings, settle_findings
 from advisor.advice.loads.kept import keep_episode
 from advisor.advice.patches import Target
 from advisor.advice.values import keep_settings, list_needed
+from advisor.advice.webhook_rates import follow_webhook
 from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.inputs.settings import apply_settings
@@ -76,6 +77,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     standing, inputs = _add_loads(inputs, loaded, diagnosed, options, past)
     inputs = _add_backlog(inputs, loaded.observed, diagnosed, options)
     report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)
+    inputs = _add_webhooks(inputs, loaded.observed, past)
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
     standing = replace(standing, forecast=decision.choice, needed=list_needed(decision.recommendation))
@@ -108,6 +110,20 @@ def _read_inputs(loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *,
     return AdviceInputs(
         target=target, findings=findings, objective=options.objective, policy=options.policy, random=Random
     )
+
+
+def _add_webhooks(inputs: AdviceInputs, observed: "Observations", past: Past | None) -> AdviceInputs:
+    """Add the webhooks for Ray's Pods. While their configurations cannot be read, the measured ones stay."""
+    last = None if past is None else past.changes.recommendation
+    earlier = () if last is None else last.webhooks or ()
+    webhooks = observed.list_pod_webhooks()
+    if webhooks is None:
+        webhooks = [known.webhook for known in earlier if known.load is not None]
+        if not webhooks:
+            return inputs
+    now = inputs.findings.window.end
+    measured = (follow_webhook(webhook, observed.list_webhook_loads(webhook), earlier, now) for webhook in webhooks)
+    return dataclasses.replace(inputs, webhooks=tuple(measured))
 
 
 def _add_changes(

@@ -9,6 +9,7 @@ import msgspec
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Category, CategoryShare, Objective
 from advisor.model.signals import KeyLoad, NamespaceLoad
+from advisor.model.webhooks import MeasuredWebhook
 
 KEPT_DAYS: Final = 14
 """For how long a load counts. Two weeks hold each weekly run twice."""
@@ -173,6 +174,7 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
     # The value of `cpu_cores` where the present limit is not known: a limit that is higher already can stay.
     min_cpu_cores: float | None = None
     arithmetic: str = ""  # a sentence with the calculation behind the value
+    limiting_webhook: str = ""  # the webhook that fails open, if it holds back workers that the work needs
     timing: str = ""  # during a backlog, a sentence on whether a restart now is quicker than waiting
 
     @property
@@ -440,6 +442,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     assumes: tuple[str, ...] = ()  # the unknown settings that the predictions take to be no limit: qps, cpu_cores
     condition: str = ""  # on which the loads are expected to meet the objective, where that is unproven
     is_provisional: bool = False  # whether it is a step for the present backlog, which may need a further one
+    webhooks: tuple[MeasuredWebhook, ...] | None = None  # that can see Ray's Pods; null if they were not read
     has_backlog: bool = False  # whether late requests wait for full workers now
     awaits_backlog: bool = False  # whether the settings get time to show their effect on a backlog that they inherited
     trial: RolloutTrial | None = None  # of the last rollout that met a backlog

@@ -11,3 +11,32 @@ class PodWebhook(msgspec.Struct, frozen=True, kw_only=True):
     timeout_seconds: float
     is_failing_open: bool  # `failurePolicy: Ignore`: after the timeout, the Pod is admitted unchecked
     is_called_for_events: bool = False  # its rules also match the Event that KubeRay records for each Pod
+
+    @property
+    def calls_per_worker(self) -> float:
+        """The parallel calls that one reconcile worker causes. It sends a Pod's Event beside the next Pod."""
+        return 2.0 if self.is_called_for_events else 1.0
+
+
+class WebhookLoad(msgspec.Struct, frozen=True, kw_only=True):
+    """The calls that a webhook got for creations, from all clients, in one span of time."""
+
+    since: float
+    until: float
+    call_count: float
+    call_seconds: float  # of all those calls together
+    failed_ratio: float = 0.0  # the share of the calls that failed open
+    own_ratio: float = 1.0  # the share of the calls that can have been the operator's
+    workers: float  # the most reconcile workers that the operator had; 0 if unknown
+
+    @property
+    def mean_seconds(self) -> float:
+        """The mean time of a call, whether or not it was answered."""
+        return self.call_seconds / self.call_count
+
+
+class MeasuredWebhook(msgspec.Struct, frozen=True, kw_only=True):
+    """A webhook, with the load that shows best how many calls it can answer."""
+
+    webhook: PodWebhook
+    load: WebhookLoad | None = None  # null if no calls were seen, or if the webhook answers none

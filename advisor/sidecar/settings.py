@@ -135,6 +135,7 @@ class Settings:
     ray_logs: bool = False
     """Whether to read the logs of Ray's failing containers and autoscalers."""
     api_server_metrics: bool = False
+    webhook_configurations: bool = False
     """Whether to read the API server's metrics."""
     objective: Objective = field(default_factory=Objective)
     """Operator delay beyond which a request counts as late."""

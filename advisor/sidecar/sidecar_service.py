@@ -17,6 +17,7 @@ from advisor.sidecar.export.input_checks import (
     check_metrics,
     check_objects,
     check_server_metrics,
+    check_webhooks,
     report_missing_operator,
 )
 from advisor.sidecar.export.login import check_login
@@ -30,6 +31,7 @@ from advisor.sidecar.scraper import Scraper
 from advisor.sidecar.server_scraper import ServerScraper
 from advisor.sidecar.settings import Settings
 from advisor.sidecar.shadow.observer import ObserverSettings
+from advisor.sidecar.webhook_reader import WebhookReader
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.queueing.informer import Change
 from advisor.sources.kubernetes.api.client import RequestCounts, check_client
@@ -53,7 +55,8 @@ def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
         OutputError: it cannot listen on its address.
         InputError: it needs an API server, and the configuration is missing or invalid.
     """
-    if settings.watch or settings.api_server_metrics or find_operator_pod(settings) is not None:
+    reads_cluster = settings.watch or settings.api_server_metrics or settings.webhook_configurations
+    if reads_cluster or find_operator_pod(settings) is not None:
         check_client(make_client_settings(settings))
     return Sidecar(settings, life).components
 
@@ -83,6 +86,7 @@ class Sidecar:
         self._server_scraper = ServerScraper(
             partial(make_client, settings), self._data.server_samples.take, self._data.requests.list_waiting, life.clock
         )
+        self._webhook_reader = WebhookReader(partial(make_client, settings), self._data.set_webhooks, life.clock)
         self._budget = CpuBudget(settings.cpu_budget_cores)
         self._log = None
         if (open_log := _make_log_opener(settings, self._pod_log)) is not None:
@@ -105,7 +109,8 @@ class Sidecar:
         life.on_jump.append(lambda _jump: self._data.reset_clock(life.clock.wall()))
         server = Server(settings.host, settings.port, self._make_served_data(), settings.login_token_file)
         server_scraper = self._server_scraper if settings.api_server_metrics else None
-        parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server_scraper, server)
+        webhooks = self._webhook_reader if settings.webhook_configurations else None
+        parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server_scraper, webhooks, server)
         self.components: list[Component] = [part for part in parts if part is not None]
 
     def _make_served_data(self) -> ServedData:
@@ -173,6 +178,7 @@ class Sidecar:
             check_server_metrics(
                 self._server_scraper.error, is_wanted=settings.api_server_metrics, is_injected=settings.is_injected
             ),
+            *([check_webhooks(self._webhook_reader.error)] if settings.webhook_configurations else []),
             check_capacity(self._make_self_view(now), self._overload.get_peak_seconds(now), settings),
             *([] if settings.login_token_file is None else [check_login(settings.login_token_file)]),
         ]

@@ -21,6 +21,7 @@ from advisor.model.report import Timeline
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
+from advisor.model.webhooks import PodWebhook, WebhookLoad
 from advisor.signals.demand import DemandSeries, TraceBuilder
 from advisor.signals.episodes import CutRules, cut_episodes, set_apart
 from advisor.signals.facts.stated_figures import fill_signals
@@ -35,6 +36,7 @@ from advisor.signals.metrics.server_parts import Calls
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from advisor.signals.metrics.timeline import make_timeline
 from advisor.signals.metrics.unchecked_calls import OwnCreations, count_own_timeouts
+from advisor.signals.metrics.webhook_loads import list_pod_webhooks, list_webhook_loads
 from advisor.signals.objects.log_signals import LogDigest, log_signals, missing_external_signals
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import CpuResize, OperatorSignals
@@ -417,6 +419,14 @@ class Observations:
             calls = [Calls(seconds or 0.0, count) for seconds, count in zip(busy, counts, strict=True)]
         workers = main.workers.last_each(times) if main else unknown
         return OwnCreations(times, calls, [count or 0.0 for count in workers])
+
+    def list_pod_webhooks(self) -> list[PodWebhook] | None:
+        """Return the webhooks that can see Ray's Pods; None if they were not read, or for another operator."""
+        return list_pod_webhooks(self._store) if self._profile.is_kuberay else None
+
+    def list_webhook_loads(self, webhook: PodWebhook) -> list[WebhookLoad]:
+        """Return a webhook's calls over time, also those before the last rollout."""
+        return list_webhook_loads(self._store, webhook, self._own_creations)
 
     def measure_loop(self, loop: Loop) -> Loop:
         """Return a loop with its shares of the operator's work during its last minutes."""

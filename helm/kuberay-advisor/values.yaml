@@ -366,6 +366,11 @@ watcher:
     # Whether to read them once a minute, and every 20 s while requests wait. It needs a ClusterRole with get on the URL /metrics, which
     # the chart creates unless rbac.clusterWide is false. Without it, a report gives the command that shows them.
     enabled: false
+  # The configurations of admission webhooks, so that no recommendation lets Pods skip a webhook with failurePolicy Ignore.
+  webhookConfigurations:
+    # Whether to list them once a minute; no address or certificate is kept. It needs a ClusterRole with list on them and on namespaces,
+    # which the chart creates unless rbac.clusterWide is false. A webhook's speed comes from apiServerMetrics or from Prometheus.
+    enabled: false
   # Time between scrapes of the operator.
   scrapeInterval: 5s
   # Requests per second to the API server, for each kind of object.

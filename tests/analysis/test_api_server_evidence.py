@@ -19,6 +19,7 @@ from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.server_scrapes import RUNS, WEBHOOK, read_server_scrapes
 from tests.cli.live_cluster import get_notes, serve_cluster
 from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
+from tests.sources.kubernetes.webhook_configurations import install_webhook
 from tests.sources.servers import FastClock, answer, serving
 from tests.support import UNSIMULATED
 
@@ -143,3 +144,10 @@ def test_forbidden_server_metrics_are_asked_for_once_and_not_mentioned(cluster):
     report = cluster.analyze("--kubernetes", seconds=0.4)
     assert sum(request.path == "/metrics" for request in cluster.api.requests) == 1
     assert '"/metrics"' not in str(get_notes(report))
+
+
+def test_live_analysis_lists_the_webhooks(cluster):
+    install_webhook(cluster.api)
+    cluster.hold_scrapes_until(lambda: any("validatingwebhook" in request.path for request in cluster.api.requests))
+    (known,) = cluster.analyze("--kubernetes", seconds=1.0)["recommendation"]["webhooks"]
+    assert (known["webhook"]["timeout_seconds"], known["webhook"]["is_failing_open"]) == (3, True)

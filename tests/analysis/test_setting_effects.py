@@ -153,7 +153,8 @@ def test_every_setting_has_a_witness() -> None:
     names = {f"{part.name}.{field.encode_name}" for part in sections for field in msgspec.structs.fields(part.type)}
     witnessed = {assignments.split()[-1].partition("=")[0] for assignments in WITNESSES}
     # No recording has a slow start that ends; tests/diagnosis/findings/test_bottleneck_elsewhere.py builds one.
-    assert names - witnessed == {"thresholds.elsewhere_share"}
+    # None has webhook configurations; tests/advice/test_webhook_bound.py builds them.
+    assert names - witnessed == {"thresholds.elsewhere_share", "policy.exempt_webhooks"}
 
 
 @pytest.mark.parametrize(("assignments", "inputs"), WITNESSES.items())

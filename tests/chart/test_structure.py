@@ -33,6 +33,15 @@ _CLUSTER: Final = {"ClusterRole", "ClusterRoleBinding"}
 _READ: Final = {"get", "list", "watch"}
 _OPERATOR: Final = {"app.kubernetes.io/name": "kuberay-operator", "app.kubernetes.io/instance": "kuberay"}
 """Labels that KubeRay's chart gives the operator's Pods."""
+_WEBHOOKS: Final = {"watcher.webhookConfigurations.enabled": True}
+_WEBHOOK_RULES: Final = [
+    {
+        "apiGroups": ["admissionregistration.k8s.io"],
+        "resources": ["mutatingwebhookconfigurations", "validatingwebhookconfigurations"],
+        "verbs": ["list"],
+    },
+    {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["list"]},
+]
 _SIDECAR: Final = {"name": "advisor"}
 
 
@@ -293,6 +302,9 @@ _SIDECAR: Final = {"watcher.enabled": False, "sidecar.enabled": True, "sidecar.r
         ),
         ({**_SERVER, "rbac.clusterWide": False}, {("Role", "ray"): _LOG}),
         ({"watcher.apiServerMetrics": None}, {("ClusterRole", ""): _WATCH, ("Role", "ray"): _LOG}),
+        ({**_WEBHOOKS, "watcher.watch.enabled": False}, {("ClusterRole", ""): _WEBHOOK_RULES, ("Role", "ray"): _LOG}),
+        ({**_WEBHOOKS, "rbac.clusterWide": False}, {("Role", "ray"): _LOG}),
+        ({"watcher.webhookConfigurations": None}, {("ClusterRole", ""): _WATCH, ("Role", "ray"): _LOG}),
         ({"watcher.rayLogs": None}, {("ClusterRole", ""): _WATCH, ("Role", "ray"): _LOG}),
         ({"watcher.watch.enabled": False}, {("Role", "ray"): _LOG}),
         ({"watcher.log.enabled": False}, {("ClusterRole", ""): _WATCH}),

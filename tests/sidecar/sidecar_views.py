@@ -4,6 +4,7 @@ from advisor.model.incident import Category, RequestKind
 from advisor.model.reason import Loop, ReasonKind
 from advisor.model.signal import Quality
 from advisor.model.start import StartPhase
+from advisor.model.webhooks import PodWebhook
 from advisor.sidecar.embedded.operator_pods import PodSettingsView
 from advisor.sidecar.export.metrics_collector import SidecarView
 from advisor.sidecar.keys.key_state import START_BOUNDS_NS, BlockReason, KeyStateView
@@ -118,6 +119,7 @@ def full() -> SidecarView:
     """Build a view with log, scrapes, watches and a priority queue."""
     return SidecarView(
         delays={RequestKind.SCALE_UP: delay(), Category.REPAIR: delay()},
+        webhooks=(PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=True),),
         operator_pods=(PodSettingsView("kuberay", "operator-0", "1.8.0", _SETTINGS),),
         shadows=(
             ShadowView(

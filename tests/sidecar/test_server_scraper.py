@@ -9,7 +9,8 @@ from advisor.model.inputs.source_data import MAX_LABEL_CHARACTERS
 from advisor.model.results.checks import Outcome
 from advisor.sidecar.export.input_checks import check_server_metrics
 from advisor.sidecar.server_scraper import is_read_due
-from advisor.signals.samples.series_names import SELECTION
+from advisor.signals.metrics.webhook_loads import list_pod_webhooks
+from advisor.signals.samples.series_names import SELECTION, WEBHOOK_TIMEOUT
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.api.reader import KubeError, SilenceError
 from advisor.sources.kubernetes.server_metrics import parse_server_metrics, read_server_metrics
@@ -20,6 +21,7 @@ from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url,
 from tests.analysis.server_scrapes import WEBHOOK, read_server_scrapes
 from tests.sidecar.processes import operator, sidecar, value
 from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
+from tests.sources.kubernetes.webhook_configurations import install_webhook
 from tests.support import until
 
 
@@ -77,3 +79,25 @@ def test_recording_has_the_webhooks_if_they_may_be_read_and_no_check_fails(is_al
             with SidecarSource(endpoint, ScrapeAccess()) as source:
                 series = source.series(SELECTION).get("apiserver_admission_webhook_admission_duration_seconds_sum")
     assert (WEBHOOK in [one.labels["name"] for one in series]) == is_allowed
+
+
+@pytest.mark.process_coverage
+@pytest.mark.parametrize(("is_allowed", "words"), [(True, "configurations are read"), (False, "403")])
+def test_watcher_passes_on_the_webhook_configurations_if_it_may_list_them(is_allowed, words, tmp_path):
+    api = ApiServer()
+    install_webhook(api)
+    api.refuse = lambda _: None if is_allowed else 403
+    with operator() as metrics, served(api) as server:
+        options = ("--operator-metrics", metrics, "--kubeconfig", str(write_kubeconfig(tmp_path / "config", server)))
+        with sidecar(*options, "--no-watch", "--webhook-configurations") as (url, _):
+            endpoint = parse_sidecar_url(url)
+
+            def is_recorded():
+                with SidecarSource(endpoint, ScrapeAccess()) as source:
+                    return bool(list_pod_webhooks(source.series(SELECTION)))
+
+            until(lambda: value(url, "kuberay_advisor_sidecar_scrapes_total", outcome="ok"))
+            until(lambda: any(words in check.text for check in read_checks(endpoint, ScrapeAccess())))
+            until(lambda: is_recorded() == is_allowed)
+            assert (value(url, WEBHOOK_TIMEOUT, failure_policy="Ignore") == 3) == is_allowed
+            assert Outcome.FAILED not in [check.outcome for check in read_checks(endpoint, ScrapeAccess())]

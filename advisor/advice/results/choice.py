@@ -40,6 +40,7 @@ from advisor.advice.results.explanation import (
 )
 from advisor.advice.results.knobs import lower_excess_workers, make_knobs, make_memory_knob
 from advisor.advice.results.upgrade import upgrade_for_qps
+from advisor.advice.results.webhook_wording import add_webhook_limit, add_webhook_risk
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.values import list_moves, lowers_workers
 from advisor.model.advice import Advice, DelayCurve, DelayForecast, Direction, Prediction, keep_setting
@@ -392,6 +393,8 @@ def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
     if episode.is_at_server_capacity and not advice.changes_settings:
         limit = API_SERVER_IS_LIMIT if inputs.capacity is None else describe_full_server(inputs.capacity)
         advice = replace(advice, is_settled=True, next_limit=limit)
+    advice = add_webhook_limit(advice, inputs)
+    advice = add_webhook_risk(advice, inputs)
     return add_patches(advice, inputs.target, subject)
 
 

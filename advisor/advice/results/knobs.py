@@ -69,7 +69,7 @@ def _make_sized_knob(
         return replace(knob, direction=Direction.LOWER, reason=ceiling.reason)
     if knob.moves:
         return knob
-    if ceiling is not None:
+    if ceiling is not None and ceiling.reason:
         return keep_setting(knob.current, ceiling.reason)
 
     value_during_load = Sizing.from_settings(load.settings).get(name)

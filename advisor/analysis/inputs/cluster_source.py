@@ -27,7 +27,7 @@ _DEFAULT_SECONDS = 180.0
 _DEFAULT_INTERVAL = 2.0
 _READS = (
     "Deployments, Pods with their logs and metrics, Events, ConfigMaps, Ray objects, Kueue's Workloads, "
-    "the API server's metrics"
+    "webhook configurations, namespaces, the API server's metrics"
 )
 
 

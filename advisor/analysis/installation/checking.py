@@ -128,6 +128,7 @@ def _suggest_installation(
     values = {"image.registry": registry or "REGISTRY", **make_operator_values(operator), **monitoring, **storage}
     if not operator.watched_namespaces:  # otherwise the chart needs no ClusterRole, and its user may have no such right
         values["watcher.apiServerMetrics.enabled"] = True
+        values["watcher.webhookConfigurations.enabled"] = True
     values |= LOGIN_VALUES
     placeholder = "" if registry else ", with the registry of your image for REGISTRY"
     fix = f"Run these commands in a checkout{placeholder}.{note} {storage_note}"

@@ -72,6 +72,11 @@ _option = functools.partial(click.option, show_default=True)
     help="Read the API server's metrics, to name a slow admission webhook or priority level; needs get on /metrics.",
 )
 @_option(
+    "--webhook-configurations",
+    is_flag=True,
+    help="List the admission webhooks, so that no recommendation lets Pods skip one; use with --api-server-metrics.",
+)
+@_option(
     "--objective-delay",
     type=Duration(),
     default="10s",

@@ -37,6 +37,9 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     """Time that the creation of a Pod may take after a step, if the API server or a webhook turns out to be full
     already. So slow writes make a step smaller. It is unset by default, and 1 for a cautious step: Kubernetes' own
     objective for writes."""
+    exempt_webhooks: tuple[str, ...] = ()
+    """Names of admission webhooks that Pods may skip, so that their timeouts do not bound the workers. With `--set`,
+    separate them by commas."""
     max_workers: float = 32.0
     """Most workers to advise for a burst, unless it is late with more than half as many. With 30 ms for a write they
     can send 1,000 requests a second."""

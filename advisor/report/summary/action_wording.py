@@ -84,6 +84,7 @@ def describe_action(report: Report) -> ActionText:
         _describe_situation(action, report),
         _explain_unchanged_setting(action.setting, report) if action.explains_setting else "",
         "No operator setting helps." if action.is_beyond_settings else "",
+        _describe_limiting_webhook(action, report),
         _describe_other_settings(action, report),
     )
     worded = ActionText(" ".join(filter(None, sentences)), action.command, action.changes_settings)
@@ -224,6 +225,15 @@ def _explain_unchanged_setting(name: str, report: Report) -> str:
     if would_repeat_reason:
         return explanation
     return f"{explanation} {report.advice.next_limit}".strip()
+
+
+def _describe_limiting_webhook(action: Action, report: Report) -> str:
+    """Add to a finding's instruction that a webhook holds back the workers for the present backlog."""
+    has_backlog = report.recommendation is not None and report.recommendation.has_backlog
+    is_only_instruction = action.situation is Situation.FINDING_HAS_INSTRUCTION and not action.explains_setting
+    if has_backlog and is_only_instruction and report.advice.limiting_webhook:
+        return report.advice.next_limit
+    return ""
 
 
 def _describe_other_settings(action: Action, report: Report) -> str:

@@ -244,7 +244,7 @@ def _make_change(report: Report) -> Iterator[Block]:
     yield Entry("Expect", [Paragraph(_describe_gain(report))])
     yield Entry("Needed", [Paragraph(_describe_contributions(report))], rank=EXTRA_RANK)
     # When the workers are lowered because the API server is at its capacity, the limit is the reason for the change.
-    limit_rank = IMPORTANT_RANK if is_step_back(report) else EXTRA_RANK
+    limit_rank = IMPORTANT_RANK if is_step_back(report) or advice.limiting_webhook else EXTRA_RANK
     limit = make_sentence(advice.next_limit) if advice.next_limit else ""
     yield Entry("Limit", [Paragraph(limit)], rank=limit_rank)
     if risk := describe_risk(report):

@@ -357,7 +357,9 @@ def _list_analysis_keys() -> Iterator[SettingKey]:
             continue
         for setting in msgspec.structs.fields(section.type):
             name = f"{section.name}.{setting.name}"
-            yield SettingKey(name, setting.default, option_parser(setting.type), "see docs/settings.md")
+            is_list = isinstance(setting.default, tuple)
+            parser = list_parser("a list of names", text_parser("")) if is_list else option_parser(setting.type)
+            yield SettingKey(name, setting.default, parser, "see docs/settings.md")
 
 
 ANALYSIS_KEYS: Final = tuple(_list_analysis_keys())

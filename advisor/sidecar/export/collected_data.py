@@ -9,6 +9,7 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import LogRecord, Series, Setup
 from advisor.model.measurements import Measurements
 from advisor.model.reason import OPERATOR_KIND, Statement
+from advisor.model.webhooks import PodWebhook
 from advisor.sidecar.embedded.operator_pods import OperatorPods
 from advisor.sidecar.export.blind_times import BlindTimes
 from advisor.sidecar.export.metrics_collector import SidecarView, list_pod_samples
@@ -25,12 +26,15 @@ from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import ObservedObject, StartLookup, as_object_change
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
 from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
+from advisor.sources.kubernetes.webhooks import WebhookConfigurations
 from advisor.sources.metrics.exposition_parser import Exposition
+from advisor.sources.metrics.webhook_samples import list_webhook_samples
 
 _MARK_SECONDS = 5.0
 _LEAD_SECONDS = 3600.0
 """Requests from this long before the samples show when an incident began."""
 _MAX_MARKED_LOOPS = 50
+_MAX_RAY_NAMESPACES = 1000
 _SERVER_BOUNDS = RingBounds(most_bytes=4 << 20, most_series=2000)
 
 
@@ -68,6 +72,9 @@ class CollectedData:
             objective or Objective(), lambda: () if blind.is_blind else synced_kinds(), blind.get_begin
         )
         self._marked_at = 0.0
+        self._webhooks: WebhookConfigurations | None = None
+        # In order of their last use. They outlast their RayClusters, since the next load may come there again.
+        self._ray_namespaces: dict[str, None] = {}
         # An Event and a change of one object come in two threads, and the later version has to be counted last.
         self._change_lock = threading.Lock()
         self.events = WarningEvents(self._add_event)
@@ -78,13 +85,34 @@ class CollectedData:
         self.ray_logs = RayLogWatch(self._objects.list_objects, self._add_event)
 
     def add_scrape(self, time: float, exposition: Exposition) -> None:
-        """Add a scrape of the operator; the recording gets the settings of its Pods with it."""
-        samples = [*list_pod_samples(self.pods.view()), *exposition.samples]
+        """Add a scrape of the operator; the recording gets the settings of its Pods and the webhooks with it."""
+        samples = [
+            *list_pod_samples(self.pods.view()),
+            *list_webhook_samples(self._list_webhooks()),
+            *exposition.samples,
+        ]
         self._ring.take(time, exposition._replace(samples=samples))
         self._peaks.take(time, exposition)
         self.observer.add_scrape(time, exposition)
         self._pass_setup(time)
         self.requests.add_scrape(time, exposition.samples, is_standby=is_standby(exposition.samples))
+
+    def set_webhooks(self, configurations: WebhookConfigurations) -> None:
+        """Replace the webhook configurations."""
+        self._webhooks = configurations
+
+    def _list_webhooks(self) -> list[PodWebhook] | None:
+        if self._webhooks is None:
+            return None
+        with self._change_lock:
+            namespaces = list(self._ray_namespaces)
+        return self._webhooks.select(namespaces)
+
+    def _note_ray_namespace(self, namespace: str) -> None:
+        self._ray_namespaces.pop(namespace, None)
+        self._ray_namespaces[namespace] = None
+        if len(self._ray_namespaces) > _MAX_RAY_NAMESPACES:
+            del self._ray_namespaces[next(iter(self._ray_namespaces))]
 
     def add_failed_scrape(self, time: float) -> None:
         """Add a scrape that the operator did not answer."""
@@ -116,6 +144,8 @@ class CollectedData:
             self._operator_pod = change.new
             self._pass_setup(time)
         with self._change_lock:
+            if change.new is not None and change.new.kind == "RayCluster":
+                self._note_ray_namespace(change.new.namespace)
             self._objects.add(time, change)
             self._judge(time, change)
 
@@ -192,6 +222,7 @@ class CollectedData:
         return SidecarView(
             delays=self.requests.view(now),
             operator_pods=self.pods.view(),
+            webhooks=self._list_webhooks(),
             shadows=observed.shadows,
             peaks=self._peaks.view(now),
             keys=observed.keys,

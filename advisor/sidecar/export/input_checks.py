@@ -47,6 +47,19 @@ def check_server_metrics(error: KubeError | None, *, is_wanted: bool, is_injecte
     return Check(Link.WATCHER, Outcome.NOT_CHECKED, text, fix)
 
 
+def check_webhooks(error: KubeError | None) -> Check:
+    """Check the last list of the webhook configurations; all else works without it, so it never counts as failed."""
+    if error is None:
+        return Check(Link.WATCHER, Outcome.OK, "The webhook configurations are read.")
+    loss = "so more reconcile workers may let Pods skip a webhook"
+    text = f"The webhook configurations cannot be read, {loss}: {error.message.rstrip('.')}."
+    if is_forbidden(error):
+        fix = "It needs a ClusterRole with list on mutatingwebhookconfigurations and validatingwebhookconfigurations."
+    else:
+        fix = "It is tried again each minute."
+    return Check(Link.WATCHER, Outcome.NOT_CHECKED, text, fix)
+
+
 def check_log(problem: str | None, *, is_file: bool) -> Check:
     """Check the operator's log; ``problem`` is "" if it is read, and None if it is not wanted."""
     if problem is None:

@@ -16,6 +16,7 @@ class Section(enum.StrEnum):
 
     DELAY = "How long requests wait for the operator"
     SETTINGS = "What the KubeRay operator's Pods run with"
+    WEBHOOKS = "The admission webhooks for Ray's Pods"
     QUEUE = "The KubeRay operator's queues and workers"
     PEAKS = "Peaks between two Prometheus scrapes"
     KEYS = "Load by key"
@@ -89,6 +90,12 @@ OPERATOR_SETTING = Family(
     "gauge",
     "A setting of a Pod of the operator, by its arguments, its limits and the defaults of its release.",
     (*_OPERATOR_POD, "setting"),
+)
+POD_WEBHOOKS = Family(
+    names.POD_WEBHOOKS, "gauge", "Admission webhooks whose rules and selectors can match a new Ray Pod.", ()
+)
+WEBHOOK_TIMEOUT = Family(
+    names.WEBHOOK_TIMEOUT, "gauge", "Timeout of a webhook that can match a new Ray Pod.", names.WEBHOOK_LABELS
 )
 ACTIVE_BY_PRIORITY = Family(
     "kuberay_advisor_active_workers", "gauge", "Workers in a reconcile, by priority of its key.", _BY_PRIORITY
@@ -391,6 +398,15 @@ EXPOSED = (
         "`setting` is `concurrency`, `qps`, `burst`, `cpu_cores` or `memory_bytes`. Absent for a limit that is not "
         "set, and for a value in a configuration file or a variable.",
     ),
+    Exposed(
+        Section.WEBHOOKS,
+        WEBHOOK_TIMEOUT,
+        _EXACT,
+        "`--webhook-configurations`",
+        "one for each webhook",
+        "`sees_events` says whether it is also called for Events.",
+    ),
+    Exposed(Section.WEBHOOKS, POD_WEBHOOKS, _EXACT, "`--webhook-configurations`", "1", "Absent until they are read."),
     Exposed(_QUEUE, ACTIVE_BY_PRIORITY, _LABEL, _LOG, "c p"),
     Exposed(_QUEUE, DEPTH, _LABEL, _BOTH, "c p", _SHADOW_NOTE),
     Exposed(_QUEUE, ADDS_BY_PRIORITY, _LABEL, _BOTH, "c p"),

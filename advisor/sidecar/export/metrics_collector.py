@@ -16,6 +16,7 @@ from prometheus_client.registry import Collector
 from advisor.model.incident import Blame, Category
 from advisor.model.reason import Loop, ReasonKind
 from advisor.model.signal import Quality
+from advisor.model.webhooks import PodWebhook
 from advisor.sidecar.embedded.operator_pods import PodSettingsView
 from advisor.sidecar.export import metric_families as sidecar
 from advisor.sidecar.export.metric_families import ALL, EXPOSED, Section
@@ -27,6 +28,7 @@ from advisor.sidecar.shadow.unlogged_reconciles import UNKNOWN_PRIORITY
 from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PeaksView, PriorityView, ShadowView
 from advisor.simulator.queueing.types import to_ns
 from advisor.sources.metrics.exposition_parser import Sample
+from advisor.sources.metrics.webhook_samples import get_label_values
 
 if TYPE_CHECKING:
     # Only for annotations: without watches there is no client.
@@ -67,6 +69,7 @@ class SidecarView:
 
     delays: Mapping[Group, DelayView] = field(default_factory=dict)
     operator_pods: Sequence[PodSettingsView] = ()
+    webhooks: Sequence[PodWebhook] | None = None  # None if they are not read
     shadows: Sequence[ShadowView] = ()
     peaks: PeaksView = field(default_factory=PeaksView)
     keys: KeysView | None = None
@@ -132,6 +135,8 @@ def _collect_families(view: SidecarView) -> Families:
     _add_delays(families, view.delays)
     for family, labels, value in _list_pod_series(view.operator_pods):
         families.add(family, labels, value)
+    if view.webhooks is not None:
+        _add_webhooks(families, view.webhooks)
     for shadow in view.shadows:
         _add_shadow(families, shadow)
     _add_peaks(families, view.peaks)
@@ -165,6 +170,12 @@ def _list_pod_series(pods: Sequence[PodSettingsView]) -> Iterator[tuple[Family, 
         yield sidecar.OPERATOR_INFO, (pod.namespace, pod.name, pod.version), 1.0
         for setting, value in pod.values.items():
             yield sidecar.OPERATOR_SETTING, (pod.namespace, pod.name, setting), value
+
+
+def _add_webhooks(families: Families, webhooks: Sequence[PodWebhook]) -> None:
+    families.add(sidecar.POD_WEBHOOKS, (), len(webhooks))
+    for webhook in webhooks:
+        families.add(sidecar.WEBHOOK_TIMEOUT, get_label_values(webhook), webhook.timeout_seconds)
 
 
 def _add_delays(families: Families, delays: Mapping[Group, DelayView]) -> None:

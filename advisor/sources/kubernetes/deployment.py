@@ -184,6 +184,17 @@ class Selector(ObjectPart, frozen=True):
         has_labels = (self.match_labels or {}).items() <= labels.items()
         return has_labels and all(term.matches(labels) for term in self.match_expressions or ())
 
+    def can_match(self, known_labels: Mapping[str, str]) -> bool:
+        """Return whether it can select an object that has these labels, and perhaps others."""
+        has_labels = all(known_labels.get(key, value) == value for key, value in (self.match_labels or {}).items())
+        decidable = (term for term in self.match_expressions or () if term.key in known_labels)
+        return has_labels and all(term.matches(known_labels) for term in decidable)
+
+    @property
+    def keys(self) -> set[str]:
+        """The labels that it looks at."""
+        return {*(self.match_labels or ()), *(term.key for term in self.match_expressions or ())}
+
     def format(self) -> str:
         """Return the selector as a list request takes it."""
         terms = [f"{key}={value}" for key, value in (self.match_labels or {}).items()]

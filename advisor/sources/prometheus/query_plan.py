@@ -14,7 +14,14 @@ from typing import Final
 from advisor.model.inputs.source_data import Selection
 from advisor.model.signal import Window
 from advisor.signals.metrics.process import OPERATOR_CONTAINERS
-from advisor.signals.samples.series_names import FAMILIES, OPERATOR_NAMESPACE_LABEL, OPERATOR_POD_LABEL, SERIES, Scope
+from advisor.signals.samples.series_names import (
+    FAMILIES,
+    OPERATOR_NAMESPACE_LABEL,
+    OPERATOR_POD_LABEL,
+    SERIES,
+    WEBHOOK_LABELS,
+    Scope,
+)
 from advisor.sources.prometheus.client import Query, make_sample_query
 from advisor.sources.prometheus.copies import COMPARED
 from advisor.sources.prometheus.http.limits import Limits
@@ -203,6 +210,11 @@ class _Queries:
             names, matchers = list(group), [*starmap(Matcher.one_of, family.matchers), *cluster]
             texts.append(self._sum(Scope.API_SERVER, names, matchers))
             parts += [self._sum(Scope.API_SERVER, [name], matchers) for name in names]
+        # Several watchers, or copies of one, state the same of a webhook.
+        kept = ", ".join(("__name__", *WEBHOOK_LABELS))
+        webhooks = [f"min by ({kept}) ({selector([name], cluster)})" for name in self._names[Scope.WEBHOOKS]]
+        texts += webhooks
+        parts += webhooks
         return Query(" or ".join(texts), "the API server's own time for writes, and 429", tuple(parts))
 
     def _list_plain(self, *scopes: Scope) -> list[str]:

@@ -21,6 +21,7 @@ from advisor.sources.recordings.live.pod_metrics import make_target_samples
 from advisor.sources.recordings.live.pod_observer import PodObserver, Scrape, ScrapeSchedule
 from advisor.sources.recordings.live.server_metrics import follow_server_metrics
 from advisor.sources.recordings.live.tasks import Tasks
+from advisor.sources.recordings.live.webhooks import follow_webhooks
 from advisor.sources.recordings.recorder import RecordingDetails
 
 _PATIENCE_SECONDS: Final = 3.0
@@ -171,6 +172,10 @@ class LiveRecording:
                 self._tasks.start(
                     lambda: follow_server_metrics(self._client, self._tasks, self._plan, self._server_scrapes.put)
                 )
+                if self._operator.profile.is_kuberay:
+                    self._tasks.start(
+                        lambda: follow_webhooks(self._client, self._tasks, self._objects, self._server_scrapes.put)
+                    )
                 self._reporter.say(f"observing for {self._plan.seconds:g} s; Ctrl-C ends it early")
                 self._observe(schedule, scrapes)
             # Before the stop, which makes open requests fail.

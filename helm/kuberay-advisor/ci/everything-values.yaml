@@ -99,6 +99,7 @@ serve:
 watcher:
   login: {existingSecret: advisor-watcher, key: bearer}
   apiServerMetrics: {enabled: true}
+  webhookConfigurations: {enabled: true}
   rayLogs: {enabled: true}
   scrapeInterval: 10s
   qps: 2.5

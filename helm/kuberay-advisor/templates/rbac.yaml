@@ -34,6 +34,16 @@ objects, operatorRules in the operator's namespace, and logRules there too if th
   verbs: [get]
 {{- end }}
 
+{{- /* The labels of namespaces decide whether a webhook's namespaceSelector matches Ray's Pods. */}}
+{{- define "kuberay-advisor.webhookRules" -}}
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+  verbs: [list]
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [list]
+{{- end }}
+
 {{- define "kuberay-advisor.logRules" -}}
 {{ include "kuberay-advisor.operatorRules" . }}
 {{ include "kuberay-advisor.podLogRule" . }}
@@ -88,6 +98,9 @@ subjects:
 {{- /* An existing role is not bound here, since that would extend all its rules to the whole cluster. */}}
 {{- if and (.Values.watcher.apiServerMetrics).enabled .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" "" "name" (include "kuberay-advisor.foreignName" (list . "metrics")) "rules" (include "kuberay-advisor.serverMetricsRule" .)) $base) }}
+{{- end }}
+{{- if and (.Values.watcher.webhookConfigurations).enabled .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
+{{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" "" "name" (include "kuberay-advisor.foreignName" (list . "webhooks")) "rules" (include "kuberay-advisor.webhookRules" .)) $base) }}
 {{- end }}
 {{- if include "kuberay-advisor.watches" . }}
 {{- $rules := include "kuberay-advisor.watchRules" . }}

@@ -47,6 +47,9 @@ spec:
             {{- if ($watcher.apiServerMetrics).enabled }}
             - --api-server-metrics
             {{- end }}
+            {{- if ($watcher.webhookConfigurations).enabled }}
+            - --webhook-configurations
+            {{- end }}
             - --qps={{ $watcher.qps }}
             - --burst={{ $watcher.burst }}
             - --keys={{ $watcher.keys }}

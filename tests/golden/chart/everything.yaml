@@ -391,6 +391,30 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
+  name: ray-advisor-webhooks
+  labels:
+    app.kubernetes.io/component: watcher
+    app.kubernetes.io/instance: advisor
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: advisor
+    app.kubernetes.io/part-of: kuberay-advisor
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: kuberay-advisor-0.1.0
+    team: ray
+  annotations:
+    example.com/owner: ray
+rules:
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [list]
+---
+# Source: kuberay-advisor/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
   name: ray-advisor-watch
   labels:
     app.kubernetes.io/component: watcher
@@ -447,6 +471,31 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: ray-advisor-metrics
+subjects:
+  - kind: ServiceAccount
+    name: watcher
+    namespace: ray
+---
+# Source: kuberay-advisor/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: ray-advisor-webhooks
+  labels:
+    app.kubernetes.io/component: watcher
+    app.kubernetes.io/instance: advisor
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: advisor
+    app.kubernetes.io/part-of: kuberay-advisor
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: kuberay-advisor-0.1.0
+    team: ray
+  annotations:
+    example.com/owner: ray
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: ray-advisor-webhooks
 subjects:
   - kind: ServiceAccount
     name: watcher
@@ -907,6 +956,7 @@ spec:
             - --log-pod=ray-system/app.kubernetes.io/instance=kuberay,app.kubernetes.io/name=kuberay-operator
             - --ray-logs
             - --api-server-metrics
+            - --webhook-configurations
             - --qps=2.5
             - --burst=5
             - --keys=50

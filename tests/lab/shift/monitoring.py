@@ -111,7 +111,8 @@ class Monitoring:
             "sidecar",
             *(*PROGRAM, "sidecar", f"--listen={self._sidecar}", f"--kubeconfig={self._lab.plane.kubeconfig}"),
             *(f"--operator-metrics={operator.metrics}", f"--log-file={operator.log}"),
-            *("--api-server-metrics", f"--cpu-budget={values['cpuBudget']}", f"--memory-limit={values['memoryLimit']}"),
+            *("--api-server-metrics", "--webhook-configurations"),
+            *(f"--cpu-budget={values['cpuBudget']}", f"--memory-limit={values['memoryLimit']}"),
             f"--operator-pod={OPERATOR_NAMESPACE}/{'='.join(OPERATOR_LABEL)}",
         )
 

@@ -95,6 +95,8 @@ def test_settings_are_those_that_a_watcher_exports_of_this_operators_pod(tool: T
         f'kuberay_advisor_operator_setting{{{pod}"ray",setting="qps"}}': 50,
         f'kuberay_advisor_operator_setting{{{pod}"ray",setting="cpu_cores"}}': 0.5,
         f'kuberay_advisor_operator_setting{{{pod}"other",setting="qps"}}': 999,
+        f"kuberay_advisor_pod_webhooks{{{watcher}}}": 1,
+        f'kuberay_advisor_pod_webhook_timeout_seconds{{{watcher},name="a",type="admit",failure_policy="Ignore"}}': 3,
     }
     span = Window(1_790_000_000, 1_790_000_600)
     times = range(int(span.start), int(span.end) + 1, 30)
@@ -107,6 +109,7 @@ def test_settings_are_those_that_a_watcher_exports_of_this_operators_pod(tool: T
     settings = loaded.observed.signals(span).settings
     assert settings.version == "1.8.0"
     assert get_known_values(settings) == {"concurrency": 4, "qps": 50, "burst": 30, "cpu_cores": 0.5}
+    assert [(found.name, found.is_failing_open) for found in loaded.observed.list_pod_webhooks()] == [("a", True)]
     assert "stated settings" in [note.where for note in loaded.info.notes]
 
 

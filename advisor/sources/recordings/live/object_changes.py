@@ -121,6 +121,10 @@ class ObjectChanges:
         with self._lock:
             return [pod for cache in self._operator_caches for pod in cache.objects.objects()]
 
+    def list_ray_namespaces(self) -> set[str]:
+        """Return the namespaces that have a RayCluster now."""
+        return {obj.namespace for obj in self._list_objects() if obj.kind == "RayCluster"}
+
     def list_notes(self) -> list[ReadNote]:
         """Return what is missing so far."""
         notes = [watch.make_note() for watch in (*self._object_watches, *self._event_watches)]

@@ -1,0 +1,197 @@
+"""No step up goes beyond what a webhook that fails open is known to answer in time."""
+
+from itertools import accumulate
+from typing import NamedTuple
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.advice.changes import HarmfulChange
+from advisor.advice.webhook_rates import count_safe_workers, estimate_rate, follow_webhook
+from advisor.analysis import Options, override
+from advisor.model.advice import RecommendationState
+from advisor.model.inputs.change import ChangedSetting
+from advisor.model.webhooks import MeasuredWebhook, PodWebhook
+from advisor.signals.metrics.server_parts import Calls
+from advisor.signals.metrics.unchecked_calls import OwnCreations
+from advisor.signals.metrics.webhook_loads import list_pod_webhooks, list_webhook_loads
+from advisor.signals.samples.series_names import FAILED_OPEN
+from advisor.sources.metrics.webhook_samples import list_webhook_samples
+from advisor.sources.recordings.pseudonyms import Pseudonyms
+from tests.advice.backlogs import list_advised, make_backlog, recommend
+from tests.advice.trials import keep, occur
+from tests.signals.builders import every, series, store
+
+POLICY = PodWebhook(name="policy.example.com", is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
+DURATION = "apiserver_admission_webhook_admission_duration_seconds"
+
+
+class Minute(NamedTuple):
+    """A minute in which each worker always waits for a call of some seconds."""
+
+    workers: int
+    seconds: float
+    failed_ratio: float = 0.0
+    other_calls: float = 0.0
+
+
+def measure(*minutes, webhook=POLICY, earlier=(), start=0.0):
+    """Return what the API server's counters of some minutes show about a webhook."""
+    own = [Calls(60.0 * minute.workers, 60.0 * minute.workers / minute.seconds) for minute in minutes]
+    counts = [(calls.number + minute.other_calls, minute) for calls, minute in zip(own, minutes, strict=True)]
+
+    def count(name, increases, **labels):
+        totals = every(60.0, *accumulate(increases, initial=0.0), start=start)
+        return series(name, {"name": webhook.name, "type": "validating", **labels}, totals)
+
+    failures = count(FAILED_OPEN, (number * minute.failed_ratio for number, minute in counts))
+    counters = store(
+        count(f"{DURATION}_count", (number for number, _ in counts), operation="CREATE"),
+        count(f"{DURATION}_sum", (number * minute.seconds for number, minute in counts), operation="CREATE"),
+        failures,
+    )
+    creations = OwnCreations(failures.times, own, [minute.workers for minute in minutes])
+    return follow_webhook(webhook, list_webhook_loads(counters, webhook, creations), earlier, failures.times[-1])
+
+
+def count_allowed(known):
+    return known.load and count_safe_workers(known.webhook, estimate_rate(known.webhook, known.load))
+
+
+def allow(workers):
+    """Return a webhook whose bound is some workers."""
+    return measure(Minute(1, 2.4 / workers))
+
+
+def recommend_for_backlog(workers, *webhooks, **given):
+    return recommend(workers, make_backlog(workers, arriving=30.0), webhooks=webhooks, **given)
+
+
+ONE, TWO = Minute(1, 0.9), Minute(2, 0.9)
+REFUSED = Minute(2, 0.01, failed_ratio=1.0)
+
+
+@pytest.mark.parametrize(
+    ("minutes", "workers"),
+    [
+        pytest.param([ONE], 2, id="one call in its mean time"),
+        pytest.param([ONE, TWO], 5, id="the rate has grown"),
+        pytest.param([ONE, TWO, Minute(5, 2.25)], 5, id="two seats are full"),
+        pytest.param([Minute(1, 0.03)], 80, id="a quick webhook"),
+        pytest.param([Minute(1, 1.3)], 2, id="a second call just fits"),
+        pytest.param([Minute(1, 1.5)], 1, id="a second call could time out"),
+        pytest.param([TWO, ONE], 5, id="less load"),
+        pytest.param([TWO, Minute(2, 2.0)], 2, id="it has become slower"),
+        pytest.param([Minute(1, 0.9, other_calls=60)], 2, id="other clients use a part of its rate"),
+        pytest.param([Minute(0, 0.9, other_calls=5)], 2, id="an idle operator"),
+        pytest.param([ONE, Minute(0, 0.002, other_calls=500)], 2, id="other objects are judged faster"),
+        pytest.param([Minute(0, 0.9)], None, id="no calls"),
+        pytest.param([Minute(1, 3.0, failed_ratio=1.0)], None, id="dead"),
+        pytest.param([TWO, *[REFUSED] * 11], None, id="it has died"),
+        pytest.param([TWO, REFUSED], 5, id="a short outage"),
+        pytest.param([ONE, Minute(1, 0.72, failed_ratio=0.2)], 2, id="an outage of seconds"),
+        pytest.param([TWO, *[Minute(32, 3.0, failed_ratio=1.0)] * 11], 5, id="overloaded, not dead"),
+        pytest.param([Minute(1, 0.9 * 0.03 + 0.1 * 3.0, failed_ratio=0.1)], 80, id="some calls hang at any load"),
+    ],
+)
+def test_workers_that_a_webhook_allows(minutes, workers):
+    assert count_allowed(measure(*minutes)) == workers
+
+
+def test_events_take_half_of_a_webhook():
+    assert count_allowed(measure(Minute(1, 0.03), webhook=replace(POLICY, is_called_for_events=True))) == 40
+
+
+@pytest.mark.parametrize(("days", "workers"), [(1, 5), (15, 2)])
+def test_rate_outlasts_its_samples_as_long_as_loads_are_kept(days, workers):
+    assert count_allowed(measure(ONE, earlier=[measure(TWO)], start=days * 86_400.0)) == workers
+
+
+def test_new_timeout_applies_to_the_known_rate():
+    assert count_allowed(measure(webhook=replace(POLICY, timeout_seconds=10.0), earlier=[measure(TWO)])) == 17
+
+
+@pytest.mark.parametrize(("workers", "bound", "advised"), [(1, 2, 2), (2, 3, 3), (2, 5, 5), (5, 6, None), (8, 2, None)])
+def test_backlog_gets_the_workers_of_the_bound_and_names_the_webhook(workers, bound, advised):
+    recommendation = recommend_for_backlog(workers, allow(bound))
+    assert list_advised(recommendation).get("concurrency") == advised
+    assert POLICY.name in recommendation.advice.next_limit
+
+
+def test_each_webhook_is_judged_by_its_own_time_and_timeout():
+    quick = measure(Minute(1, 0.01), webhook=replace(POLICY, name="quick", timeout_seconds=1.0))
+    slow = measure(ONE, webhook=replace(POLICY, timeout_seconds=10.0))
+    advice = recommend_for_backlog(1, quick, slow).advice
+    assert (advice.concurrency.value, advice.limiting_webhook) == (8, POLICY.name)
+
+
+def test_quick_refusing_and_exempt_webhooks_change_nothing():
+    refusing = measure(ONE, webhook=replace(POLICY, is_failing_open=False))
+    policy = override(Options(), (f"policy.exempt_webhooks=other,{POLICY.name}",)).policy
+    usual = recommend_for_backlog(1).advice
+    assert recommend_for_backlog(1, allow(80), refusing).advice == usual
+    assert recommend_for_backlog(1, allow(2), policy=policy).advice == usual
+
+
+def test_idle_operator_hears_nothing_of_the_bound():
+    assert recommend(4, webhooks=(allow(2),)).advice == recommend(4, webhooks=()).advice
+
+
+@pytest.mark.parametrize("bound", [2, 3, 5])
+@pytest.mark.parametrize(
+    ("runs", "is_slow"),
+    [
+        pytest.param([occur(1)], False, id="search"),
+        pytest.param([occur(1, 0.9)], True, id="try"),
+        pytest.param([occur(1), occur(10, day=1.0, delay_seconds=2.0)], False, id="settings that served"),
+    ],
+)
+def test_kept_load_gets_the_workers_of_the_bound(runs, is_slow, bound):
+    loads = keep(*runs, is_slow=is_slow)
+    assert list_advised(recommend(1, loads=loads))["concurrency"] > bound
+    assert list_advised(recommend(1, loads=loads, webhooks=(allow(bound),)))["concurrency"] == bound
+
+
+def test_polls_get_no_more_than_the_bound():
+    polls = make_backlog(1, work={"polling_workers": 20.0})
+    advice = recommend(1, polls, webhooks=(allow(3),)).advice
+    assert (advice.concurrency.value, advice.limiting_webhook) == (3, POLICY.name)
+
+
+def test_going_back_ends_at_the_bound():
+    cut = HarmfulChange(0.0, [ChangedSetting("concurrency", 16.0, 1.0)], is_blamed=True)
+    assert list_advised(recommend_for_backlog(1, allow(80), harmful=cut))["concurrency"] == 16
+    assert list_advised(recommend_for_backlog(1, allow(3), harmful=cut))["concurrency"] == 3
+
+
+def test_standing_workers_are_cut_to_a_new_bound_and_stay_while_it_creeps_up():
+    cut = recommend_for_backlog(1, allow(5), last=recommend_for_backlog(1))
+    assert (cut.needed["concurrency"], cut.state) == (5, RecommendationState.FIRST_STEP)
+    assert recommend_for_backlog(1, allow(6), last=cut).revision == cut.revision
+
+
+def test_risk_says_what_was_not_checked():
+    assert "failurePolicy" in recommend(1, make_backlog(1, arriving=30.0)).advice.risk.summary
+    assert "failurePolicy" not in recommend_for_backlog(1).advice.risk.summary
+    unmeasured = recommend_for_backlog(1, MeasuredWebhook(webhook=POLICY)).advice
+    assert unmeasured.concurrency.value == 10
+    assert POLICY.name in unmeasured.risk.summary
+
+
+def export(webhooks, time=0.0):
+    return [series(name, dict(labels), {time: value}) for name, labels, value in list_webhook_samples(webhooks)]
+
+
+@pytest.mark.parametrize("webhooks", [None, [], [POLICY, replace(POLICY, is_mutating=True, is_failing_open=False)]])
+def test_samples_tell_unread_configurations_from_none(webhooks):
+    assert list_pod_webhooks(store(*export(webhooks))) == webhooks
+
+
+def test_deleted_webhook_is_gone():
+    assert list_pod_webhooks(store(*export([POLICY]), *export([], time=60.0))) == []
+
+
+def test_pseudonyms_hide_only_the_name():
+    pseudonyms, webhook = Pseudonyms(), replace(POLICY, is_called_for_events=True)
+    hidden = store(*map(pseudonyms.series, export([webhook])))
+    assert list_pod_webhooks(hidden) == [replace(webhook, name=pseudonyms.get(POLICY.name))]
