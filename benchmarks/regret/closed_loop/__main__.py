@@ -7,6 +7,7 @@ from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from typing import Final
 
+from benchmarks.regret.closed_loop.service import collect_garbage_rarely
 from benchmarks.regret.closed_loop.stories import draw_story
 from benchmarks.regret.closed_loop.table import format_tables
 from benchmarks.regret.closed_loop.timeline import describe_trial
@@ -39,7 +40,7 @@ def main() -> None:
     timelines = policies[:1] if given.verbose else []
     stories = [draw_story(seed) for seeds in given.seeds or [PUBLISHED_SEEDS] for seed in seeds]
     trials = []
-    with ProcessPoolExecutor(given.jobs) as pool:
+    with ProcessPoolExecutor(given.jobs, initializer=collect_garbage_rarely) as pool:
         for trial in pool.map(partial(run_trial, cache=given.cache, policies=policies), stories):
             trials.append(trial)
             print("\n".join(describe_trial(trial, timelines)), flush=True)

@@ -13,6 +13,7 @@ As a program it takes a seed and prints the trace as JSON. The advisor of an ear
 module may only use what both versions of `advisor` have.
 """
 
+import gc
 import math
 import sys
 import threading
@@ -60,6 +61,7 @@ _TIMEOUT_SECONDS: Final = 120.0
 _RANGE_SECONDS: Final = 3600.0
 """These six are the product's defaults. Without a watcher, the real service reads the delay after each scrape."""
 _RETRY_SECONDS: Final = 30
+_OBJECTS_PER_COLLECTION: Final = 200_000
 _ALARMS: Final = (NoticeKind.NEW, NoticeKind.WORSE, NoticeKind.RECOMMENDATION)
 
 
@@ -210,7 +212,8 @@ class ServedRun:
         spec = OperatorSpec(
             name=_OPERATOR,
             scrape=ScrapeSpec(urls=(operator.url,)) if watcher is None else None,
-            sidecar=None if watcher is None else SidecarSpec(url=watcher.url),
+            # The watcher speaks plain HTTP on loopback. `insecure` only saves loading the system's CAs for each read.
+            sidecar=None if watcher is None else SidecarSpec(url=watcher.url, insecure=True),
             version=operator.version,
             args=operator.args,
         )
@@ -260,5 +263,11 @@ def follow_advice(story: Story) -> Trace:
         return served.make_trace()
 
 
+def collect_garbage_rarely() -> None:
+    """Save CPU in a process that runs stories, most of whose objects live until the story ends."""
+    gc.set_threshold(_OBJECTS_PER_COLLECTION)
+
+
 if __name__ == "__main__":
+    collect_garbage_rarely()
     sys.stdout.buffer.write(msgspec.json.encode(follow_advice(draw_story(int(sys.argv[1])))))

@@ -1,5 +1,6 @@
 """One trial: run the policies in a story and score them. All runs but that of the present advice are cached."""
 
+import gc
 import hashlib
 import os
 import subprocess
@@ -60,6 +61,7 @@ def run_trial(story: Story, cache: Path, policies: Sequence[str]) -> Trial:
 
 def _run_policy(story: Story, cache: Path, policy: str) -> Trace:
     if policy == ADVICE:
+        gc.collect()  # what the story before has left
         return follow_advice(story)
     path = _get_path(story, cache, EARLIER, _EARLIER_SOURCES)
     earlier = _read_or_run(path, partial(_follow_earlier, story, cache))
