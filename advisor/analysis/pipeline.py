@@ -74,6 +74,8 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
         decision = advise(dataclasses.replace(inputs, loads=keep_episode(inputs.findings.episode)))
         return replace(_conclude(report, decision, loaded), recommendation=None), None
 
+    unchecked, rejections = loaded.observed.list_unchecked_runs(), loaded.observed.list_level_rejections()
+    report = replace(report, unchecked_calls=unchecked, level_rejections=rejections)
     standing, inputs = _add_loads(inputs, loaded, diagnosed, options, past)
     inputs = _add_backlog(inputs, loaded.observed, diagnosed, options)
     report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)

@@ -106,6 +106,9 @@ pkg/manager/internal.go). A renewal that really fails ends with a deadline inste
 SAME_LEASE_LOSS_SECONDS: Final = 10.0
 """One loss of the lease is logged with both texts. The next one takes at least the default renew deadline."""
 CONFLICT_TEXT: Final = "the object has been modified; please apply your changes to the latest version and try again"
+QUOTA_CONFLICT: Final = r"Operation cannot be fulfilled on (?:resourcequotas|clusterresourcequotas)\b"
+"""A creation fails with this if the API server cannot update a quota's status, even after its own retries
+(kubernetes/apiserver, pkg/admission/plugin/resourcequota/controller.go). The second kind is OpenShift's."""
 ALREADY_EXISTS_TEXT: Final = "already exists"
 _SERVER_ERROR: Final = re.compile(
     r"internal (?:server )?error|an error on the server|too many requests|service unavailable|bad gateway|etcdserver: "
@@ -204,8 +207,8 @@ def is_control_flow_error(text: str) -> bool:
 
 
 def is_conflict(text: str) -> bool:
-    """Whether an error text reports a write with an old resourceVersion."""
-    return CONFLICT_TEXT in text
+    """Whether an error text reports a write with an old resourceVersion. A `QUOTA_CONFLICT` only reads like one."""
+    return CONFLICT_TEXT in text and re.search(QUOTA_CONFLICT, text) is None
 
 
 def is_server_error(text: str) -> bool:

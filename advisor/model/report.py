@@ -12,6 +12,7 @@ from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import KnownBug, Reason, ReasonKind, State
+from advisor.model.server_failures import LevelRejections, UncheckedCalls
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.start import ClusterStart, UnreadyClusters
@@ -132,6 +133,8 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     calibration: dict[str, float] = {}  # by quantity, the factor by which measured changes corrected `predictions`
     recommendation: Recommendation | None = None  # None for data without times
     poll_loads: tuple[PollLoad, ...] = ()  # of the objects that run at the end
+    unchecked_calls: tuple[UncheckedCalls, ...] = ()  # by webhook and time, also from before the last rollout
+    level_rejections: tuple[LevelRejections, ...] = ()  # likewise, by priority level and time
 
     def find_largest(self, quantity: str) -> float | None:
         """Return the largest value of a figure over all controllers; None if none has it."""

@@ -221,6 +221,8 @@ class ApiServerSignals(msgspec.Struct, frozen=True, kw_only=True):
     fairness_share: Signal = _unstated(Unit.RATIO)  # of the time of the operator's requests
     webhook_share: Signal = _unstated(Unit.RATIO)  # likewise, of all `webhooks` together
     webhooks: tuple[Webhook, ...] = ()  # `slowest_webhook` first
+    rejecting_levels: tuple[str, ...] = ()  # the priority levels whose rejections fit the operator's answers 429
+    has_missed_operator: bool = False  # the API servers that were read have not served the operator's creations
 
 
 class LogSignals(msgspec.Struct, frozen=True, kw_only=True):

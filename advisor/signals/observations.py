@@ -9,7 +9,7 @@ from itertools import pairwise, starmap
 import msgspec
 
 from advisor.delay.measure import CALM_SECONDS
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
+from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS, USUAL_HANDOVER_SECONDS
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
 from advisor.model.incident import Request
 from advisor.model.inputs.change import Rollout, list_changed_values
@@ -18,6 +18,7 @@ from advisor.model.inputs.source_data import SeriesStore, Setup
 from advisor.model.inputs.work import HotKeyLimits, Key
 from advisor.model.reason import Loop
 from advisor.model.report import Timeline
+from advisor.model.server_failures import LevelRejections, UncheckedCalls
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
@@ -35,7 +36,7 @@ from advisor.signals.metrics.process import ProcessSeries
 from advisor.signals.metrics.server_parts import Calls
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from advisor.signals.metrics.timeline import make_timeline
-from advisor.signals.metrics.unchecked_calls import OwnCreations, count_own_timeouts
+from advisor.signals.metrics.unchecked_calls import OwnCreations, count_own_timeouts, find_unchecked_calls
 from advisor.signals.metrics.webhook_loads import list_pod_webhooks, list_webhook_loads
 from advisor.signals.objects.log_signals import LogDigest, log_signals, missing_external_signals
 from advisor.signals.objects.object_timeline import ObjectTimeline
@@ -401,6 +402,17 @@ class Observations:
                 counts[index] += count
         return counts
 
+    def list_unchecked_runs(self) -> tuple[UncheckedCalls, ...]:
+        """Return when calls of any client failed open, also in the time that `since_rollout` has cut off."""
+        server = self._api_server
+        if not server.failed_open:
+            return ()
+        return tuple(find_unchecked_calls(server.failed_open, self._own_creations, server.last_read))
+
+    def list_level_rejections(self) -> tuple[LevelRejections, ...]:
+        """Return when priority levels rejected the operator, also in the time that `since_rollout` has cut off."""
+        return self._api_server.rejections
+
     @cached_property
     def _own_timeouts(self) -> dict[float, float]:
         failures = self._api_server.failed_open
@@ -418,7 +430,10 @@ class Observations:
             busy = main.busy_seconds_each(times) if main else unknown
             calls = [Calls(seconds or 0.0, count) for seconds, count in zip(busy, counts, strict=True)]
         workers = main.workers.last_each(times) if main else unknown
-        return OwnCreations(times, calls, [count or 0.0 for count in workers])
+        slower = self._client.list_slower_creations(MIN_WEBHOOK_TIMEOUT_SECONDS, times) or counts
+        rows = zip(slower, calls, strict=True)
+        slow_counts = [min(count, timed.seconds / MIN_WEBHOOK_TIMEOUT_SECONDS) for count, timed in rows]
+        return OwnCreations(times, calls, slow_counts, [count or 0.0 for count in workers])
 
     def list_pod_webhooks(self) -> list[PodWebhook] | None:
         """Return the webhooks that can see Ray's Pods; None if they were not read, or for another operator."""

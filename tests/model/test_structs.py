@@ -95,6 +95,7 @@ from advisor.model.results.fleet import BlockedObjects, FleetFinding, FleetForec
 from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
 from advisor.model.results.load_history import Buckets
 from advisor.model.results.whatif import Advised
+from advisor.model.server_failures import LevelRejections, UncheckedCalls
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, EpisodeKind, Figures, Webhook
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
@@ -221,6 +222,8 @@ COMPARISON: Final = Comparison(
 
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
+    UncheckedCalls(webhook="policy", since=1.0, until=9.0, count=7, is_over=True, own_count=5),
+    LevelRejections(level="low", since=1.0, until=9.0, count=7, own_count=5),
     Work(
         since=1.0,
         hot_periods=(HotPeriod(key=Key("rayjob", "a", "b"), since=1.0, last=9.0, found_at=5.0, confirmed_at=9.0),),

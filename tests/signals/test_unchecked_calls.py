@@ -5,7 +5,8 @@ from array import array
 import pytest
 
 from advisor.model.inputs.source_data import Series
-from tests.signals.failing_open import LOAD, READS, SCRAPES, make_operator, make_webhook, observe
+from advisor.model.signal import Window
+from tests.signals.failing_open import LOAD, READS, SCRAPES, count, make_operator, make_webhook, observe
 
 BUSY = make_operator(pods=600, seconds=2.5)
 FULL = make_webhook(calls=600, seconds=2.5, failed=180)
@@ -60,3 +61,30 @@ def test_counter_that_is_collected_only_later_brings_no_old_failures():
     *durations, counter = FULL
     old = Series(counter.name, counter.labels, counter.times, array("d", [5000.0] * len(counter)))
     assert count_own([*BUSY, *durations, old]) == 0.0
+
+
+def test_quick_operator_gets_no_rare_timeout_of_a_busy_webhook():
+    all_quick = count("rest_client_request_duration_seconds_bucket", SCRAPES, 1200, verb="POST", le="1")
+    webhook = make_webhook(calls=6000, seconds=0.05, failed=60)
+    (run,) = observe([*make_operator(pods=600, seconds=0.03), all_quick, *webhook]).list_unchecked_runs()
+    assert (run.count, run.own_count) == (60, 0)
+
+
+@pytest.mark.parametrize(
+    ("series", "own_count", "is_immediate"),
+    [
+        pytest.param(BUSY + FULL, 180, False, id="overload"),
+        pytest.param(make_operator(pods=0, seconds=0.0) + FULL, 0, False, id="idle operator"),
+        pytest.param(BUSY + make_webhook(calls=180, seconds=0.002, failed=180), None, True, id="dead webhook"),
+    ],
+)
+def test_run_has_all_calls_and_their_time_also_after_a_later_rollout(series, own_count, is_immediate):
+    (run,) = observe(series).since_rollout(LOAD.end + 60.0, min_scrapes=4).list_unchecked_runs()
+    assert (run.count, run.since, run.until, run.is_over) == (180, LOAD.start, LOAD.end, True)
+    assert (run.own_count, run.is_immediate) == (own_count, is_immediate)
+
+
+def test_long_pause_begins_a_new_run():
+    later = make_webhook(calls=9, seconds=3.0, failed=9, instance="b", during=Window(840.0, 900.0))
+    runs = observe(BUSY + FULL + later).list_unchecked_runs()
+    assert [(run.count, run.is_over) for run in runs] == [(180, True), (9, False)]

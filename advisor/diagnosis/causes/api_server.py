@@ -71,7 +71,12 @@ def find_slow_part(case: Case) -> SlowPart | None:
     as one part. Return None if no part takes that much, or if the API server's metrics were not read. If the operator
     does not time its writes, the result is also None unless the API server's writes can be what its workers wait for
     (`Case.holding_server`).
+
+    A priority level that sheds the operator's load comes first, whatever its share. Its cost is the client's pause
+    before each retry, which no series of the API server contains.
     """
+    if (rejecting := _find_rejecting_level(case)) is not None:
+        return rejecting
     # If the operator does not time its own writes, the shares are those of the writes of all clients. They describe the
     # operator only if those writes are what its workers wait for, which `holding_server` checks.
     has_timed_writes = case.signals.client.write_api_seconds_mean.known
@@ -96,7 +101,7 @@ def list_suspect_parts(case: Case) -> frozenset[str] | None:
     that has named the webhook should go on naming it then.
     """
     server = case.signals.api_server
-    if server is None:
+    if server is None or server.has_missed_operator:
         return None
     if not server.webhook_seconds_mean.known and not server.fairness_wait_seconds_mean.known:
         return None
@@ -163,12 +168,27 @@ def _describe_priority_level(server: ApiServerSignals) -> SlowPart:
         f"The operator's API requests wait {format_signal(server.fairness_wait_seconds_mean)} for a seat in the "
         f"priority level {name}, about {share:.0%} of their time."
     )
-    instruction = (
-        f"give the API server's priority level {name} more seats (nominalConcurrencyShares), "
-        "or give the operator its own level with a FlowSchema"
-    )
+    instruction = _ask_for_seats(name)
     seconds = server.fairness_wait_seconds_mean.or_else(0.0)
     return SlowPart(share, f"the priority level {name}", sentence, (instruction,), is_webhook=False, seconds=seconds)
+
+
+def _find_rejecting_level(case: Case) -> SlowPart | None:
+    """Return the priority level that sheds the operator's load. If the rejections of several fit, all are named."""
+    server = case.signals.api_server
+    if server is None or not server.rejecting_levels or not server_sheds_load(case):
+        return None
+    name = " or ".join(server.rejecting_levels)
+    subject = f"the priority level {name}"
+    sentence = f"{capitalise(subject)} is full."
+    return SlowPart(server.fairness_share.or_else(0.0), subject, sentence, (_ask_for_seats(name),), is_webhook=False)
+
+
+def _ask_for_seats(level: str) -> str:
+    return (
+        f"give the API server's priority level {level} more seats (nominalConcurrencyShares), "
+        "or give the operator its own level with a FlowSchema"
+    )
 
 
 def is_api_slow(case: Case) -> bool | None:

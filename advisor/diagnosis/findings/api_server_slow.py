@@ -47,7 +47,8 @@ _PAGE = Page(
         "server's priority and fairness queues hold the operator's requests. It is latency if they do not take "
         "longer, or if status updates stay quick under the load. The times are the client's, the API server's own, or "
         "those of Pods and RayClusters. Admission webhooks or a priority level are named if the server's series "
-        "give them 40% of the time of the operator's requests."
+        "give them 40% of the time of the operator's requests. A priority level is also named if its rejections fit "
+        "the operator's answers 429."
     ),
     refuted_by=(
         "The limiter's own wait, which the exported request duration contains; a CPU quota that stops this process, "
@@ -240,13 +241,17 @@ def _list_instructions(case: Case) -> tuple[str, ...]:
         return slow_part.next_steps
 
     server = case.signals.api_server
-    were_parts_measured = server is not None and server.fairness_share.known
+    has_missed_operator = server is not None and server.has_missed_operator
+    were_parts_measured = server is not None and server.fairness_share.known and not has_missed_operator
     if were_parts_measured and not causes.server_sheds_load(case):
         return (f"{_CHECK_CONTROL_PLANE}; neither admission webhooks nor a priority level account for the time",)
+    how_to_name_it = "set the chart's watcher.apiServerMetrics.enabled=true, so that reports name it"
+    if has_missed_operator:
+        how_to_name_it = "repeat that for each API server, since those that were read do not show the operator's writes"
     return (
         "look for an admission webhook or a priority level (flow control) whose total time rises quickly",
         SHOW_SLOW_PARTS_COMMAND,
-        "set the chart's watcher.apiServerMetrics.enabled=true, so that reports name it",
+        how_to_name_it,
         f"if there is none, {_CHECK_CONTROL_PLANE}",
     )
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from advisor.knowledge.logs import CONFLICT_TEXT
+from advisor.knowledge.logs import CONFLICT_TEXT, QUOTA_CONFLICT
 from advisor.model.finding import FindingCode
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
@@ -95,6 +95,16 @@ def _list_setup_faults(kind: str, policy: str) -> Iterator[Pattern]:
 
 _PATTERNS: Final = {
     "kubernetes/apiserver pkg/registry/generic/registry, pkg/storage": (
+        Pattern(
+            Kind.OTHER,
+            QUOTA_CONFLICT,
+            stage=Stage.REQUEST,
+            detail=4,
+            meaning="creations fail because the API server's updates of a ResourceQuota conflict",
+            fix="Create fewer Pods at the same time under that quota, or remove it if it is not needed. It is not used "
+            "up, so raising it does not help, and more reconcile workers make conflicts likelier.",
+            commands=("kubectl get resourcequotas --namespace {namespace}",),
+        ),
         Pattern(None, CONFLICT_TEXT, meaning="a write met a newer version and is retried"),
         Pattern(None, r"StorageError: invalid object, Code: 4", meaning="the object was deleted"),
     ),

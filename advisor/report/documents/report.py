@@ -17,6 +17,7 @@ from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.entries import make_action_blocks, make_entries, make_patch_code
 from advisor.report.summary.finding_charts import make_chart_blocks
+from advisor.report.summary.server_failures import describe_unchecked
 
 MAX_BRIEF_LINES = 25
 _MAX_REASONS = 5
@@ -33,9 +34,11 @@ def make_report_document(report: Report) -> model.Document:
     keys: list[model.Row] = [(Span(name, "code"), *cells) for name, *cells in wording.key_cells(report)]
     load = Table("Busiest objects and namespaces", wording.KEY_HEADS, keys, range(1, 6))
     notes: list[model.Line] = [(Span(note.where, "code"), f": {note.message}") for note in report.source.notes]
+    unchecked: list[model.Line] = [describe_unchecked([run], report.data_until) for run in report.unchecked_calls]
     details: list[tuple[str, str, str, Iterable[Block]]] = [
         ("incidents", "Incidents", "When requests missed the objective", [make_incident_table(report.incidents)]),
         ("reasons", "Reasons", "Errors from Kubernetes and the operator", _make_reasons(report)),
+        ("unchecked", "Unchecked calls", "Each time that a webhook failed open", [Bullets(unchecked)]),
         ("findings", "Findings", "Each with its evidence", findings),
         ("checks", "Checks", "What was ruled out, and why", _make_checks(report)),
         ("settings", "Advice", "Every setting, forecast and patch", _make_advice(report)),

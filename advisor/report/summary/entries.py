@@ -53,6 +53,7 @@ from advisor.report.summary.incident_wording import describe_delay
 from advisor.report.summary.other_problems import make_past_problems, make_simultaneous_problems
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.report.summary.recommendation_wording import describe_assumed, describe_headroom, describe_status
+from advisor.report.summary.server_failures import make_failure_entries
 
 _LANGUAGE_BY_PATCH_KIND: Final = {
     "helm-values": "yaml",
@@ -81,6 +82,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     unmentioned_changes = "" if action.changes_settings else describe_changes(report)
 
     yield from _make_problem(report)
+    yield from make_failure_entries(report)
     yield from _make_action(report, action)
     # If changes are recommended, they are shown under "Do". If the action is something else, they are shown under
     # "Earlier" or "Also" (`make_past_problems`). In both cases, there is no entry "Settings".

@@ -92,7 +92,8 @@ def _list_untrusted_text(report: Report) -> Iterator[tuple[str, str]]:
     for load in report.namespaces[:1]:
         yield f"Namespace {load.namespace}", f"Namespace {quote(load.namespace)}"
     controllers = (*list_controllers(report), *(key.controller for key in report.keys))
-    for label in (report.operator, report.settings.version or "", *controllers):
+    parts = (*(run.webhook for run in report.unchecked_calls), *(run.level for run in report.level_rejections))
+    for label in (report.operator, report.settings.version or "", *controllers, *parts):
         if not _HARMLESS.fullmatch(label):
             yield label, quote(label)
     yield from _list_untrusted_evidence(findings)

@@ -24,6 +24,7 @@ from advisor.report.documents import comparison_wording
 from advisor.report.summary import make_summary
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.report.summary.recommendation_wording import describe_headroom, describe_last_change, describe_status
+from advisor.report.summary.server_failures import describe_own_failures
 from advisor.service.mcp.answer_text import (
     MESSAGE_BYTES,
     Marker,
@@ -108,6 +109,7 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         "Past phases": "" if incident is None else mark("; ".join(list_past_phases(incident, report.data_until))),
     }
     yield [f"{title}: {text}" for title, text in answer.items() if text]
+    yield map(mark, describe_own_failures(report))
     yield from map(partial(_describe_reason, report), report.reasons[:_MAX_NOTES])
     yield _describe_source(latest, mark)
     settings = (

@@ -32,7 +32,7 @@ from advisor.service.state.change_log import Change, ChangeLog, find_last_with_s
 from advisor.service.state.freshness import Health, Outdated
 from advisor.service.state.incident_notices import describe_phase, describe_turn, needs_phase_notice, summarise_missed
 from advisor.service.state.notice_wording import describe_verdict
-from advisor.service.state.notices import Notice, Notifier, SentNotice, is_notice_key
+from advisor.service.state.notices import Notice, Notifier, SentNotice, add_server_failures, is_notice_key
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.recorded.tables import SavedIncident
 from advisor.service.store.store import Store
@@ -195,7 +195,9 @@ class StoreSink:
                 0 if previous is None else previous.revision
             ):
                 verdicts += notifier.recommend(operator, time, report)
-        notices = self._announce(saved, time, report)
+        verdicts = [add_server_failures(notice, report) for notice in verdicts]
+        notices = [add_server_failures(notice, report) for notice in self._announce(saved, time, report)]
+        notices += notifier.follow_unchecked(operator, time, report)
         if not self.changes.mixes_settings(operator, report):
             # What only the analysis takes for an ongoing incident is announced as a finding.
             over = (incident for incident in report.incidents if incident.until is not None)

@@ -7,6 +7,7 @@ notice only after a new one.
 
 import enum
 import hashlib
+import math
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final
@@ -25,8 +26,11 @@ from advisor.model.incident import Incident
 from advisor.model.reason import Owner
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
+from advisor.model.server_failures import UncheckedCalls
+from advisor.model.signal import Window
 from advisor.reasons.component import Stage
 from advisor.reasons.kinds import PAGES
+from advisor.report.summary.server_failures import AUDIT, describe_own_failures, describe_unchecked, group_by_webhook
 from advisor.service.state.change_log import Change
 from advisor.service.state.freshness import Outdated
 from advisor.service.state.notice_wording import (
@@ -43,6 +47,9 @@ _LOST: Final = FindingCode.INSUFFICIENT_DATA
 """The code of notices about a lost operator; the finding with this code never gets a notice."""
 _LOST_TITLE: Final = "The operator's state is unknown"
 _RECOMMENDATION_TITLE: Final = "The recommended settings have changed"
+_UNCHECKED_TITLE: Final = "Objects are admitted without an admission webhook"
+_UNCHECKED_PREFIX: Final = "unchecked/"
+"""Begins the key of the notices about one webhook that fails open."""
 _ID_LENGTH: Final = 24
 _WORSE_FACTOR: Final = 2
 _MIN_MORE_OBJECTS: Final = 10
@@ -83,6 +90,7 @@ class Notice(msgspec.Struct, frozen=True, kw_only=True):
     recommended: dict[str, float] = {}  # the values of all settings, only of a recommendation
     id: str = ""  # the same in each delivery, so that a receiver can drop a repeat
     incident_id: int | None = None
+    webhook: str = ""  # only of a notice about calls that skipped this admission webhook
 
 
 class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
@@ -124,8 +132,9 @@ def decide_notices(
 ) -> tuple[dict[str, SentNotice], tuple[Notice, ...]]:
     """Return the state of notices after a report, and what to send. Too little data resolves nothing."""
     problems = _by_key(report)
-    after, notices = dict[str, SentNotice](), list[Notice]()
-    known = {_get_present_key(key, sent, problems): sent for key, sent in known.items()}
+    after = {key: sent for key, sent in known.items() if key.startswith(_UNCHECKED_PREFIX)}  # these are no findings
+    notices = list[Notice]()
+    known = {_get_present_key(key, sent, problems): sent for key, sent in known.items() if key not in after}
     problems = {key: problem for key, problem in problems.items() if key in known or not is_echo(problem, report)}
     present = (finding for finding in report.findings if finding.until is None)
     lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in present)
@@ -177,7 +186,9 @@ def _split_key(key: str) -> tuple[FindingCode, Owner]:
 
 
 def is_notice_key(key: str) -> bool:
-    """Whether a stored key names a finding and an owner of this version."""
+    """Whether a stored key names a webhook, or a finding and an owner of this version."""
+    if key.startswith(_UNCHECKED_PREFIX):
+        return True
     return any(key == _make_key(code, owner) for code in FindingCode for owner in Owner)
 
 
@@ -206,12 +217,47 @@ def _follow_ongoing(sent: SentNotice | None, finding: Finding, count: int, time:
     opened = SentNotice(sent_at=time, is_open=True, severity=finding.severity, title=finding.title, object_count=count)
     if sent is None:
         return opened, NoticeKind.NEW
-    before = sent.object_count
-    has_spread = before is not None and count >= max(_WORSE_FACTOR * before, before + _MIN_MORE_OBJECTS)
-    is_worse = finding.severity.rank < sent.severity.rank or has_spread
+    is_worse = finding.severity.rank < sent.severity.rank or _has_spread(sent, count)
     if sent.is_open:
         return (opened, NoticeKind.WORSE) if is_worse else (sent, None)
     return (opened, NoticeKind.NEW) if is_worse or not rules.is_cooling(sent.sent_at, time) else (sent, None)
+
+
+def _has_spread(sent: SentNotice, count: int) -> bool:
+    before = sent.object_count
+    return before is not None and count >= max(_WORSE_FACTOR * before, before + _MIN_MORE_OBJECTS)
+
+
+def _follow_unchecked(sent: SentNotice | None, run: UncheckedCalls, time: float, rules: NotifyRules) -> _Step:
+    """Follow a webhook's last run of unchecked calls: one notice at its begin, and one with the total at its end."""
+    if sent is not None and sent.is_open:
+        closed = replace(sent, is_open=False, ended_at=time, object_count=run.count)
+        return (closed, NoticeKind.RESOLVED) if run.is_over else (sent, None)
+    if sent is not None:
+        is_announced = run.until <= (sent.ended_at or 0.0)
+        is_repeat = rules.is_cooling(sent.sent_at, time) and not _has_spread(sent, run.count)
+        if is_announced or is_repeat:
+            return sent, None
+    if not run.can_be_own and Severity.WARNING not in rules.severities:
+        return sent, None
+    opened = SentNotice(
+        sent_at=time,
+        is_open=True,
+        severity=Severity.WARNING,
+        title=_UNCHECKED_TITLE,
+        object_count=run.count,
+        namespaces=(),
+    )
+    if run.is_over:
+        return replace(opened, is_open=False, ended_at=time), NoticeKind.PAST
+    return opened, NoticeKind.NEW
+
+
+def add_server_failures(notice: Notice, report: Report) -> Notice:
+    """Name the webhooks that were skipped and the levels that rejected, in a notice of an incident or of settings."""
+    incident = notice.incident
+    during = None if incident is None else Window(incident.since, incident.until or math.inf)
+    return replace(notice, summary="\n".join((notice.summary, *describe_own_failures(report, during))))
 
 
 def _follow_ended(sent: SentNotice | None, finding: Finding | None, time: float, rules: NotifyRules) -> _Step:
@@ -299,6 +345,31 @@ class Notifier:
         is_announced = notice.kind is NoticeKind.NEW and any(sent.severity is Severity.CRITICAL for sent in taken_over)
         return () if is_announced else (self._address(notice),)
 
+    def follow_unchecked(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
+        """Return the notices about calls that skipped a webhook. They are sent also during an incident."""
+        if not self.rules.severities or Owner.PLATFORM not in self.rules.owners:
+            return ()
+        before, notices = self.known.get(operator, {}), []
+        # A report may lack the API server's series, so a webhook that it does not name is kept for the cool-down.
+        after = {
+            key: sent
+            for key, sent in before.items()
+            if not key.startswith(_UNCHECKED_PREFIX) or self.rules.is_cooling(sent.sent_at, time)
+        }
+        for runs in group_by_webhook(report.unchecked_calls):
+            last = runs[-1]
+            key = _UNCHECKED_PREFIX + last.webhook
+            sent, kind = _follow_unchecked(_limit_times(before.get(key), time), last, time, self.rules)
+            if sent is None:
+                continue
+            after[key] = sent
+            if kind is not None:
+                text = NoticeText(describe_unchecked(runs, time), next_step=AUDIT)
+                notice = _make_notice(operator, kind, FindingCode.API_SERVER_SLOW, sent, text, time, report.verdict)
+                notices.append(self._address(replace(notice, webhook=last.webhook)))
+        self._remember(operator, after)
+        return tuple(notices)
+
     def is_lost(self, operator: str) -> bool:
         """Whether an operator was announced as lost."""
         return _LOST in self.known.get(operator, ())
@@ -360,7 +431,7 @@ class Notifier:
     def _address(self, notice: Notice, page: str = "operators") -> Notice:
         """Add link and id. An incident's id follows from its begin, so a service without its history finds the same."""
         root, path = self.service_url.rstrip("/"), f"{page}/{quote(notice.operator)}"
-        event = f"{notice.kind} {notice.code} {notice.owner} {notice.title} {notice.time}"
+        event = f"{notice.kind} {notice.code} {notice.owner} {notice.title} {notice.time}{notice.webhook}"
         if notice.incident is not None:
             # Such a service counts from 1 again, so the number alone may lead to another incident.
             path = f"incidents/{notice.incident_id}?began={int(notice.incident.since)}"

@@ -2,7 +2,6 @@
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import pairwise
 from typing import NamedTuple
 
 from advisor.model.inputs.source_data import Series, SeriesStore, cut_label
@@ -10,7 +9,9 @@ from advisor.model.signal import Quality, Signal, Unit, Window, divide
 from advisor.model.signals import UNSTATED, ApiServerSignals, Webhook
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.congestion import measure_queueing_seconds
+from advisor.signals.metrics.server_events import Rise, find_rejections, list_rises
 from advisor.signals.metrics.server_parts import (
+    CREATE,
     OPERATIONS,
     ByOperation,
     Calls,
@@ -20,13 +21,13 @@ from advisor.signals.metrics.server_parts import (
     sum_by_operation,
     sum_calls,
 )
-from advisor.signals.metrics.unchecked_calls import FailedOpen
 from advisor.signals.samples.curves import Curve, Gauge, combine_gauges, increase, merge_times
 from advisor.signals.samples.instances import get_instance
 from advisor.signals.samples.series_names import (
     FAILED_OPEN,
     FOREIGN_SCHEMAS,
     LEASES,
+    LEVEL_REJECTIONS,
     SERVICE_ACCOUNT_LEVEL,
     WEBHOOK_TYPES,
 )
@@ -40,6 +41,8 @@ _WEBHOOK = "apiserver_admission_webhook_admission_duration_seconds"
 _SERVER_WRITES = ("POST", "PUT", "PATCH", "APPLY")
 _MIN_OVERLAP = 0.25
 """Share of the operator's request time that a window and the reads around it need in common to be compared."""
+_MIN_SERVED_SHARE = 0.2
+"""The operator's API server shows at least this share of its creations. Those of Events, for one, are not read."""
 _MAX_FAILURES_PER_CALL = 2.0
 """A counter that appears with more failures is not new, but was not collected before. This is above 1, since the calls
 for deletions are not read."""
@@ -76,11 +79,15 @@ class _Reads(NamedTuple):
     factor: float
 
 
-def _classify_request(labels: Mapping[str, str]) -> str:
-    """Return the verb of a write, `LEASES` for that of a lease, and "" for other requests."""
+def _classify_request(labels: Mapping[str, str]) -> str | None:
+    """Return the verb of a write, `LEASES` for that of a lease, and None for other requests."""
     if labels.get("verb") not in _SERVER_WRITES:
-        return ""
+        return None
     return LEASES if labels.get("resource") == LEASES else labels["verb"]
+
+
+def _get_creating_instance(labels: Mapping[str, str]) -> str | None:
+    return get_instance(labels) if _classify_request(labels) == "POST" else None
 
 
 def _clean_name(label: str) -> str:
@@ -111,17 +118,22 @@ class ApiServerSeries:
         def group(name: str, get_key: Callable[[Mapping[str, str]], str | None]) -> _Groups:
             groups: _Groups = {}
             for series in store.get(name):
-                if key := get_key(series.labels):
+                if (key := get_key(series.labels)) is not None:
                     curve = Curve(series, scrapes=scrapes.get(get_instance(series.labels), ()))
                     groups.setdefault(key, []).append(curve)
             return groups
 
         self._writes = tuple(group(f"{_SERVER_DURATION}_{part}", _classify_request) for part in ("sum", "count"))
+        self._creations = group(f"{_SERVER_DURATION}_count", _get_creating_instance)
         self._levels = list(self._list_part_curves(store, _FAIRNESS_WAIT, "priority_level"))
         self._webhooks = list(self._list_part_curves(store, _WEBHOOK, "name"))
         self._rejected = group(_SERVER_REQUESTS, lambda labels: labels.get("code")).get("429", [])
         self._executing = combine_gauges([Gauge(series.times, series.values) for series in store.get(_EXECUTING)])
         self.failed_open = [failure for series in store.get(FAILED_OPEN) for failure in self._list_failed_open(series)]
+        self.last_read = max((times[-1] for times in scrapes.values() if times), default=0.0)
+        self.rejections = (
+            () if client is None else tuple(find_rejections(self._list_rejections(store), client.count_rejected))
+        )
 
     def signals(self, window: Window) -> ApiServerSignals | None:
         """Return the signals of one window; None without two samples for it."""
@@ -162,6 +174,8 @@ class ApiServerSeries:
             webhook_calls_in_flight=in_flight(webhook.calls.seconds or None, _WEBHOOK),
             webhook_share=share(webhook, _WEBHOOK),
             webhooks=webhooks,
+            rejecting_levels=self._list_rejecting_levels(window),
+            has_missed_operator=self._has_missed_operator(reads, own),
             write_seconds_mean=make.mean(
                 write_seconds, total(counts, *_SERVER_WRITES), f"mean {_SERVER_DURATION} of writes"
             ),
@@ -195,21 +209,42 @@ class ApiServerSeries:
                 kind, operation = labels.get("type", ""), labels.get("operation", "")
                 yield _PartCurves(_clean_name(labels[label]), kind, instance, operation, seconds, number)
 
-    def _list_failed_open(self, series: Series) -> Iterator[FailedOpen]:
+    def _list_failed_open(self, series: Series) -> Iterator[Rise]:
         """Yield the intervals between reads in which a webhook's counter of calls that failed open has risen."""
         name, instance = _clean_name(series.labels.get("name", "")), get_instance(series.labels)
         webhook = (name, series.labels.get("type", ""), instance)
         durations = [part for part in self._webhooks if (part.name, part.kind, part.instance) == webhook]
         curve = Curve(series, scrapes=self._scrapes.get(instance, ()))
-        for (start, end), (before, after) in zip(pairwise(curve.times), pairwise(curve.totals), strict=True):
-            if not name or after <= before:
-                continue
-            span = Window(start, end)
-            calls = sum_by_operation((part.operation, part.measure(span)) for part in durations)
-            exceeds_calls = bool(durations) and after > _MAX_FAILURES_PER_CALL * sum_calls(calls.values()).number
-            is_old_total = end == series.times[0] and exceeds_calls
+        for rise in list_rises(name, curve) if name else ():
+            calls = sum_by_operation((part.operation, part.measure(rise.span)) for part in durations)
+            exceeds_calls = bool(calls) and rise.number > _MAX_FAILURES_PER_CALL * sum_calls(calls.values()).number
+            is_old_total = rise.span.end == series.times[0] and exceeds_calls
             if not is_old_total:
-                yield FailedOpen(name, span, after - before, calls)
+                yield rise._replace(calls=calls)
+
+    def _list_rejections(self, store: SeriesStore) -> Iterator[Rise]:
+        """Yield the rejections that can have been answers to the operator."""
+        for series in store.get(LEVEL_REJECTIONS):
+            labels = series.labels
+            level = _clean_name(labels.get("priority_level", ""))
+            was_answered = labels.get("reason") != "cancelled"  # there, the client had stopped waiting
+            if level and was_answered and labels.get("flow_schema") not in FOREIGN_SCHEMAS:
+                yield from list_rises(level, Curve(series, scrapes=self._scrapes.get(get_instance(labels), ())))
+
+    def _list_rejecting_levels(self, window: Window) -> tuple[str, ...]:
+        runs = (run for run in self.rejections if run.since < window.end and run.until > window.start)
+        return tuple(sorted({run.level for run in runs}))
+
+    def _has_missed_operator(self, reads: Mapping[str, _Reads], own: ByOperation) -> bool:
+        """Whether the servers that were read have served too few creations to include the operator's."""
+        _, counts = self._writes
+        if not counts:
+            return False
+        served_count = sum(
+            read.factor * (increase(self._creations.get(instance, ()), read.span) or 0.0)
+            for instance, read in reads.items()
+        )
+        return served_count < _MIN_SERVED_SHARE * own.get(CREATE, Calls()).number
 
     def _sum_writes(self, verb: str, window: Window) -> Calls:
         return Calls(*(increase(groups.get(verb, ()), window) or 0.0 for groups in self._writes))

@@ -81,6 +81,15 @@ class ClientSeries:
                 total += counted if accept(labels.get("code", ""), labels.get("method", "")) else 0.0
         return total if seen else None
 
+    def count_rejected(self, window: Window) -> float:
+        """Return the answers 429 between the scrapes around a window."""
+        total = 0.0
+        for labels, curve in self._requests:
+            if labels.get("code") == "429" and curve.times:
+                after = min(len(curve.times) - 1, bisect_left(curve.times, window.end))
+                total += curve.totals[after] - curve.get(window.start)
+        return total
+
     def list_requests(
         self, verb: str, times: Sequence[float], accept: Callable[[str], bool] = lambda _: True
     ) -> list[float]:
@@ -91,6 +100,12 @@ class ClientSeries:
     def list_creations(self, times: Sequence[float], accept: Callable[[str], bool]) -> list[float]:
         """Return the POST requests with an accepted code in each interval between consecutive times."""
         return self.list_requests("POST", times, accept)
+
+    def list_slower_creations(self, seconds: float, times: Sequence[float]) -> list[float] | None:
+        """Return the POST requests of each interval that can have taken over some seconds; None without buckets."""
+        buckets = self._post_durations.count_buckets(Window(times[0], times[-1])) if times else []
+        bound = max((bound for bound, _ in buckets if bound <= seconds), default=None)
+        return None if bound is None else self._post_durations.list_counts_above(bound, times)
 
     def list_timed_creations(self, times: Sequence[float]) -> list[Calls]:
         """Return the POST requests in each interval between consecutive times, with their time at the API server."""

@@ -159,6 +159,7 @@ def test_api_server_metrics_become_figures(tool: Tool, data: Path, tmp_path: Pat
     start, end = setup["start"], setup["end"]
     labels = 'verb="POST",resource="pods",instance="api:6443",job="apiserver"'
     other = labels.replace("pods", "secrets")
+    level = 'priority_level="low",flow_schema="ray",instance="api:6443"'
     lines = []
     for name, of, per_second in (
         ("apiserver_request_duration_seconds_count", labels, 10.0),
@@ -166,6 +167,9 @@ def test_api_server_metrics_become_figures(tool: Tool, data: Path, tmp_path: Pat
         ("apiserver_request_duration_seconds_sum", labels, 0.5),
         ("apiserver_request_duration_seconds_sum", other, 50.0),
         ("apiserver_request_total", 'code="429",verb="POST",instance="api:6443",job="apiserver"', 2.0),
+        ("apiserver_admission_webhook_fail_open_count", 'name="policy",type="admit",instance="api:6443"', 1.0),
+        ("apiserver_flowcontrol_request_wait_duration_seconds_count", level, 9.0),
+        ("apiserver_flowcontrol_rejected_requests_total", f'{level},reason="queue-full"', 2.0),
     ):
         times = [start + 2.0 * number for number in range(int((end - start) / 2.0) + 1)]
         lines += [f"{name}{{{of}}} {per_second * (time - start)} {time}" for time in times]
@@ -178,6 +182,9 @@ def test_api_server_metrics_become_figures(tool: Tool, data: Path, tmp_path: Pat
     ):
         source = PrometheusSource(client, find_operator(client, OperatorFilter(), span), span)
         report = make_report(load_source(source), UNSIMULATED)
+        assert source.series(SELECTION).get("apiserver_flowcontrol_rejected_requests_total")
+    (unchecked,) = report.unchecked_calls
+    assert (unchecked.webhook, unchecked.count) == ("policy", pytest.approx(end - start, rel=0.1))
     assert report.figures["api_server.write_seconds_mean"].value == pytest.approx(0.05, rel=0.02)
     assert report.figures["api_server.rejected_per_second"].value == pytest.approx(2.0, rel=0.1)
 

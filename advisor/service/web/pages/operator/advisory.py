@@ -14,6 +14,7 @@ from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragr
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import recommendation_wording
 from advisor.report.summary.incident_wording import describe_objective
+from advisor.report.summary.server_failures import describe_own_failures
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.freshness import explain_outdated
 from advisor.service.state.service_state import Service
@@ -86,9 +87,11 @@ def make_view(service: Service, name: str) -> View:
     standing = Paragraph(recommendation_wording.describe_last_change(recommendation), is_note=True)
     is_about_earlier_loads = name in service.store.record.get_ongoing(name) and not recommendation.has_backlog
     settings = _list_settings(name, recommendation.advice, is_about_earlier_loads=is_about_earlier_loads)
+    report = service.readable_report(status.report)
+    failures = [] if report is None else describe_own_failures(report)
     sections = [
         *_list_tiles(recommendation),
-        Section("Why", list(_explain(recommendation)), document.SECTION, "two-thirds"),
+        Section("Why", [*_explain(recommendation), *map(Paragraph, failures)], document.SECTION, "two-thirds"),
         Section("Settings", list(settings), "settings", "third"),
         Section("What earlier changes did", [_list_changes(service, name)], "earlier"),
         Section("The loads behind it", [*document.list_load_blocks(recommendation), standing], "loads"),

@@ -34,6 +34,7 @@ from advisor.report.summary import incident_wording as wording
 from advisor.report.summary.action_wording import ActionText
 from advisor.report.summary.entries import make_action_blocks
 from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
+from advisor.report.summary.server_failures import make_failure_entries
 from advisor.service.record.values import Delivery, DeliveryState, Ending, IncidentDetails, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.incident_notices import describe_recorded
@@ -69,6 +70,8 @@ _QUEUE_CHARTS: Final = {
     "Backlog": (("depth_peak", "objects in the queue", "first"),),
 }
 """Quantity, name and style of each chart's lines."""
+_SUMMING_UP_SECONDS: Final = 600.0
+"""Within this time after an incident, an analysis has seen its end."""
 _SAMPLED_SECONDS: Final = 900.0
 """Stored samples continue the charts of an ongoing incident; this covers the time between two analyses."""
 
@@ -176,6 +179,7 @@ def make_view(service: Service, number: int) -> View:
     ]
     text = f"Incident {number}: {wording.describe_main_causes(incident)}"
     blocks = [make_export_menu(), Paragraph(describe_outlook(incident.outlook))]
+    blocks += _list_server_failures(service, recorded, now)
     if is_export():
         blocks.insert(0, Paragraph(_summarise(recorded, now)))
     return View(
@@ -192,6 +196,14 @@ def make_view(service: Service, number: int) -> View:
         },
         operator=name,
     )
+
+
+def _list_server_failures(service: Service, recorded: RecordedIncident, now: float) -> Iterator[Block]:
+    """Yield the webhooks that were skipped and the levels that rejected, from a report soon after the incident."""
+    during = Window(recorded.incident.since, recorded.incident.until or max(now, recorded.incident.since))
+    for row in service.store.reports(recorded.operator, until=during.end + _SUMMING_UP_SECONDS, limit=1):
+        if (report := service.readable_report(row)) is not None:
+            yield from make_failure_entries(report, during)
 
 
 def _summarise(recorded: RecordedIncident, now: float) -> str:

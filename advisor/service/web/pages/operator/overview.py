@@ -17,6 +17,7 @@ from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row
 from advisor.report.summary.entries import make_action_blocks
 from advisor.report.summary.incident_wording import describe_account, describe_objective, format_share, name_counted
 from advisor.report.summary.phase_wording import describe_outlook
+from advisor.report.summary.server_failures import make_failure_entries
 from advisor.service.record.values import DelayHistory, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.freshness import Health, Outdated, explain_outdated
@@ -116,6 +117,8 @@ def _make_headline(
         blocks += [Paragraph(describe_account(incident)), Paragraph(describe_outlook(incident.outlook))]
     if state.step.text:
         blocks.append(Entry("Do", make_action_blocks(state.step._replace(command=""))))
+    if report is not None:
+        blocks += make_failure_entries(report)
     about: tuple[str | Span, ...] = (_describe_settings(status),)
     if (ongoing := status.incident) is not None:
         link = Span(f"Incident {ongoing.id}", href=url_for("pages.incident", number=ongoing.id))
