@@ -14,6 +14,7 @@ from advisor.cli import main
 from advisor.diagnosis.rating import Grounds, rate
 from advisor.model.incident import Incident
 from advisor.sources.recordings.recording import RecordingSource
+from tests.shell_blocks import copy_commands
 from tests.support import ROOT, SHARED, UNSIMULATED, import_file
 
 FIELD = SHARED / "field"
@@ -53,14 +54,17 @@ pytestmark = pytest.mark.untraced
 
 
 def call_in_process(_binary, case, folder, words):
-    """Replace the tool's `call`, which starts a process for each command."""
+    """Replace the tool's `call`, which starts a process for each command. A shell must accept what is printed."""
     stdin = (folder / case["stdin"]).read_bytes() if "stdin" in case else b""
     with contextlib.chdir(folder), CliRunner().isolation(stdin, {"COLUMNS": "120", "NO_COLOR": "1"}) as streams:
         with pytest.raises(SystemExit) as exit_request:
             main([str(word) for word in words])
         sys.stdout.flush()
         sys.stderr.flush()
-        return exit_request.value.code, *(stream.getvalue().decode(errors="replace") for stream in streams[:2])
+        out, err = (stream.getvalue().decode(errors="replace") for stream in streams[:2])
+    copy_commands(out, "markdown" if "--write-patch" in words else "text")
+    copy_commands(err, "text")
+    return exit_request.value.code, out, err
 
 
 @pytest.fixture(scope="module")

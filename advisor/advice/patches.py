@@ -27,6 +27,7 @@ from advisor.advice.deployment_patches import Deployment, list_flag_operations, 
 from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES, has_feature_gates_first
 from advisor.knowledge.command_line import effective_flags, find_flag, flag_values, without_program
 from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS
+from advisor.knowledge.managers import describe_precondition
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
 from advisor.model.advice import Advice, Patch
@@ -43,6 +44,11 @@ _KEEP_SIDECAR_COMMENT: Final = (
 """A warning that is appended to the values for KubeRay's chart if the watcher was injected into the operator's Pod.
 Helm stores a release's values, but not its post-renderer, so a plain `helm upgrade` would remove the watcher. The
 warning is a YAML comment, so that it stays with the values wherever they are shown or copied."""
+_RESTART_COMMENT: Final = (
+    "# Then restart the operator (kubectl rollout restart): it reads its configuration only once.\n"
+)
+"""Appended to a patch that changes only KubeRay's configuration file. The chart's Pod template has no checksum of that
+ConfigMap, so `helm upgrade` starts no new Pod."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +74,7 @@ def add_patches(advice: Advice, target: Target, subject: str = "") -> Advice:
 
     If the advice includes an upgrade of KubeRay, the only patch has the Helm values for the newer chart. `subject`
     matters only for other operators that have a flag for each controller: it is the controller that gets the new
-    concurrency, and "" means all controllers.
+    concurrency, and "" means all controllers. If a controller may undo the patches, a patch in words says so first.
     """
     if advice.upgrade is not None:
         patches = _render_upgrade_patches(advice, target.placement)
@@ -76,6 +82,11 @@ def add_patches(advice: Advice, target: Target, subject: str = "") -> Advice:
         patches = render_patches(advice, target.settings.version, target.args, target.placement)
     else:
         patches = profile_patches(advice, target.profile, target.args, subject, target.placement)
+    changes_flags = any(name in FLAGS for name in _get_new_values(advice))
+    precondition = describe_precondition(target.placement.manager, changes_flags=changes_flags)
+    if precondition and any(patch.is_preferred for patch in patches):
+        warning = Patch(kind="words", title="before you apply it", text=f"{precondition}\n", is_preferred=True)
+        patches = (warning, *patches)
     return replace(advice, patches=patches)
 
 
@@ -223,10 +234,11 @@ def _make_kuberay_patches(
     settings = {name: _format_number(value) for name, value in new_values.items() if name in FLAGS}
     flags = []
     if settings and _has_configuration_file(command_line):
+        fields = "".join(f"{CONFIGURATION_FIELDS[name]}: {value}\n" for name, value in settings.items())
         yield Patch(
             kind="configuration",
             title="fields of the operator's Configuration file; flags are ignored while it is used",
-            text="".join(f"{CONFIGURATION_FIELDS[name]}: {value}\n" for name, value in settings.items()),
+            text=fields + _RESTART_COMMENT,
         )
     else:
         for name, value in settings.items():
@@ -271,6 +283,8 @@ def _make_kuberay_helm_patch(
         return None
 
     text = "".join(f"{line}\n" for line in lines)
+    if _has_configuration_file(command_line) and not limits:  # a new limit starts a new Pod anyway
+        text += _RESTART_COMMENT
     if placement.has_sidecar:
         text += _KEEP_SIDECAR_COMMENT
     return Patch(

@@ -4,11 +4,16 @@ import json
 import time
 
 import jsonschema
+import msgspec
 import pytest
 
+from advisor.model.results.checks import CheckReport
+from advisor.report.documents.checks import make_check_document
+from advisor.report.renderers import render_document
 from advisor.report.rendering.json_report import check_schema
 from tests.chart.checked_cluster import NAMESPACE, STACK, CheckedCluster
 from tests.chart.helm import Helm, find_helm
+from tests.shell_blocks import copy_commands
 from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.support import run
 
@@ -46,6 +51,9 @@ def check(tmp_path, capsys):
             return output.out + output.err
         report = json.loads(output.out)
         jsonschema.Draft202012Validator(check_schema()).validate(report)
+        document = make_check_document(msgspec.convert(report, CheckReport))
+        shown = copy_commands(render_document(document, "markdown"), "markdown")
+        assert set(shown) == {line for found in report["checks"] for line in found["command"].splitlines()}
         return report["checks"]
 
     return call

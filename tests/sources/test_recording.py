@@ -204,6 +204,7 @@ class TestSetup:
             *place,
             "has_live_log",
             "installer",
+            "manager",
             "container_index",
             "command_length",
             "has_sidecar",

@@ -163,9 +163,10 @@ def make_choice(
     if inputs.backlog is not None and is_for_backlog and advice.concurrency.direction is Direction.RAISE:
         advice = replace(advice, arithmetic=explain_needed_workers(inputs.backlog, chosen, inputs))
 
+    risk = describe_risk(advice, leading.load, predicted.predictions, is_kuberay=inputs.target.profile.is_kuberay)
     forecasts = predicted.forecasts
     return Choice(
-        advice=replace(advice, risk=describe_risk(advice, leading.load, predicted.predictions)),
+        advice=replace(advice, risk=risk),
         predictions=predicted.predictions,
         delays={model.kept.name: forecast for model, forecast in forecasts.items() if model.kept is not None},
         headroom=_find_headroom(forecasts),

@@ -248,7 +248,9 @@ def describe_full_server(capacity: Capacity) -> str:
     )
 
 
-def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction]) -> Risk | None:
+def describe_risk(
+    advice: Advice, load: Load, predictions: Sequence[Prediction], *, is_kuberay: bool = True
+) -> Risk | None:
     """Return what may get worse with higher settings, which figures to watch, and the current values to go back to.
 
     The result is None unless the concurrency, QPS or the CPU limit is raised to a new value. So fewer workers alone
@@ -264,11 +266,16 @@ def describe_risk(advice: Advice, load: Load, predictions: Sequence[Prediction])
     if "concurrency" in raised_names and any(queue.waits_for_calls for queue in load.queues):
         dangers.append("the services that reconciles call cannot answer several calls at the same time")
     summary = f"Delays may grow if {', or if '.join(dangers)}."
-    if "cpu_cores" in raised_names:
-        if advice.cpu_cores.current is None:
-            summary += " The present CPU limit is not known: leave it if it is higher."
-        else:
-            summary += " The Pod may need more free CPU on its node."
+    if "cpu_cores" in raised_names and advice.cpu_cores.current is None:
+        summary += " The present CPU limit is not known: leave it if it is higher."
+    raises_a_limit = not raised_names.isdisjoint(("cpu_cores", "memory_bytes"))
+    if raises_a_limit and is_kuberay:
+        # The chart sets no requests, so Kubernetes copies the limits. Its strategy is Recreate.
+        summary += (
+            " The new Pod needs room (node and quota): the chart requests the whole limit, and stops the old Pod first."
+        )
+    elif raises_a_limit:
+        summary += " The new Pod may need more room on its node."
 
     figure = describe_quantity(advice.goal or "queue_wait_seconds_mean")
     goal = next((prediction for prediction in predictions if prediction.quantity == advice.goal), None)

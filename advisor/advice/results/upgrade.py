@@ -24,7 +24,9 @@ from advisor.knowledge.versions import VERSIONS, KubeRayVersion, find_controller
 from advisor.model.advice import Advice, Direction, KnobAdvice, Upgrade
 from advisor.model.inputs.settings import Settings
 
-_APPLY_CRDS_FIRST: Final = "apply the CRDs of the new release first; helm upgrade does not update them"
+_PREPARE_UPGRADE: Final = (
+    "apply the CRDs of the new release first, and raise a pinned image.tag; helm upgrade does neither"
+)
 
 
 def find_qps_release(settings: Settings) -> KubeRayVersion | None:
@@ -100,5 +102,5 @@ def upgrade_for_workers(advice: Advice, later: Advice, load: Load, target: Targe
 
 
 def _add_upgrade(advice: Advice, upgrade: Upgrade) -> Advice:
-    """Return the advice with the upgrade, and with a last instruction to apply the new release's CRDs first."""
-    return replace(advice, upgrade=upgrade, actions=(*advice.actions, _APPLY_CRDS_FIRST))
+    """Return the advice with the upgrade, and with a last instruction on what a newer chart leaves as it is."""
+    return replace(advice, upgrade=upgrade, actions=(*advice.actions, _PREPARE_UPGRADE))

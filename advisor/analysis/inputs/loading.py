@@ -227,6 +227,7 @@ def _make_placement(setup: Setup) -> Placement:
         setup.deployment,
         setup.container,
         installer=setup.installer,
+        manager=setup.manager,
         container_index=setup.container_index or 0,
         command_length=setup.command_length,
         has_sidecar=bool(setup.has_sidecar),

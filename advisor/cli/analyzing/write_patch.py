@@ -7,12 +7,14 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Final
 
 import click
 
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.cli.inject import read_manifest
 from advisor.errors import SettingsError
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.manifests.settings.checkout import Checkout
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.settings import Setting, SettingSource
@@ -20,6 +22,9 @@ from advisor.model.report import Report
 from advisor.report.atomic_write import write_whole
 from advisor.report.documents.patch_summary import render_patch_summary
 from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
+
+_MAX_USE_TO_LIMIT_RATIO: Final = 1.25
+"""A use of CPU that is measured between scrapes can be slightly above the limit."""
 
 
 def open_checkout(path: Path) -> Checkout:
@@ -41,11 +46,14 @@ def _list_folder(name: str) -> list[str]:
 def add_cpu_limit(loaded: LoadedInput, path: Path) -> LoadedInput:
     """Return an input with the CPU limit of the file to change, if it shows the use of CPU but no limit."""
     signals = loaded.observed.signals(loaded.info.window)
-    if signals.settings.cpu_limit_cores.known or not signals.process.cpu_cores.known:
+    used_cores = signals.process.cpu_cores.value
+    if signals.settings.cpu_limit_cores.known or used_cores is None:
         return loaded
     cores = open_checkout(path).read_cpu_limit(signals.settings.version, loaded.args, loaded.placement)
     if not cores or cores == math.inf:
         return loaded
+    if used_cores > _MAX_USE_TO_LIMIT_RATIO * cores:
+        return loaded  # the analysed operator cannot have run with that limit
     return replace(loaded, observed=loaded.observed.with_cpu_limit(Setting(cores, SettingSource.STATED, path.name)))
 
 
@@ -69,8 +77,10 @@ def write_patch(
     for name, text in checkout.changed_texts.items():
         write_whole(Path(name), text)
     commands = [f"kuberay-advisor {check}" for check in _list_checks(report, given, saved)]
-    hides_cpu_limit = checkout.read_cpu_limit(report.settings.version, args, placement) is None
-    return render_patch_summary(report, edits, commands, hides_cpu_limit=hides_cpu_limit)
+    cores = checkout.read_cpu_limit(report.settings.version, args, placement)
+    return render_patch_summary(
+        report, edits, commands, hides_cpu_limit=cores is None, has_default_cpu_limit=cores == CHART_CPU_LIMIT_CORES
+    )
 
 
 def _list_checks(report: Report, given: SourceSpec, saved: Path | None) -> Iterator[str]:

@@ -82,13 +82,14 @@ class Checkout:
     def read_cpu_limit(self, version_text: str | None, args: tuple[str, ...], placement: Placement) -> float | None:
         """Return the cores that the files limit the operator to; None if they do not show that.
 
-        A whole Deployment without a limit has an infinite one.
+        A whole Deployment without a limit has an infinite one, and a whole release has that of the chart.
         """
         try:
             slot = _recognise(self._files, self._name, PatchRequest({}, version_text, args, placement))("cpu_cores")
         except AdvisorError:
             return None  # `apply` reports it, if the limit has to change
-        return parse_kubernetes_quantity(slot.present) if slot.present or slot.has_default else math.inf
+        limit = slot.present or slot.default
+        return parse_kubernetes_quantity(limit) if limit or slot.has_default else math.inf
 
     def apply(
         self, advice: Advice, version_text: str | None, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT

@@ -52,7 +52,9 @@ def add_installer(files: Files, values: YamlFile, release: Release, request: Pat
         return release
     oldest = choose_oldest([user.chart.pin for user in users])
     user = next(user for user in users if user.chart.pin == oldest)
-    return replace(release, chart=user.chart, name=user.name, installer=user.installer)
+    # The result has neither the users' other values nor their patches, so none of those may set the limit.
+    is_whole = all(other.has_default_cpu_limit and not other.installer for other in users)
+    return replace(release, chart=user.chart, name=user.name, installer=user.installer, is_whole=is_whole)
 
 
 def _list_users(files: Files, name: str, values: YamlFile, request: PatchRequest) -> Iterator[Release]:

@@ -4,16 +4,22 @@ A setting is changed where the file's own patches or chart values have it. Other
 reads, or else a new patch. Bases are never changed, since other overlays may use them.
 """
 
+from dataclasses import replace
 from typing import Final
 
 from advisor.errors import NothingToAnalyseError, SettingsError
 from advisor.knowledge.charts import has_kustomize_arguments
 from advisor.knowledge.command_line import flag_values
-from advisor.knowledge.defaults import CONTAINER_NAME, FLAGS
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES, CONTAINER_NAME, FLAGS
 from advisor.manifests.settings.files import Files
-from advisor.manifests.settings.helm.chart import VALUE_NAMES, Chart, identify_chart
-from advisor.manifests.settings.helm.refusal import make_unread_value_error, make_unseen_base_error
+from advisor.manifests.settings.helm.chart import VALUE_NAMES, Chart, check_image, identify_chart
+from advisor.manifests.settings.helm.refusal import (
+    describe_pinned_image,
+    make_unread_value_error,
+    make_unseen_base_error,
+)
 from advisor.manifests.settings.helm.release import Release
+from advisor.manifests.settings.helm.values import reject_unseen_wrapper
 from advisor.manifests.settings.kustomize_build import BuiltOperator
 from advisor.manifests.settings.manifests import make_ignored_flags_error
 from advisor.manifests.settings.request import PatchRequest, check_operator, reject_indirect_start
@@ -34,7 +40,7 @@ def find_kustomization_slot(file: YamlFile, files: Files, setting: str, request:
         hint = f"name {operator.release_file or 'the file that installs it'}"
         raise NothingToAnalyseError("the kustomization has no KubeRay operator", where=file.name, hint=hint)
     chart = None if operator.release is None else identify_chart(operator.release, request)
-    note = check_operator(operator.pin or (None if chart is None else chart.operator), setting, request)
+    note = _check_installation(operator, chart, setting, request)
     slot = _find_existing_slot(operator, chart, setting, request)
     if slot is not None and isinstance(slot.place, Place) and slot.place.file in operator.own_files:
         return slot.with_notes(note)
@@ -52,8 +58,8 @@ def find_kustomization_slot(file: YamlFile, files: Files, setting: str, request:
         patches.add({"target": target, "patch": "\n".join(block_lines(patch, 2, 2))})
 
     unseen = "" if operator.deployment else _UNSEEN
-    present = None if slot is None else slot.present
-    return Slot(patches, present, add_patch).with_notes(_explain_patch(chart, setting), unseen, note)
+    present, default = (None, None) if slot is None else (slot.present, slot.default)
+    return Slot(patches, present, add_patch, default=default).with_notes(_explain_patch(chart, setting), unseen, note)
 
 
 def find_release_slot(release: Release, files: Files, setting: str, request: PatchRequest) -> Slot:
@@ -62,7 +68,7 @@ def find_release_slot(release: Release, files: Files, setting: str, request: Pat
     operator.use_release(release)
     for patches in () if renderer is None else renderer.patches:
         operator.apply_patches(patches)
-    note = check_operator(operator.pin or chart.operator, setting, request)
+    note = _check_installation(operator, chart, setting, request)
     if slot := _find_existing_slot(operator, chart, setting, request):
         return slot.with_notes(note)
     if setting in operator.limits:
@@ -72,13 +78,15 @@ def find_release_slot(release: Release, files: Files, setting: str, request: Pat
         raise SettingsError(
             f"with configuration.enabled, {chart.title} leaves {VALUE_NAMES[setting]} without effect",
             where=chart.where,
-            hint="upgrade the chart to 1.6 or later, or name the operator's configuration file",
+            hint="name the operator's configuration file, or upgrade the chart to 1.6 or later."
+            + describe_pinned_image(release),
         )
     if renderer is None and chart.starts_with_empty_argument and setting in chart.value_names:
         raise SettingsError(
             f"without featureGates, {chart.title} starts with an empty argument, and the operator ignores all flags",
             where=release.where,
-            hint="remove featureGates from the values, or upgrade the chart to 1.6 or later",
+            hint="remove featureGates from the values, or upgrade the chart to 1.6 or later."
+            + describe_pinned_image(release),
         )
     if renderer is None or setting in LIMITS:
         raise make_unread_value_error(release, chart, setting, request, note)
@@ -87,6 +95,17 @@ def find_release_slot(release: Release, files: Files, setting: str, request: Pat
         renderer.add(operator.names[0], _add_flag(operator, chart, f"{FLAGS[setting]}={text}", request))
 
     return Slot(renderer.place, None, add_patch).with_notes(_explain_patch(chart, setting), renderer.note, note)
+
+
+def _check_installation(operator: BuiltOperator, chart: Chart | None, setting: str, request: PatchRequest) -> str:
+    """Return notes on what the files install; raise a SettingsError if it would not run with the setting."""
+    if operator.release is None or chart is None:
+        return check_operator(operator.pin, setting, request)
+    reject_unseen_wrapper(operator.release)
+    image = operator.pin or chart.operator
+    has_charts_arguments = operator.args_list is None
+    image_note = check_image(operator.release, chart, image) if has_charts_arguments else ""
+    return "\n".join(filter(None, (image_note, check_operator(image, setting, request))))
 
 
 def _find_existing_slot(
@@ -103,7 +122,9 @@ def _find_existing_slot(
     if operator.release is None or chart is None or setting not in chart.value_names:
         return None
     if setting in LIMITS:
-        return operator.release.find_slot(chart.value_names[setting])
+        slot = operator.release.find_slot(chart.value_names[setting])
+        is_default = setting == "cpu_cores" and operator.release.has_default_cpu_limit
+        return replace(slot, default=str(CHART_CPU_LIMIT_CORES)) if is_default else slot
     if chart.configures_settings if ignores_flags else not (operator.args_list or chart.starts_with_empty_argument):
         slot = operator.release.find_slot(chart.value_names[setting])
         return slot.with_notes(RESTART if ignores_flags else "", chart.note)

@@ -158,7 +158,7 @@ class BuiltOperator:
             home = resolve_path(root.file.name, root.get("helmGlobals", "chartHome") or "charts")
             chart = read_chart_folder(self.files, posixpath.join(home, CHART)) or chart
         layers, name = tuple(map(YamlLayer, values)), str(entry.get("releaseName") or "release-name")
-        self.use_release(Release(str(entry), chart, layers, layers[-1].add, name))
+        self.use_release(Release(str(entry), chart, layers, layers[-1].add, name, is_whole=True))
 
     def _open(self, entry: Place) -> list[Place]:
         """Return the documents of a file that belongs to the kustomization."""

@@ -6,6 +6,7 @@ from typing import Final
 
 from advisor.errors import SettingsError
 from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS, OPERATOR_IMAGE
+from advisor.knowledge.managers import describe_precondition, find_manager
 from advisor.manifests.settings.request import PatchRequest, check_operator, make_image_pin, reject_indirect_start
 from advisor.manifests.settings.slots import LIMITS, RESTART, Slot, find_flag_slot, make_field_slot, read_words
 from advisor.manifests.settings.yaml_file import Place, YamlFile
@@ -60,7 +61,21 @@ def find_deployment_slot(deployment: Place, objects: Sequence[Place], setting: s
     container = find_container(deployment)
     assert container is not None
     note = check_operator(make_image_pin(container.get("image"), container.at("image")), setting, request)
-    return _find_container_slot(deployment, container, objects, setting).with_notes(note)
+    manager_note = _check_manager(deployment, setting)
+    return _find_container_slot(deployment, container, objects, setting).with_notes(note, manager_note)
+
+
+def _check_manager(deployment: Place, setting: str) -> str:
+    """Return a note if the Deployment's owner may undo a setting; raise a SettingsError if it is known to."""
+    owners = deployment.at("metadata", "ownerReferences")
+    controllers = [str(owner.get("apiVersion")) for owner in owners.list_items() if owner.get("controller")]
+    annotations = deployment.get("metadata", "annotations")
+    manager = find_manager(controllers, annotations if isinstance(annotations, dict) else {})
+    precondition = describe_precondition(manager, changes_flags=setting in FLAGS)
+    if precondition and manager == "openshift-ai":
+        message = f"the Deployment's owner would undo {FLAGS[setting]}, so nothing was written"
+        raise SettingsError(message, where=str(owners), hint=precondition)
+    return precondition
 
 
 def _find_container_slot(deployment: Place, container: Place, objects: Sequence[Place], setting: str) -> Slot:

@@ -21,6 +21,7 @@ class Slot:
     write: Callable[[str], None]
     note: str = ""  # what a reviewer of the change has to check; one line for each note
     has_default: bool = True  # whether a chart or a base may set it where the files do not
+    default: str | None = None  # the chart's value, if the files show that it is in effect
 
     def with_notes(self, *notes: str) -> "Slot":
         """Return the slot with further notes; empty ones are left out."""

@@ -5,6 +5,8 @@ from typing import Final, Literal
 
 Installer = Literal["helm", "kustomize", "manifests"]
 """What an operator's Deployment is made from."""
+Manager = Literal["openshift-ai", "other"]
+"""The controller that owns an operator's Deployment, and may undo changes of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +21,7 @@ class Placement:
     container_index: int = 0  # among the Pod's containers
     command_length: int | None = None  # words of the command line that are in ``command``; the rest is ``args``
     has_sidecar: bool = False  # the advisor's, injected into the operator's Pod
+    manager: Manager | None = None
 
 
 UNKNOWN_PLACEMENT: Final = Placement()

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from advisor.model.inputs.placement import Installer
+from advisor.model.inputs.placement import Installer, Manager
 from advisor.model.inputs.ray_state import Scaling
 from advisor.model.reason import ObjectId, Statement, StatementSource
 from advisor.model.signal import Window
@@ -278,6 +278,7 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     deployment: str | None = None
     container: str | None = None
     installer: Installer | None = None
+    manager: Manager | None = None  # the controller that owns its Deployment, and may undo changes of it
     has_live_log: bool = False
     container_index: int | None = None  # position of the operator's container in its Pod
     command_length: int | None = None  # words of ``args`` that are the container's ``command``

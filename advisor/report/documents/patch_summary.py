@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.manifests.settings.checkout import SettingEdit
+from advisor.model.advice import Direction
 from advisor.model.formatting import format_setting, get_setting_name
 from advisor.model.instructions import list_instructions
 from advisor.model.report import Report
@@ -15,10 +16,19 @@ from advisor.report.summary.recommendation_wording import describe_assumed, desc
 
 
 def render_patch_summary(
-    report: Report, edits: Sequence[SettingEdit], commands: Sequence[str], *, hides_cpu_limit: bool = False
+    report: Report,
+    edits: Sequence[SettingEdit],
+    commands: Sequence[str],
+    *,
+    hides_cpu_limit: bool = False,
+    has_default_cpu_limit: bool = False,
 ) -> str:
     """Render subject and body; the commands check the change. No line begins with ``#``, which Git would drop."""
-    warning = _warn_of_cpu_limit(report) if hides_cpu_limit else ""
+    warning = ""
+    if hides_cpu_limit:
+        warning = _warn_of_cpu_limit(report)
+    elif has_default_cpu_limit:
+        warning = _warn_of_kept_default(report)
     return "\n\n".join(_parts(report, edits, commands, warning)) + "\n"
 
 
@@ -62,6 +72,18 @@ def _warn_of_cpu_limit(report: Report) -> str:
         f"KubeRay's chart and manifests set a CPU limit of {1000 * CHART_CPU_LIMIT_CORES:.0f}m by default, but the "
         f"operator may need {format_setting('cpu_cores', round(needed_cores, 2))}. Neither these files nor the data "
         f"show its limit, so none was written. Check {code('resources.limits.cpu')}, and raise it if it is lower."
+    )
+
+
+def _warn_of_kept_default(report: Report) -> str:
+    """Warn that more workers get only KubeRay's default limit, unless it is predicted to suffice; else return ""."""
+    predicted_cores = [prediction.high for prediction in report.predictions if prediction.quantity == "cpu_cores"]
+    is_enough = bool(predicted_cores) and max(predicted_cores) <= CHART_CPU_LIMIT_CORES
+    if is_enough or report.advice.concurrency.direction is not Direction.RAISE:
+        return ""
+    return (
+        f"With these files the CPU limit is {1000 * CHART_CPU_LIMIT_CORES:.0f}m, which may be too little for more "
+        f"workers. Raise {code('resources.limits.cpu')} if the operator uses nearly that much."
     )
 
 

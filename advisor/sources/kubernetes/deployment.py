@@ -8,9 +8,10 @@ from typing import Final
 import msgspec
 
 from advisor.delay.steps.behaviour import SWITCHES
+from advisor.knowledge.managers import find_manager
 from advisor.manifests.inject.options import SIDECAR_NAME
 from advisor.manifests.quantity import parse_kubernetes_quantity
-from advisor.model.inputs.placement import Installer
+from advisor.model.inputs.placement import Installer, Manager
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import CONFIG_MAPS, Selection
@@ -27,6 +28,11 @@ class ObjectPart(msgspec.Struct, rename="camel", frozen=True):
     """A part of a Kubernetes object."""
 
 
+class _OwnerReference(ObjectPart, frozen=True):
+    api_version: str = ""
+    controller: bool | None = None
+
+
 class Metadata(ObjectPart, frozen=True):
     """The metadata of any object."""
 
@@ -34,6 +40,7 @@ class Metadata(ObjectPart, frozen=True):
     namespace: str = ""
     labels: dict[str, str] | None = None
     annotations: dict[str, str] | None = None
+    owner_references: tuple[_OwnerReference, ...] | None = None
 
 
 class _Port(ObjectPart, frozen=True):
@@ -241,6 +248,12 @@ class Deployment(ObjectPart, frozen=True):
             return "helm"
         is_kustomized = manager.startswith("kustomize") or "kustomize.toolkit.fluxcd.io/name" in labels
         return "kustomize" if is_kustomized else "manifests"
+
+    @property
+    def manager(self) -> Manager | None:
+        """The controller that owns it, and may undo changes of it."""
+        controllers = [owner.api_version for owner in self.metadata.owner_references or () if owner.controller]
+        return find_manager(controllers, self.metadata.annotations or {})
 
     @property
     def replica_failure(self) -> str:

@@ -244,6 +244,7 @@ def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperat
             deployment=deployment.metadata.name,
             container=container.name,
             installer=deployment.installer,
+            manager=deployment.manager,
             container_index=deployment.spec.template.spec.containers.index(container),
             command_length=len(container.command or ()),
             has_sidecar=deployment.spec.template.has_sidecar or None,

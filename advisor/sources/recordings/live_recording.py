@@ -144,6 +144,7 @@ class LiveRecording:
             setup.container,
             has_live_log=True,
             installer=setup.installer,
+            manager=setup.manager,
             container_index=setup.container_index,
             command_length=setup.command_length,
             has_sidecar=setup.has_sidecar,

@@ -10,7 +10,7 @@ from typing import Protocol, Self
 import msgspec
 
 from advisor.errors import InputNotFoundError, NothingToAnalyseError, OutputError
-from advisor.model.inputs.placement import Installer
+from advisor.model.inputs.placement import Installer, Manager
 from advisor.model.inputs.source_data import LogRecord, Series
 from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.metrics.exposition_parser import Exposition
@@ -26,6 +26,7 @@ _OPTIONAL_KEYS = (
     "profile",
     "configuration",
     "installer",
+    "manager",
     "container_index",
     "command_length",
     "has_sidecar",
@@ -52,6 +53,7 @@ class RecordingDetails:
     command_length: int | None = None
     has_sidecar: bool | None = None
     switches: dict[str, bool] | None = None
+    manager: Manager | None = None
 
     def fill(self, others: Self) -> Self:
         """Return these details, with empty fields taken from ``others``."""

@@ -8,6 +8,7 @@ from itertools import dropwhile, takewhile
 from flask.testing import FlaskClient
 
 from tests.service.web.running_service import World
+from tests.shell_blocks import copy_commands
 
 HOSTILE = [
     "<script>alert(1)</script>",
@@ -75,10 +76,11 @@ class ParsedPage(HTMLParser):
 
 
 def page(world: World, path: str, status: int = 200) -> ParsedPage:
-    """Fetch and parse a page, asserting its status and content type."""
+    """Fetch and parse a page, asserting its status and content type, and that a shell accepts its commands."""
     answer = world.client().get(path)
     assert answer.status_code == status, answer.text
     assert answer.content_type == "text/html; charset=utf-8"
+    copy_commands(answer.text, "html")
     return ParsedPage(answer.text)
 
 

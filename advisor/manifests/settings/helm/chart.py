@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
+from advisor.errors import SettingsError
 from advisor.knowledge.charts import (
     FIRST_CHART_WITH_VALUES,
     has_feature_gates,
@@ -58,6 +59,35 @@ def identify_chart(release: Release, request: PatchRequest) -> Chart:
         has_gates = chart.version is None or has_feature_gates(chart.version)
     is_empty = release.lacks_feature_gates or request.running_args[:1] == ("",)
     return replace(chart, starts_with_empty_argument=is_first and is_empty, has_arguments=has_gates)
+
+
+def check_image(release: Release, chart: Chart, image: Pin | None) -> str:
+    """Return a note if the image is older than the chart, which may then pass it feature gates that it lacks.
+
+    Raises:
+        SettingsError: the chart passes a flag that the image is known to lack.
+    """
+    if image is None or image.version is None or image is release.chart.pin:
+        return ""
+    if not image.version.has_qps_flags and _passes_qps(release, chart):
+        raise SettingsError(
+            f"KubeRay {image.text} has no {FLAGS['qps']}, but {chart.title} passes it. The operator would not start, "
+            "so nothing was written",
+            where=image.where,
+            hint="set the image's tag to the chart's release, and run this command again",
+        )
+    if chart.version is None or image.version.first_release[:2] >= chart.version.first_release[:2]:
+        return ""
+    return f"The image {image.text} ({image.where}) is older than {chart.title}, and may not start with its arguments."
+
+
+def _passes_qps(release: Release, chart: Chart) -> bool:
+    """Whether the chart passes the flag for QPS. KubeRay's own chart has a default for it, but a copy may not."""
+    if "qps" not in chart.value_names or release.is_configured or chart.starts_with_empty_argument:
+        return False
+    path = chart.value_names["qps"].split(".")
+    has_value = chart.version is not None or release.get(*path) is not None
+    return has_value and not release.may_remove(*path)
 
 
 def _choose_version(release: Release, image: Pin | None, request: PatchRequest) -> Chart:

@@ -32,6 +32,10 @@ from advisor.manifests.yaml_tree import Value
 
 YAML_SUFFIXES: Final = (".yaml", ".yml")
 _PARAMETER: Final = re.compile(r"v?\{\{-?\s*\.?([\w.-]+?)\s*(?:\|\s*\w+\s*)?-?\}\}")
+_UNREAD_HELMFILE_KEYS: Final = frozenset(
+    "inherit postRenderer secrets setString setTemplate strategicMergePatches transformers valuesTemplate".split()
+)
+"""Further ways in which a release of a helmfile gets values or patches."""
 
 
 def list_releases(files: Files, document: Place) -> list[Release]:
@@ -69,7 +73,16 @@ def _read_argo(files: Files, document: Place) -> Iterator[Release]:
             patterns = tuple(
                 text for item in source.list_items("helm", "valueFiles") if "{{" in (text := str(item.value))
             )
-            yield replace(_make_argo_release(files, source, chart), name=str(name), file_patterns=patterns)
+            release = _make_argo_release(files, source, chart)
+            is_whole = release.is_whole and not _may_override_template(document)
+            yield replace(release, name=str(name), file_patterns=patterns, is_whole=is_whole)
+
+
+def _may_override_template(document: Place) -> bool:
+    """Whether an ApplicationSet may give its Applications values that are not in its template."""
+    generators = [item.value for item in document.list_items("spec", "generators") if isinstance(item.value, dict)]
+    options = [value for generator in generators for value in generator.values() if isinstance(value, dict)]
+    return bool(document.get("spec", "templatePatch")) or any("template" in option for option in options)
 
 
 def _resolve_generated_pin(files: Files, document: Place, pin: Pin | None) -> Pin | None:
@@ -102,7 +115,7 @@ def _make_argo_release(files: Files, source: Place, chart: ChartSource) -> Relea
     """Parameters win over ``valuesObject``, which replaces the text ``values``; both win over files."""
     helm = source.at("helm")
     inline = helm.at("values", None) if helm.get("values") and not helm.get("valuesObject") else helm.at("valuesObject")
-    before, parameters = _list_argo_files(files, source), make_named_layer(helm.list_items("parameters"))
+    before, parameters = list(_list_argo_files(files, source)), make_named_layer(helm.list_items("parameters"))
 
     try:
         is_mapping = isinstance(inline.value, dict | None)
@@ -110,7 +123,9 @@ def _make_argo_release(files: Files, source: Place, chart: ChartSource) -> Relea
         is_mapping = False
     if not is_mapping:
         return Release(str(source), chart, (*before, parameters), partial(_make_item_slot, helm.at("parameters")))
-    return Release(str(source), chart, (*before, YamlLayer(inline), parameters), YamlLayer(inline).add)
+    is_whole = len(before) == len(helm.list_items("valueFiles")) and not helm.get("fileParameters")
+    layers = (*before, YamlLayer(inline), parameters)
+    return Release(str(source), chart, layers, YamlLayer(inline).add, is_whole=is_whole)
 
 
 def _make_item_slot(items: Place, path: ValuePath) -> Slot:
@@ -152,7 +167,14 @@ def _read_flux(files: Files, document: Place) -> Iterator[Release]:
     usual_name = "-".join(map(str, filter(None, (spec.get("targetNamespace"), document.get("metadata", "name")))))
     name = str(spec.get("releaseName") or usual_name)
     post_renderer = PostRenderer(spec.at("postRenderers"), patches, add_patch)
-    yield Release(str(spec), chart, (values, NamedLayer(references)), values.add, name, post_renderer)
+    has_unread_values = any(not item.get("targetPath") for item in spec.list_items("valuesFrom"))
+    template = spec.at("chart", "spec")
+    may_have_files = (
+        spec.get("chartRef", "kind") == "HelmChart" or template.get("valuesFiles") or template.get("valuesFile")
+    )
+    is_whole = not (has_unread_values or may_have_files)
+    layers = (values, NamedLayer(references))
+    yield Release(str(spec), chart, layers, values.add, name, post_renderer, is_whole=is_whole)
 
 
 def _make_reference_slot(reference: Place) -> Slot:
@@ -237,7 +259,9 @@ def _make_helmfile_release(files: Files, entry: Place, chart: ChartSource) -> Re
         entry.at("jsonPatches"), (entry,), add_patch, "helmfile needs kustomize for this patch."
     )
     named = make_named_layer(entry.list_items("set"))
-    return Release(str(entry), chart, (*layers, named), add_value, str(entry.get("name")), post_renderer)
+    is_whole = len(layers) == len(entry.list_items("values")) and not any(map(entry.get, _UNREAD_HELMFILE_KEYS))
+    name = str(entry.get("name"))
+    return Release(str(entry), chart, (*layers, named), add_value, name, post_renderer, is_whole=is_whole)
 
 
 def _open_plain_values(files: Files, item: Place) -> Place | None:

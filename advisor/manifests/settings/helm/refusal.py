@@ -47,13 +47,22 @@ def _list_ways(release: Release, chart: Chart, request: PatchRequest) -> Iterato
         lines = "\n".join(f'{{{{- $argList = append $argList "{flag}={text}" -}}}}' for flag, text in flags)
         yield f"In {chart.where}, add below the line with {_ARGUMENT_LIST}:{_format_block(lines)}{rest}"
     values = format_helm_values(list_advised_values(request, release.chart.key))
-    yield f"{_describe_upgrade(chart)} Then run this command again, or set:{_format_block(values)}"
+    upgrade = _describe_upgrade(chart) + describe_pinned_image(release)
+    yield f"{upgrade} Then run this command again, or set:{_format_block(values)}"
     if flags and not is_started_indirectly(request.running_command_line):
         command = _format_block(_format_kubectl_patch(release, chart, flags, request))
         yield (
             f"Patch the Deployment. The next helm upgrade or sync undoes that, unless a post-renderer or a "
             f"kustomization has the same patch:{command}{rest}"
         )
+
+
+def describe_pinned_image(release: Release) -> str:
+    """Return the sentence to append to the advice to upgrade the chart; "" if the image follows the chart."""
+    if not release.get("image", "tag"):
+        return ""
+    name = ".".join((*release.chart.key, "image", "tag"))
+    return f" Set {name} to the same release: an older image may not start with the new chart's arguments."
 
 
 def _describe_upgrade(chart: Chart) -> str:

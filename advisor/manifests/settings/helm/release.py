@@ -5,6 +5,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 from advisor.knowledge.charts import CHART
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
+from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.manifests.settings.request import Pin
 from advisor.manifests.settings.slots import Slot, make_field_slot
 from advisor.manifests.settings.yaml_file import Place
@@ -12,6 +14,7 @@ from advisor.manifests.yaml_tree import Value
 
 ValuePath = tuple[str, ...]
 _MAX_NAME_LENGTH = 63
+_CPU_LIMIT = ("resources", "limits", "cpu")
 
 
 class Layer(Protocol):
@@ -61,6 +64,21 @@ class NamedLayer:
 
 
 @dataclass(frozen=True, slots=True)
+class SubchartLayer:
+    """A subchart's own values, which its parent sees below ``key``."""
+
+    key: str
+    values: Layer
+
+    def get(self, path: ValuePath) -> Any:
+        """Return a value; None if it is missing."""
+        return self.values.get(path[1:]) if path[:1] == (self.key,) else None
+
+    def find_slot(self, path: ValuePath) -> None:
+        """Return None: a subchart is never changed, since Helm may fetch it again."""
+
+
+@dataclass(frozen=True, slots=True)
 class ChartSource:
     """Where the operator's chart comes from."""
 
@@ -93,6 +111,7 @@ class Release:
     post_renderer: PostRenderer | None = None
     installer: str = ""  # the file that uses this values file, if it can patch the rendered chart
     file_patterns: tuple[str, ...] = ()  # of further values files, with the variables of a template
+    is_whole: bool = False  # no source of values that was not read can set the CPU limit
 
     def get(self, *path: str) -> Any:
         """Return the effective value; None if none is set."""
@@ -106,6 +125,29 @@ class Release:
         if layer is None:
             return self.add_value(path)
         return layer.find_slot(path) or replace(self.add_value(path), present=str(layer.get(path)))
+
+    def may_remove(self, *path: str) -> bool:
+        """Whether the values may remove a default of the chart: by null, or by an expression in place of a mapping."""
+        full_path = (*self.chart.key, *path)
+        for layer in (*self.chart.defaults, *self.layers):
+            for depth, key in enumerate(full_path):
+                parent = layer.get(full_path[:depth])
+                if parent is None:
+                    continue
+                if not isinstance(parent, dict) or parent.get(key, "") is None:
+                    return True
+        return self.get(*path) == "null"  # as helm --set spells it
+
+    @property
+    def has_default_cpu_limit(self) -> bool:
+        """Whether the files show that the operator gets `CHART_CPU_LIMIT_CORES`. A copy has its own defaults."""
+        if not self.is_whole or self.chart.templates:
+            return False
+        if self.get(*_CPU_LIMIT) is not None or self.may_remove(*_CPU_LIMIT):
+            return False
+        # Kubernetes refuses a request above the limit, so with such a request something else must raise the limit.
+        requested_cores = parse_kubernetes_quantity(str(self.get("resources", "requests", "cpu") or 0))
+        return requested_cores is not None and requested_cores <= CHART_CPU_LIMIT_CORES
 
     @property
     def is_configured(self) -> bool:

@@ -111,8 +111,20 @@ class _Resource:
         if chart is None:
             return None
         name = self._variables.evaluate(hcl.get_attribute(self._body, "name")) or CHART
-        layers = (*self._list_values(), NamedLayer(dict(self._list_set_slots())))
-        return Release(self._where, chart, layers, lambda path: self._make_new_slot(path, chart), name)
+        values = self._list_values()
+        layers = (*values, NamedLayer(dict(self._list_set_slots())))
+        has_read_all_values = len(values) == len(list(_flatten(hcl.get_attribute(self._body, "values"))))
+        is_whole = has_read_all_values and not self._has_unread_entries()
+        return Release(
+            self._where, chart, layers, lambda path: self._make_new_slot(path, chart), name, is_whole=is_whole
+        )
+
+    def _has_unread_entries(self) -> bool:
+        """Whether anything but ``values`` may set a value whose name the file does not show."""
+        if any(entry.name in ("dynamic", "postrender", "reuse_values", "set_wo") for entry in self._entries):
+            return True
+        names = (hcl.get_group(hcl.get_attribute(body, "name"), "string") for body in self._list_set_bodies())
+        return any(name is None or "${" in name.text for name in names)
 
     def _find_chart(self) -> ChartSource | None:
         value, where = hcl.get_attribute(self._body, "chart"), f"{self._where}.version"
@@ -155,13 +167,17 @@ class _Resource:
                 return YamlLayer(file.root, is_writable=function == "file")
         return None
 
-    def _list_set_slots(self) -> Iterator[tuple[str, Slot]]:
+    def _list_set_bodies(self) -> Iterator[Token | None]:
+        """Yield the object of each single value; None for any other expression."""
         for entry in (entry for name in ("set", "set_sensitive") for entry in self._entries if entry.name == name):
             for item in [entry.value] if entry.is_block else _flatten(entry.value):
-                body = hcl.get_group(item, "{")
-                name, value = _convert(hcl.get_attribute(body, "name")), hcl.get_attribute(body, "value")
-                if value:
-                    yield str(name), _make_slot(self._file, f"{self._where}: set {name}", value)
+                yield hcl.get_group(item, "{")
+
+    def _list_set_slots(self) -> Iterator[tuple[str, Slot]]:
+        for body in self._list_set_bodies():
+            name, value = _convert(hcl.get_attribute(body, "name")), hcl.get_attribute(body, "value")
+            if value:
+                yield str(name), _make_slot(self._file, f"{self._where}: set {name}", value)
 
     def _make_new_slot(self, path: ValuePath, chart: ChartSource) -> Slot:
         name = "set" if self._sets else "values"

@@ -4,7 +4,7 @@ import posixpath
 import re
 from typing import Any, Final
 
-from advisor.errors import NothingToAnalyseError
+from advisor.errors import NothingToAnalyseError, SettingsError
 from advisor.knowledge.charts import CHART
 from advisor.manifests.settings.files import Files
 from advisor.manifests.settings.helm.chart_folder import read_chart_folder
@@ -58,10 +58,36 @@ def find_values_release(files: Files, document: Place) -> Release | None:
     return None if chart is None else Release(document.file.name, chart, (layer,), layer.add)
 
 
+def reject_unseen_wrapper(release: Release) -> None:
+    """Raise a SettingsError if a release has the operator's values one level deeper than its chart would read them.
+
+    Either the chart is a wrapper with the name of KubeRay's, or those values are misplaced. Only the chart can tell.
+    """
+    if release.chart.templates:
+        return
+    for layer in (*release.chart.defaults, *release.layers):
+        values = layer.get(release.chart.key)
+        for key in _list_unknown_sections(values) if isinstance(values, dict) else ():
+            if key == CHART or _OWN_KEYS & values[key].keys():
+                path = ".".join((*release.chart.key, str(key)))
+                raise SettingsError(
+                    f"has values below `{path}`, where only a wrapper of KubeRay's chart reads them, "
+                    "so nothing was written",
+                    where=release.where,
+                    hint="if the chart is a wrapper, run without --write-patch, and put the advised values there. "
+                    "Otherwise those values have no effect: move them one level up",
+                )
+
+
+def _list_unknown_sections(values: dict[Any, Any]) -> list[Any]:
+    """Return the keys of the mappings that KubeRay's chart does not read, except the usual places for anchors."""
+    unknown = (key for key in values if key not in _KEYS and key != "global" and not str(key).startswith(("x-", ".")))
+    return [key for key in unknown if isinstance(values[key], dict)]
+
+
 def _reject_other_chart(name: str, values: dict[Any, Any]) -> None:
     """Raise for values that keep a workload below a key which KubeRay's chart lacks; Helm ignores unknown values."""
-    unknown = (key for key in values if key not in _KEYS and key != "global" and not str(key).startswith(("x-", ".")))
-    sections = [key for key in unknown if isinstance(values[key], dict) and _WORKLOAD_KEYS & values[key].keys()]
+    sections = [key for key in _list_unknown_sections(values) if _WORKLOAD_KEYS & values[key].keys()]
     if not sections or _OWN_KEYS & values.keys():
         return
     hint = f"name the values of the chart {CHART}, or the Chart.yaml that depends on it"
