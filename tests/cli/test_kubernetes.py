@@ -200,6 +200,12 @@ def test_record_writes_setup_and_objects_of_a_cluster(cluster: Cluster) -> None:
     assert {change.name for change in recording.changes()} == {POD, "one"}
 
 
+def test_recording_keeps_that_openshift_ai_owns_the_deployment(cluster: Cluster) -> None:
+    owner = {"apiVersion": "components.platform.opendatahub.io/v1alpha1", "kind": "Ray", "controller": True}
+    install_operator(cluster.api, metadata={"ownerReferences": [owner]})
+    assert cluster.record().setup().manager == "openshift-ai"
+
+
 def test_pseudonyms_cover_where_the_operator_runs(cluster):
     install_operator(cluster.api, namespace="secret-team")
     recording = cluster.record("--pseudonyms")

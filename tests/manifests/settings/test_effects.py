@@ -14,7 +14,7 @@ from advisor.model.inputs.placement import UNKNOWN_PLACEMENT
 from tests.chart.helm import Helm, Manifest, find_helm, named, parsed
 from tests.manifests.settings.patching import open_files, patch_files, refuse_files
 from tests.shell_blocks import copy_commands
-from tests.support import SHARED, run
+from tests.support import ROOT, SHARED, UNSIMULATED_FLAG, run
 
 DEFAULTS = """
 image: {tag: vVERSION}
@@ -180,6 +180,15 @@ def test_openshift_ai_keeps_a_limit_but_a_flag_only_with_its_annotation():
     changed, notes = patch_files({"d.yaml": owned.replace("components.platform.opendatahub.io", "example.com")})
     assert changed
     assert "ownerReferences" in notes
+
+
+def test_report_on_openshift_ai_names_the_annotation_before_the_patch(tmp_path, capsys):
+    recording = shutil.copytree(ROOT / "advisor/examples/saturated-one-worker", tmp_path / "recording")
+    setup = json.loads((recording / "setup.json").read_text())
+    (recording / "setup.json").write_text(json.dumps(setup | {"installer": "manifests", "manager": "openshift-ai"}))
+    assert run("analyze", str(recording), UNSIMULATED_FLAG) == 0
+    output = capsys.readouterr().out
+    assert output.index("opendatahub.io/managed") < output.index("patch deployment")
 
 
 ARGO = ("a.yaml", "kind: Application\nspec: {source: {chart: kuberay-operator, targetRevision: 1.7.0, helm: {@}}}\n")

@@ -39,10 +39,10 @@ def install_operator(api: ApiServer, *args, namespace="kuberay", replicas=1, sta
         put_operator_pod(api, namespace=namespace, status=status)
 
 
-def put_deployment(api, *args, namespace="kuberay", replicas=1, status=None, **more):
+def put_deployment(api, *args, namespace="kuberay", replicas=1, status=None, metadata=None, **more):
     spec = {"containers": [make_container(*args, **more.pop("container", {}))], **more}
     deployment = {"replicas": replicas, "selector": {"matchLabels": _LABELS}, "template": {"spec": spec}}
-    body = raw("Deployment", "kuberay-operator", namespace=namespace, labels=_LABELS)
+    body = raw("Deployment", "kuberay-operator", namespace=namespace, labels=_LABELS, **metadata or {})
     api.put(body | {"spec": deployment, "status": status or {}})
 
 
