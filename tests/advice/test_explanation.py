@@ -188,7 +188,7 @@ def test_only_a_higher_limit_of_throughput_has_a_risk(values):
         (None, {"concurrency": 8.0}, True, ["services"]),
         (0.5, {"qps": 200.0}, True, []),
         (0.5, {"cpu_cores": 2.0}, False, ["node"]),
-        (None, {"cpu_cores": 2.0}, False, ["not known"]),
+        (None, {"cpu_cores": 2.0}, False, ["node", "not known"]),
     ],
 )
 def test_risk_names_the_dangers_of_the_raised_settings_and_their_known_old_values(limit, values, has_calls, dangers):

@@ -136,7 +136,7 @@ class Release:
                     continue
                 if not isinstance(parent, dict) or parent.get(key, "") is None:
                     return True
-        return self.get(*path) == "null"  # as helm --set spells it
+        return str(self.get(*path)) == "null"  # as helm --set spells it
 
     @property
     def has_default_cpu_limit(self) -> bool:
