@@ -123,6 +123,7 @@ class Pattern:
     detail: int = 1  # from 0 to 9: of two statements at one stage, the one with more detail is quoted
     usual_seconds: float = 0.0  # for how long healthy starts show it
     is_symptom: bool = False  # left out where its object has another reason
+    is_generic: bool = False  # says how a call failed but not why, so a cause that the figures prove comes first
     is_routine: bool = False  # means nothing before it has lasted longer than usual, even if it was pasted
     is_last_word: bool = False  # supersedes its object's other statements of the same kind
     is_node_loss: bool = False  # the Pod went with its node, which is no loop however often it happens
@@ -135,6 +136,7 @@ class Pattern:
     explains: Mapping[ReasonKind, str] = field(default_factory=dict)
     owner: Owner | None = None
     stops_operator: bool | None = None
+    slows_operator: bool = False  # counts outside of a reconcile too, although the operator goes on working
     link: LinkKind | None = None  # the step at which a failed RayJob has failed
 
 

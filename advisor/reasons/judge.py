@@ -220,14 +220,15 @@ class Judge:
 
     def _add_operator_failure(self, record: LogRecord) -> None:
         hold = _make_log_hold(_OPERATOR, record, None)
-        if hold is None or not hold.match.stops_operator:
+        if hold is None or not (hold.match.stops_operator or hold.match.pattern.slows_operator):
             return
+        subject = _OPERATOR if hold.match.stops_operator else _get_subject(record)
         before = self._logged.get(hold.match.kind)
         # An operator that exits again and again logs nothing between its starts.
         pause_seconds = BACKOFF_SECONDS if hold.match.kind is ReasonKind.LEASE_LOST else 0.0
         if before is not None and record.time <= before.expires + pause_seconds:
             hold = _make_log_hold(_OPERATOR, record, before) or hold
-        self._logged[hold.match.kind] = replace(hold, expires=record.time + _REPEAT_SECONDS)
+        self._logged[hold.match.kind] = replace(hold, subject=subject, expires=record.time + _REPEAT_SECONDS)
 
     def _end_failure(self, key: tuple[str, str, str], time: float) -> None:
         hold = self._failures.pop(key).hold
@@ -283,7 +284,9 @@ class Judge:
             yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
         for failure in self._failures.values():
             yield failure.hold.subject, failure.hold, self._still_fails(failure, now)
-        yield from ((_OPERATOR, hold, now < hold.expires) for hold in self._logged.values() if hold not in explained)
+        for hold in self._logged.values():
+            if hold not in explained:
+                yield hold.subject, hold, now < hold.expires
 
     def _add_circumstance(self, held: ObjectId, hold: Hold, now: float, get_usual: _UsualSeconds) -> Hold:
         """Return a hold with what the rest of the input shows about the premise of its fix."""
@@ -310,7 +313,8 @@ class Judge:
     def _find_crash_cause(self, crash: Hold) -> Hold | None:
         """Return the most specific failure that the operator logged shortly before it exited."""
         ended = (crash.statement.at or 0.0) + _SKEW_SECONDS
-        causes = [hold for hold in self._logged.values() if hold.first <= ended <= hold.expires]
+        fatal = (hold for hold in self._logged.values() if hold.match.stops_operator)
+        causes = [hold for hold in fatal if hold.first <= ended <= hold.expires]
         return min(causes, key=lambda hold: hold.match.rank, default=None)
 
     def _list_blocked(self, now: float, get_usual: _UsualSeconds = _get_usual_seconds) -> Iterator[Blocked]:

@@ -86,7 +86,7 @@ class Match(NamedTuple):
     @property
     def is_vague(self) -> bool:
         """Whether it says only that something is wrong."""
-        return self.kind.is_vague and not self.pattern.meaning
+        return self.kind.is_vague and (self.pattern.is_generic or not self.pattern.meaning)
 
     @property
     def stops_operator(self) -> bool:

@@ -36,6 +36,18 @@ def judge_log(judge: Judge, end: float, *, is_excerpt: bool) -> tuple[Reason, ..
     return judge.list_reasons(-math.inf, end, get_usual_seconds)
 
 
+def list_routine_errors(judge: Judge, end: float) -> list[Reason]:
+    """Return the errors at the end of a log that would name a cause if they were known to last."""
+    reasons = judge.list_reasons(-math.inf, end, lambda hold: 0.0 if hold.match.is_routine else math.inf)
+    return [reason for reason in reasons if reason.is_ongoing and not reason.is_vague]
+
+
+def select_lasting_errors(routine_errors: Iterable[Reason], reasons: Iterable[Reason]) -> list[Reason]:
+    """Return the routine errors that are no passing step, since their objects are stuck for no other stated cause."""
+    stuck = {name for reason in reasons if reason.is_ongoing and reason.is_vague for name in reason.objects}
+    return [error for error in routine_errors if stuck.issuperset(error.objects)]
+
+
 def judge_objects(changes: Iterable[ObjectChange], now: float, dates: Collection[float] = ()) -> tuple[Reason, ...]:
     """Return the reasons of pasted objects, owners first; ``dates`` are the times whose age is unknown."""
 

@@ -16,11 +16,15 @@ from advisor.model.finding import FindingCode
 from advisor.model.reason import OPERATOR_ENVIRONMENT, Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import ONLY_IF_PASTED, WITH_ADDRESS, Component, KindPage, Pattern, Stage, Wording
+from advisor.reasons.components import standard_errors
 from advisor.reasons.components.kubelet import LAST_LOGS
 
 REPORTERS: Final = r"ray|networkpolicy-controller"
 CANCELED: Final = "an API request was canceled, which is usual while an operator is shutting down"
 """A caller that gives up causes the same error; sources/pastes/cancellations.py tells the two apart."""
+DISCOVERY: Final = "the discovery of APIs only delays the start, unless a probe ends the operator meanwhile"
+"""That holds only if it does not repeat, which sources/pastes/log_errors.py checks."""
+_OWN_USER: Final = r'User "(?!system:node:|system:serviceaccount:kube-system:(?![^"]*ray))(?P<user>[^"]+)"'
 _FAILS: Final = FindingCode.ERROR_RETRIES
 _UNREACHABLE: Final = (
     r"connection refused|connection reset|connection lost|no route to host|network is unreachable|no such host|"
@@ -167,13 +171,6 @@ _PATTERNS: Final = {
         ),
         Pattern(Kind.INVALID_SPEC, on=r"event (?:InvalidRay\w+|RayConfigError)|\w+ ValidationFailed", detail=2),
         Pattern(Kind.INVALID_SPEC, r"ValidationFailed|should have at least one container"),
-        Pattern(
-            Kind.OTHER,
-            on=r"event (?:FailedTo[A-Z]\w+|PodReconciliationError)|ReplicaFailure .*",
-            is_fallback=True,
-            usual_seconds=30.0,
-            is_symptom=True,
-        ),
         # A name that KubeRay has generated is nearly always that of the Service which it has just created.
         _make_taken_name(
             rf'\bservices "(?P<service>[a-z0-9-]+-(?:head-svc|serve-svc|headless[a-z-]*))" {ALREADY_EXISTS_TEXT}',
@@ -205,7 +202,7 @@ _PATTERNS: Final = {
         Pattern(
             None,
             rf"^(?:Throttling request took|Waited (?:for|before sending request)).*{re.escape(DISCOVERY_QUERY)}$",
-            meaning="the discovery of APIs only delays the start, unless a probe ends the operator meanwhile",
+            meaning=DISCOVERY,
             fix="to shorten its start, raise the burst of its client to 300, or use a newer release of it",
             explains={
                 Kind.PROBE_FAILS: "Its log shows throttled discovery of the cluster's API groups, and it may answer "
@@ -235,15 +232,21 @@ _PATTERNS: Final = {
         Pattern(Kind.OPERATOR_PANIC, rf"^(?:panic: (?!{_REFUSED})|fatal error: |Observed a panic)", on="log "),
     ),
     "kubernetes/apiserver pkg/endpoints/handlers/responsewriters; kubernetes/kubernetes pkg/registry/rbac": (
+        # A reflector watches only after its list has succeeded, and lists again after each refusal. So it is no outage.
         Pattern(
-            Kind.RBAC_DENIED,
-            r'User "(?!system:node:|system:serviceaccount:kube-system:(?![^"]*ray))(?P<user>[^"]+)" cannot \w+ ',
-            detail=4,
+            Kind.OTHER,
+            rf"{_OWN_USER} cannot watch |Failed to watch(?: \S+)?: unknown \(get ",
+            stage=Stage.REQUEST,
+            slows_operator=True,
+            meaning="the operator may not watch a kind of object, so it sees their changes up to a minute late",
+            fix="Add the verb watch for that resource to the operator's RBAC role. If its chart is older than its "
+            "image, upgrade the chart first.",
+            commands=("kubectl auth can-i --list --as {user}", "kubectl get clusterroles,roles --all-namespaces"),
         ),
+        Pattern(Kind.RBAC_DENIED, rf"{_OWN_USER} cannot \w+ ", detail=4),
         Pattern(
             Kind.RBAC_DENIED,
-            r"attempting to grant RBAC permissions|you can't set finalizers on|cannot set an ownerRef on"
-            r"|Failed to watch \S+: unknown \(get ",
+            r"attempting to grant RBAC permissions|you can't set finalizers on|cannot set an ownerRef on",
             detail=3,
         ),
     ),
@@ -290,7 +293,8 @@ _PATTERNS: Final = {
         ),
         Pattern(
             Kind.DASHBOARD_UNREACHABLE,
-            rf"(?:/api/(?:jobs|serve)\b|:8265\b|:52365\b).*(?:{_UNREACHABLE})",
+            r"(?:/api/(?:jobs|serve)\b|:8265\b|:52365\b|(?i:get (?:job info|serve details|serve application statuses)))"
+            rf".*(?:{_UNREACHABLE})",
             usual_seconds=60.0,
             is_symptom=True,
         ),
@@ -359,8 +363,8 @@ _PATTERNS: Final = {
             fix="Use a chart and an image of the same version, or remove the gate.",
         ),
         _make_exit(
-            r"^(?:problem running manager|Could not wait for Cache to sync).*waiting for cache to be synced",
-            meaning="it exits, because its caches are not filled in time",
+            r"timed out waiting for cache to be synced",
+            meaning="its caches are not filled in time, so it exits",
             fix="Earlier lines about a failed list or watch of that kind say why. Without any, the objects are too "
             "many or the API server is too slow: watch fewer namespaces, or give it more CPU.",
         ),
@@ -368,6 +372,17 @@ _PATTERNS: Final = {
             r"^(?:problem running manager|unable to (?:start|set up|create (?:controller|webhook|batch))"
             r"|Could not wait for Cache to sync|Unable to set flag gates|failed to (?:read|decode) config file"
             r"|batch scheduler configs validation failed|flag provided but not defined|exec /manager: )"
+        ),
+    ),
+    **standard_errors.PATTERNS,
+    # The last resort for a failed step, whatever error it quotes.
+    "ray-project/kuberay ray-operator/controllers/ray/utils/constant.go": (
+        Pattern(
+            Kind.OTHER,
+            on=r"event (?:FailedTo[A-Z]\w+|PodReconciliationError)|ReplicaFailure .*",
+            is_fallback=True,
+            usual_seconds=30.0,
+            is_symptom=True,
         ),
     ),
 }

@@ -44,6 +44,10 @@ class Cancellations:
         """Whether the log shows a stop or a start of the operator."""
         return bool(self._stops)
 
+    def has_stop_after(self, time: float) -> bool:
+        """Whether the latest stop or start of the operator came after a time."""
+        return self.has_stop and self._stops[-1] > time
+
     def add_line(self, time: float, message: str) -> None:
         """Note a line if it is about a stop or a start."""
         if _STOP_OR_START.search(message):

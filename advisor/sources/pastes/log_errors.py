@@ -11,7 +11,7 @@ from msgspec import structs
 from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
-from advisor.reasons.components.operator import CANCELED
+from advisor.reasons.components.operator import CANCELED, DISCOVERY
 from advisor.reasons.holds import RETRY_SECONDS
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match, explain_harmless, list_explained_kinds, match_statement
@@ -89,6 +89,7 @@ class LogErrors:
         self.harmless: dict[str, tuple[str, int]] = {}
         self.lasting: dict[str, ErrorRun] = {}
         self.cancellations = Cancellations()
+        self._discovery: ErrorRun | None = None  # since the operator's last start
         self._runs: dict[_Key, ErrorRun] = {}
         self.explaining: dict[ReasonKind, Statement] = {}
         self.groups: set[str] = set()  # the API groups of the controllers that name theirs
@@ -185,6 +186,8 @@ class LogErrors:
         self._count_harmless(meaning, record.detail)
         if meaning == CANCELED:
             self.cancellations.add_canceled(record.time, record.detail)
+        if meaning == DISCOVERY:
+            self._extend_discovery(record)
         if has_failed and key.name:
             self._extend_run(key, record, meaning)
         if has_failed and key.name and key.controller == "raycluster":
@@ -204,6 +207,15 @@ class LogErrors:
         self._runs[key] = run
         if run.line_count >= _MIN_LASTING_LINES and run.last - run.first >= _HARMLESS_SECONDS:
             self.lasting[meaning] = run
+
+    def _extend_discovery(self, wait: LogRecord) -> None:
+        """Note a throttled discovery of APIs. Minutes of it without a new start are not one start's discovery."""
+        run = self._discovery
+        if run is None or self.cancellations.has_stop_after(run.last):
+            run = ErrorRun("", DISCOVERY, wait.detail, wait.time, wait.time, 0, set())
+        self._discovery = run._replace(last=wait.time, line_count=run.line_count + 1)
+        if wait.time - run.first >= _HARMLESS_SECONDS:
+            self.lasting[DISCOVERY] = self._discovery
 
     def _add_error(self, record: LogRecord, match: Match) -> None:
         """Pass an error on, unless it only repeats or follows from one that its reconcile has logged."""

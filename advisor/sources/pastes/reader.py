@@ -18,10 +18,10 @@ from advisor.model.reason import RAY_KINDS, ObjectId, Reason, ReasonKind, Statem
 from advisor.model.signal import Unit
 from advisor.reasons import pasted
 from advisor.reasons.chains.observations import is_unjudged_event, list_other_warnings
-from advisor.reasons.components.operator import CANCELED
+from advisor.reasons.components.operator import CANCELED, DISCOVERY
 from advisor.reasons.explanation import reword_for_other_operator
 from advisor.reasons.judge import Judge
-from advisor.reasons.matching import explain_harmless, find_remedy, match_statement
+from advisor.reasons.matching import explain_harmless, find_quoted_message, find_remedy, match_statement
 from advisor.signals.objects.bug_signs import Signs, find_known_bugs, list_object_signs
 from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_newest_first, oldest_first
 from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
@@ -62,6 +62,14 @@ _YOUNG_JOB: Final = (
     "a job has been pending for under 2 min; give `kubectl get rayjobs -o yaml` to have its spec checked"
 )
 _OTHER_PROGRAM: Final = "by its stack, an error of another program than the operator"
+_REUSE_CLIENT: Final = (
+    "unless the operator restarted each time, it probably builds a new client for each reconcile: use a release that "
+    "reuses its client, or raise that client's burst"
+)
+_MEASURE_LIMITER: Final = (
+    "to see whether QPS and burst are too low, give several minutes of the log, or the operator's metrics: "
+    "`kuberay-advisor analyze --scrape URL`"
+)
 _MAX_NAMED: Final = 3
 _ABOUT_RAY: Final = re.compile(r"(?<![a-z])(?:[Kk]ube)?[Rr]ay|RAY_|-(?:head|worker)-[a-z0-9]{5}\b")
 _ASK_FOR_MORE: Final = (
@@ -104,6 +112,7 @@ class PasteReader:
         self._output = KubectlOutput()
         self._reasons: list[Reason] = []
         self._state_reasons: list[Reason] = []  # from the statuses that the operator has logged
+        self._routine_errors: list[Reason] = []
         self._ray_texts: list[RayText] = []
         self._notes: list[ReadNote] = []
         self._names: list[str] = []
@@ -116,6 +125,7 @@ class PasteReader:
         self._logged_pod: ObjectId | None = None
         self._final_errors: dict[str, str] = {}  # by the name after ``kubectl logs``; "" without that command
         self._has_errors = False
+        self._has_repeated_discovery = False
         self._longest_wait_seconds = 0.0  # in the client's limiter
 
     def read(self, path: Path) -> LogExcerpt:
@@ -164,6 +174,10 @@ class PasteReader:
             messages += [f"{_OTHER_PROGRAM}: {_quote(reason.message)}" for reason in reasons if reason.is_operator]
             reasons = tuple(reason for reason in reasons if not reason.is_operator)
         self._reasons += add_logged_times(reasons, is_dated=errors.has_dates)
+        if ROUTINE in errors.harmless:
+            routine_errors = pasted.list_routine_errors(tracker, errors.end)
+            self._routine_errors += add_logged_times(routine_errors, is_dated=errors.has_dates)
+        self._has_repeated_discovery |= DISCOVERY in errors.lasting
         self._log_lines += errors.entries
         self._harmless += _list_harmless(path.name, errors, reasons)
         self._explaining += errors.explaining.values()
@@ -188,6 +202,7 @@ class PasteReader:
         add_loose_messages(snapshot.changes, self._output.other_lines)
         add_ray_texts(snapshot, self._ray_texts)
         reasons = [*self._reasons, *_judge(snapshot)]
+        reasons += pasted.select_lasting_errors(self._routine_errors, reasons)
         if pasted.lacks_cause([reason for reason in reasons if reason.kind is not ReasonKind.RAY_ERROR]):
             pods = {view.subject.name for view in self._output.objects if view.subject.kind == "Pod"}
             loose = list(list_loose_messages(self._output.other_lines, snapshot.now, pods))
@@ -214,7 +229,8 @@ class PasteReader:
         unread, alarming = describe_unread(self._output.other_lines)
         signs = list_object_signs(snapshot.changes, snapshot.now, is_timed=False)
         signs[""] = "\n".join((*self._last_lines, signs.get("", "")))  # an object without a name is there, too
-        if unread and self._unread_names and all(reason.is_vague for reason in joined) and not find_known_bugs(signs):
+        is_understood = any(not reason.is_vague or _is_standard_error(reason) for reason in joined)
+        if unread and self._unread_names and not is_understood and not find_known_bugs(signs):
             counted = "1 line was" if unread == 1 else f"{unread:,} lines were"
             example = alarming and f"{':' if unread == 1 else ', such as'} {_quote(alarming)}"
             notes.insert(
@@ -229,8 +245,16 @@ class PasteReader:
             all_clear = "The manifest has no status, and apart from a few contradictions its spec is not checked"
             notes.insert(0, ReadNote(where=where, message=_CHECK_MANIFEST))
         notes = [*_describe_harmless(self._harmless, joined), *self._notes, *notes]
-        remedy = find_remedy({lines.meaning for lines in self._harmless})
+        remedy = self._choose_remedy()
         return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other, remedy, is_about_ray)
+
+    def _choose_remedy(self) -> str:
+        """Return what to do about lines that are no fault, but cost time; "" without such lines."""
+        if self._longest_wait_seconds:
+            return _MEASURE_LIMITER
+        if self._has_repeated_discovery:
+            return _REUSE_CLIENT
+        return find_remedy({lines.meaning for lines in self._harmless})
 
     def _describe_all_clear(self, snapshot: PastedState, *, has_unread_error: bool) -> str:
         """Return what to say if neither a reason nor a figure shows a cause."""
@@ -239,6 +263,8 @@ class PasteReader:
         if self._longest_wait_seconds:
             wait = format_value(self._longest_wait_seconds, Unit.SECONDS)
             return f"Requests waited up to {wait} in the client's own limiter, which alone does not show a cause"
+        if self._has_repeated_discovery:
+            return "The operator discovers the cluster's APIs again and again, and waits in its limiter each time"
         if not self._harmless or self._has_errors or has_unread_error:
             return "No cause was recognised in the input"
         if any(lines.meaning == ROUTINE for lines in self._harmless):
@@ -297,6 +323,11 @@ def _find_first_time(lines: Iterable[bytes]) -> float | None:
     return None
 
 
+def _is_standard_error(reason: Reason) -> bool:
+    match = find_quoted_message(reason.message)
+    return match is not None and match.pattern.is_generic
+
+
 def _quote(text: str) -> str:
     return f'"{quote_line(text, _MAX_QUOTED_CHARACTERS)}"'
 
@@ -322,15 +353,18 @@ def _describe_harmless(harmless: Sequence[_Harmless], reasons: Sequence[Reason])
     for where, meaning, text, count, may_explain in harmless:
         if not any(text in reason.message for reason in reasons):
             verdict = "usually harmless" if is_open or may_explain else "harmless"
-            verdict = "harmless unless it repeats" if meaning == ROUTINE else verdict
+            if meaning == ROUTINE:
+                verdict = "a possible cause if it repeats" if is_open else "harmless unless it repeats"
             more = f" and {count - 1:,} more" if count > 1 else ""
             yield ReadNote(where=where, message=f"{verdict}, {meaning}: {_quote(text)}{more}")
 
 
 def _describe_other_errors(errors: LogErrors, reasons: Sequence[Reason]) -> Iterator[str]:
     for meaning, run in errors.lasting.items():
-        if not any(reason.loops for reason in reasons):
-            often = f"{run.line_count:,} times in {format_age(run.last - run.first)}"
+        often = f"{run.line_count:,} times in {format_age(run.last - run.first)}"
+        if meaning == DISCOVERY:
+            yield f"the discovery of APIs waited {often}, with no line about a new start: {_quote(run.text)}"
+        elif not any(reason.loops for reason in reasons):
             yield f"usual only for a moment ({meaning}), but logged {often} for {run.name}: {_quote(run.text)}"
     if (given_up := errors.given_up) and CANCELED not in errors.lasting:
         later = f"the log goes on for {format_age(given_up.later_seconds)} without a line about a stop"
