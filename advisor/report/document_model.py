@@ -32,7 +32,7 @@ class Span(Struct, frozen=True):
     """
 
     text: str
-    style: Literal["", "strong", "code", "command", "badge", "word", "mark", "name", "note", "stale"] = ""
+    style: Literal["", "strong", "code", "command", "badge", "word", "name", "note", "stale"] = ""
     tone: str = ""  # a severity's value, which gives the colour
     anchor: str = ""  # its ID on a page
     link: str = ""  # the anchor that it links to on a page
@@ -184,7 +184,7 @@ def select_spans(line: Line, view: View) -> list[Span]:
     if isinstance(line, str):
         return [Span(line)] if line else []
     parts = (Span(part) if isinstance(part, str) else part for part in (line if isinstance(line, tuple) else (line,)))
-    return [span for span in parts if view in span.views and (span.text or span.style == "mark")]
+    return [span for span in parts if view in span.views and span.text]
 
 
 def select_blocks(blocks: Iterable[Block], view: View) -> Iterator[Block]:

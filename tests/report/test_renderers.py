@@ -24,7 +24,7 @@ def make_document(*blocks):
 
 def fill_document(text):
     """A document with the text in every place that takes text."""
-    line = (text, *(part for style in ("strong", "code", "badge", "word", "mark") for part in (" ", Span(text, style))))
+    line = (text, *(part for style in ("strong", "code", "badge", "word") for part in (" ", Span(text, style))))
     blocks = [
         model.Heading(text, text),
         Paragraph(line, detail=text),

@@ -29,7 +29,14 @@ def changed(**parts: object) -> WhatIf:
 def test_text_matches_golden(golden: Golden) -> None:
     text = plain_whatif(example(), width=120, verbose=True)
     golden.check("whatif/example-verbose.txt", text)
-    assert plain_whatif(example(), width=120) in text
+
+
+def test_brief_text_leaves_out_only_increases_without_gain() -> None:
+    useless = [msgspec.structs.replace(cell(workers, 20.0, 9.0), no_gain=("qps",)) for workers in (2, 4, 8)]
+    present = msgspec.structs.replace(useless[0], is_now=True)
+    result = changed(cells=(cell(1, 20.0, 9.0), present, *useless[1:]), smallest=2, best=())
+    for verbose, workers in ((False, ["1", "2", "4"]), (True, ["1", "2", "4", "8"])):
+        assert re.findall(r"(?m)^ +(\d+) +20 ", plain_whatif(result, width=200, verbose=verbose)) == workers
 
 
 def test_markdown_matches_golden(golden: Golden) -> None:

@@ -10,10 +10,10 @@ from advisor.model.signal import Unit
 INTERVAL_NOTE = "Values are means; parentheses hold the 80 % interval."
 MARKS = {
     ">": "the settings in force, in the model",
-    "*": "the settings to choose: the cheapest that are about as good as the best",
+    "*": "the cheapest settings that are about as good as the best",
     "=": "an increase that gains less than 5 %: the next smaller value does as well",
     "!": "some clusters were not ready when the simulation ended: means leave out the slowest",
-    "?": "a guess: outside the calibrated range, or above the CPU limit",
+    "?": "outside the calibrated range or above the CPU limit, so the forecast is a guess",
 }
 """Marks of table rows, with their meaning."""
 

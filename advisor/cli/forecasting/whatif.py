@@ -192,7 +192,7 @@ def _parse_positive(text: str) -> float:
     metavar="FILE",
     help="Write the result to a file atomically, instead of standard output.",
 )
-@click.option("--verbose", "-v", is_flag=True, help="Show the model's parameters.")
+@click.option("--verbose", "-v", is_flag=True, help="Show all rows and figures, and the model's parameters.")
 def whatif(
     *,
     inputs: WhatIfInputs,

@@ -95,8 +95,8 @@ class _Writer:
     def _inline(self, line: Line, view: View, *, is_cell: bool = False) -> str:
         text = ""
         for span in model.select_spans(line, view):
-            if span.style in ("code", "command", "mark"):
-                code = span.text and markdown.code(span.text) + (" " if span.style == "mark" else "")
+            if span.style in ("code", "command"):
+                code = markdown.code(span.text)
                 shown = markdown.bars(code) if is_cell else code
             elif span.style in ("strong", "badge"):
                 shown = markdown.keep_spaces(span.text, _bold(markdown.escape_inline(span.text)))

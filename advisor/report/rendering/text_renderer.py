@@ -139,7 +139,7 @@ class _Layout:
         pieces: _Pieces = []
         for span in model.select_spans(cast("Line", line), self._view):
             style = f"{base} {'bold' if span.style in ('strong', 'badge') else ''} {_COLOURS.get(span.tone, '')}"
-            text = printable(f"{span.text:3} " if span.style == "mark" else span.text)
+            text = printable(span.text)
             pieces.append((text.replace("\n", " "), style.strip()))
         return pieces
 
