@@ -223,10 +223,9 @@ def _can_keep_all_clear(case: Case, claim: Finding, rivals: Iterable[Candidate])
 
 
 def _add_timer_demand(case: Case, finding: Finding) -> Finding:
-    """Add to a finding's summary how many workers the periodic resync needs, if the resync alone fills the workers.
+    """Add to a finding's summary that the periodic resync fills the workers or is most of the load, if that is so.
 
-    A longer period means less load, which helps whatever the bottleneck is. If no period is stated, or the resync needs
-    less than 90% of each controller's workers, the finding is returned unchanged.
+    A longer period means less load, which helps whatever the bottleneck is.
     """
     sentence = describe_timer_demand(case)
     if not sentence:

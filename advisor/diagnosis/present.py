@@ -330,14 +330,14 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds:
 def _make_state(finding: Finding, finding_case: Case, main_case: Case, reasons: Iterable[Reason]) -> State:
     """Return since when a report's first finding has held, and when it ended if it is over.
 
-    A problem began with its incident, or else at the time that the finding gives, or else with the episode of
+    A problem began with its incident, or else at the time that `_find_start` gives for the episode of
     ``finding_case``. A finding that is no problem, such as ``healthy``, holds since the start of the observation. If
     the finding is not over, an ongoing stated failure can move the start back, if the finding's rule names its kind in
     ``dated_by``.
     """
     is_problem = is_cause(finding) or finding.incident_since is not None
     if is_problem:
-        since = format_instant(finding.incident_since or finding.since or finding_case.episode.window.start)
+        since = format_instant(finding.incident_since or _find_start(finding, finding_case))
     else:
         since = format_instant(main_case.whole.window.start)
     if finding.until is not None:
@@ -348,6 +348,13 @@ def _make_state(finding: Finding, finding_case: Case, main_case: Case, reasons: 
         if reason.is_ongoing and reason.kind is dating_kind:
             since = min(since, reason.first_seen)
     return State(is_ongoing=True, since=since, until=None)
+
+
+def _find_start(finding: Finding, case: Case) -> float:
+    """Return when a problem began: by its own time, or else by its counters, or else with its episode."""
+    find_onset = rule_for(finding.code).find_onset
+    onset = None if find_onset is None else find_onset(case)
+    return finding.since or onset or case.episode.window.start
 
 
 def _judge_without_times(verdict: Diagnosis, grounds: Grounds) -> Present:
@@ -512,7 +519,7 @@ def _add_reasons(
 
     if others and _can_precede_reason(others[0], first_reason, verdict, last):
         leading = others[0]
-        since = format_instant(leading.since or last.case.episode.window.start)
+        since = format_instant(_find_start(leading, last.case))
         basis = last if leading in last.findings else verdict
         return Present((leading, *stated_findings, *others[1:]), State(is_ongoing=True, since=since, until=None), basis)
 

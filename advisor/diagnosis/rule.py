@@ -65,6 +65,14 @@ class Page:
 
 
 @dataclass(frozen=True, slots=True)
+class Titles:
+    """The title of a finding while it holds, and when it is over."""
+
+    present: str
+    past: str
+
+
+@dataclass(frozen=True, slots=True)
 class Rule:
     """How one finding is detected, ranked and acted on. The defaults describe a cause that no setting fixes."""
 
@@ -111,6 +119,11 @@ class Rule:
     """Whether the finding names the RayClusters that still wait at the end of the data. If it is known that no
     RayCluster is stuck at that time, such a finding counts as over. The figures never make it the cause of an
     incident."""
+    special_titles: Titles | None = None
+    """The titles of a special case of this finding, for which the usual titles would be false."""
+    find_onset: Callable[[Case], float | None] | None = None
+    """Returns the Unix time within an episode at which the problem began, if its counters show one. Episodes are cut by
+    their load, so a problem that adds little load can begin long after its episode."""
     dated_by: ReasonKind | None = None
     """A kind of stated failure that can show when the problem began. If this finding leads the report and still holds,
     and an ongoing failure of this kind was first seen earlier, the report gives that earlier time as the start. That
@@ -177,6 +190,13 @@ class Rule:
         ``suspect``: only the general finding is ever listed as a possible cause.
         """
         return replace(self, page=page, examine=examine, refines=self.code, suspect=lambda _case: None)
+
+    def get_titles(self, found: Finding | None) -> Titles:
+        """Return the titles for one of this rule's findings. Only its stored title tells a special case apart."""
+        special = self.special_titles
+        if special is not None and found is not None and found.title == special.present:
+            return special
+        return Titles(self.title, self.past_title)
 
     @property
     def code(self) -> FindingCode:

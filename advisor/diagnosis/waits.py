@@ -19,9 +19,15 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.causes import are_workers_held, find_slow_part, server_sheds_load, write_seconds
+from advisor.diagnosis.causes import (
+    are_workers_held,
+    do_most_workers_hang,
+    find_slow_part,
+    server_sheds_load,
+    write_seconds,
+)
 from advisor.diagnosis.engine import Diagnosis, rule_for
-from advisor.diagnosis.findings import error_retries, workers_saturated
+from advisor.diagnosis.findings import error_retries, external_call_slow, workers_saturated
 from advisor.diagnosis.holders import describe_work, find_holders
 from advisor.diagnosis.time_wording import describe_polls, describe_time
 from advisor.model.finding import Finding, FindingCode
@@ -99,7 +105,7 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     the controller in which the requests spent most time. If that worker time is unknown, or the operator was down for
     the whole episode, it is the first of ``causes``. If that controller's waits are too short to explain a quarter of
     the delay, it is the first of ``causes`` that is not about busy workers. The finding in the result is None if
-    nothing fits.
+    nothing fits. Reconciles that hang in most workers of that controller are the cause whatever its worker time is.
 
     Args:
         incident: The incident, or a part of it.
@@ -118,6 +124,8 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     if late_controller is None or case.episode.is_outage:
         return WaitCause(first_cause)
     time = account_for(late_controller, case.signals)
+    if do_most_workers_hang(case, late_controller):
+        return WaitCause(external_call_slow.describe_hang(case, late_controller), worker_time=time)
     if time is None:
         return WaitCause(first_cause)
 

@@ -89,6 +89,7 @@ class ControllerSignals(msgspec.Struct, frozen=True, kw_only=True):
     retry_burst: Signal = _unstated(Unit.COUNT)  # size of that bucket; client-go's default is 100
     # Reconciles that a scrape file counts. Facts have no window, so their `reconciles` are those of a nominal hour.
     counted_reconciles: Signal = _unstated(Unit.COUNT)
+    errors_since: float | None = None  # Unix time, if reconciles began to fail within the window
 
     def depth_at(self, priority: int) -> PriorityDepth | None:
         """Return the queue depth at one priority; None if unknown."""
@@ -134,6 +135,7 @@ class ClientSignals(msgspec.Struct, frozen=True, kw_only=True):
     queueing_seconds_mean: Signal = _unstated(Unit.SECONDS)
     # Time of a status update by the times of objects; only for an operator that does not expose request times.
     update_seconds_median: Signal = _unstated(Unit.SECONDS)
+    conflicts_since: float | None = None  # Unix time, if the conflicts began within the window
 
 
 class ProcessSignals(msgspec.Struct, frozen=True, kw_only=True):

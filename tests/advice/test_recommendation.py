@@ -217,7 +217,7 @@ def test_revision_says_why_the_values_have_changed(advice, loads, given, fact):
 def test_withdrawal_names_no_run_with_higher_settings_than_the_present_ones():
     load = keep(occur(1), in_time(workers=2, day=1), in_time(workers=16, day=2))
     why = follow(EIGHT, KEEP, load).why
-    assert why.startswith("Lower settings")
+    assert why.startswith("The present settings suffice")
     assert "concurrency 2," in why
 
 

@@ -198,7 +198,7 @@ def test_without_objects_reconciles_stand_for_the_load() -> None:
     result = compare(make_example(lean), make_example({**lean, **twice_as_many}))
     assert get_quantity(result, "wait_seconds_per_reconcile").normalised_ratio == 1.0
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
-    assert any("known by reconciles alone" in note for note in result.notes)
+    assert any("compared by their reconciles" in note for note in result.notes)
     much_less = scaled(reconciles=2.0, waiting_key_seconds=0.2, busy_worker_seconds=0.2)
     assert compare(make_example(lean), make_example({**lean, **much_less})).outcome is Outcome.BETTER
 

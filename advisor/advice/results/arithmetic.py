@@ -127,7 +127,7 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
     """Explain the chosen value of a setting for work that keeps arriving; "" if the time of a reconcile is unknown.
 
     For QPS and the CPU limit, the text says how many busy workers the value can serve. For the concurrency, it says how
-    many workers the polls need if the controller polls its objects, and otherwise how many reconciles fit in a minute.
+    many reconciles fit in a minute, and how often the controller polls its objects if it does.
     """
     if not queue.work_seconds:
         return ""
@@ -135,18 +135,16 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
         return _explain_need_of_one_worker(queue, name, chosen)
 
     reconcile_time = _format_seconds(queue.work_seconds)
+    polls = ""
     if queue.polled_count and queue.poll_seconds:
-        # Each polled object occupies a worker for one reconcile, and then pauses until its next poll.
-        workers = queue.polled_count * queue.work_seconds / (queue.poll_seconds + queue.work_seconds)
-        polled = f"On average, {queue.polled_count:,.0f} starting and running {format_kind(queue.controller)}s"
-        poll = f"a reconcile takes {reconcile_time}, after a pause of {queue.poll_seconds:g} s"
-        return f"{polled} need {format_amount(workers)} reconcile workers in all: {poll}."
+        polled = f"{queue.polled_count:,.0f} starting and running {format_kind(queue.controller)}s"
+        polls = f"Each of about {polled} is polled again after {queue.poll_seconds:g} s. "
 
     measured_per_minute = format_amount(60.0 * queue.workers / queue.work_seconds)
     chosen_per_minute = format_amount(60.0 * chosen.concurrency / queue.work_seconds)
     measured_workers = format_workers(chosen.with_value("concurrency", queue.workers))
     return (
-        f"A reconcile takes {reconcile_time}: {measured_per_minute} a minute with {measured_workers}, "
+        f"{polls}A reconcile takes {reconcile_time}: {measured_per_minute} a minute with {measured_workers}, "
         f"{chosen_per_minute} with {chosen.concurrency:g}."
     )
 

@@ -346,4 +346,5 @@ def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
         return "No other values within the limits of the advice would gain noticeably."
     timely_trials = [trial for trial in late_load.trials if not trial.is_late]
     lower_trials = [trial for trial in timely_trials if is_at_least(inputs.present, trial.settings)]
-    return f"Lower settings have met the objective: {describe_occurrence(late_load, lower_trials[-1])}."
+    timely_run = describe_occurrence(late_load, lower_trials[-1])
+    return f"The present settings suffice, since this load was served in time: {timely_run}."

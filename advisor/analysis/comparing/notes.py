@@ -110,6 +110,6 @@ def _note_load(load: LoadComparison) -> Iterator[str]:
             yield f"{measure.title} were counted only {'after' if measure.before is None else 'before'} the change"
     if load.reconciles_only and load.known:
         yield (
-            "the load is known by reconciles alone, which are partly a result: a change counts only if it holds with "
-            "and without a correction for their number"
+            "the data does not count the objects, so the two loads are compared by their reconciles, which is less "
+            "exact; `record --kubernetes` also records the objects"
         )

@@ -320,9 +320,9 @@ def _list_losses(measured: Measurements, whole: Window) -> Iterator[ReadNote]:
     """Note what a watcher has dropped of the observed time, and what that means for the report."""
     losses = (
         (measured.requests_since, "requests", "the counts lack them, and the delay until then is estimated"),
-        (measured.objects_since, "object changes", "loads until then are modelled from requests and metrics"),
+        (measured.objects_since, "object changes", "forecasts for earlier loads are less exact"),
     )
     for since, what, effect in losses:
         if since > whole.start:
             clock = format_clock(format_instant(since), whole.end)
-            yield ReadNote(where="watcher", message=f"had no room for the {what} before {clock}: {effect}")
+            yield ReadNote(where="watcher", message=f"dropped the {what} before {clock} to save memory: {effect}")

@@ -46,7 +46,9 @@ from advisor.diagnosis.causes.long_reconciles import (
     MANY_WRITES,
     are_workers_held,
     count_stuck_workers,
+    do_most_workers_hang,
     do_others_queue,
+    has_hung_reconcile,
     is_scaling_up,
 )
 from advisor.diagnosis.causes.resyncs import (
@@ -81,6 +83,7 @@ __all__ = [
     "count_unfinished_workers",
     "cpu_share",
     "describe_timer_demand",
+    "do_most_workers_hang",
     "do_others_queue",
     "do_requests_hardly_wait",
     "does_flag_reach",
@@ -92,6 +95,7 @@ __all__ = [
     "get_key_rate",
     "get_period_seconds",
     "has_foreign_writer",
+    "has_hung_reconcile",
     "has_just_started",
     "has_single_worker",
     "is_api_slow",

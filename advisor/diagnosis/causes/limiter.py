@@ -151,8 +151,10 @@ def throttled_in_log(case: Case) -> bool:
 def _is_waiting_rare(case: Case) -> bool:
     """Whether fewer than 5% of the API requests wait in the rate limiter, or less than 2% of the busy workers do.
 
-    False if neither figure is known.
+    A mean wait of 0 shows that too. False if none of these figures is known.
     """
+    if case.signals.client.limiter_wait_seconds_mean.value == 0.0:
+        return True
     rare_share = _RARELY_EMPTY_FACTOR * case.thresholds.limited_requests_share
     if case.signals.client.limited_share.below(rare_share):
         return True

@@ -13,9 +13,10 @@ count as stuck.
 
 from typing import Final
 
-from advisor.diagnosis.case import Case
+from advisor.diagnosis.case import STUCK_SECONDS, Case
 from advisor.diagnosis.causes.workers import count_unfinished_workers
 from advisor.model.signals import ControllerSignals, KeyLoad
+from advisor.signals.laws import STUCK_RUNS
 
 MANY_WRITES: Final = 30
 """A reconcile counts as a large one from this many writes. A reconcile with fewer writes is long only if each write is
@@ -27,15 +28,44 @@ queue wait, but writes must keep more than half of the workers busy."""
 
 
 def count_stuck_workers(case: Case, controller: ControllerSignals) -> float:
-    """Return how many workers of a controller are, on average, in reconciles that neither end nor make progress.
+    """Return how many workers of a controller are in reconciles that neither end nor make progress.
 
     The result is 0 if the workers in unusually long reconciles spend most of their time creating or deleting objects,
     as in a large scale-up.
     """
     unfinished_workers = count_unfinished_workers(controller)
+    if _has_endless_reconcile(case, controller):
+        unfinished_workers = max(1.0, unfinished_workers)  # a mean over a longer time hides it
     if _is_mostly_writing(case, controller, unfinished_workers):
         return 0.0
     return unfinished_workers
+
+
+def has_hung_reconcile(case: Case, controller: ControllerSignals) -> bool:
+    """Whether a reconcile has run for `STUCK_SECONDS`, far longer than usual, and shows no progress.
+
+    That can happen in any controller: by default, neither a reconcile nor a wait for a lock or a cache has a timeout.
+    """
+    return _has_endless_reconcile(case, controller) and count_stuck_workers(case, controller) >= 1.0
+
+
+def do_most_workers_hang(case: Case, controller: ControllerSignals) -> bool:
+    """Whether hung reconciles hold so many of a controller's workers that they explain its backlog."""
+    workers = controller.max_concurrent_reconciles.or_else(1.0)
+    return has_hung_reconcile(case, controller) and count_stuck_workers(case, controller) >= _MOST * workers
+
+
+def _has_endless_reconcile(case: Case, controller: ControllerSignals) -> bool:
+    """Whether a reconcile has run for `STUCK_SECONDS` and far longer than usual, and is not known to have ended."""
+    longest_seconds = controller.longest_running_seconds.or_else(0.0)
+    if longest_seconds < max(STUCK_SECONDS, STUCK_RUNS * controller.work_seconds_mean.or_else(0.0)):
+        return False
+    if case.scrapes is None:
+        return True
+    # Samples give the peak of an episode. If that reconcile has ended, the finished work includes its time.
+    episode_seconds = case.signals.window.seconds
+    unfinished_seconds = count_unfinished_workers(controller) * episode_seconds
+    return unfinished_seconds >= _MOST * min(longest_seconds, episode_seconds)
 
 
 def are_workers_held(case: Case, controller: ControllerSignals) -> bool:

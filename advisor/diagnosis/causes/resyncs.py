@@ -123,7 +123,8 @@ def describe_timer_demand(case: Case) -> str:
     For example, 4,000 objects that take 0.6 s each, every 120 s, need 20 workers. That holds whatever makes a reconcile
     slow. The sentences are about the first controller whose resync needs at least 90% of its workers; an unknown number
     of workers counts as one. A controller is passed over if the number of its own objects or the duration of its
-    reconciles is unknown. The result is "" if there is no such controller, or if the user has stated no period.
+    reconciles is unknown. Without such a controller, the sentences only say whether the resync is most of the load.
+    The result is "" if it is not, or if the user has stated no period.
     """
     period_seconds = case.signals.demand.resync_seconds.value
     if not period_seconds:
@@ -145,6 +146,17 @@ def describe_timer_demand(case: Case) -> str:
             f"reconcile workers ({object_count:,.0f} objects x {format_value(work_seconds, 'seconds')} every "
             f"{period_seconds:g} s){present_workers}. A longer period needs fewer."
         )
+    return _describe_timer_share(case, period_seconds)
+
+
+def _describe_timer_share(case: Case, period_seconds: float) -> str:
+    """Say that the periodic resync causes most reconciles of a controller with a backlog; "" if that is not shown."""
+    for controller in case.signals.controllers:
+        if case.has_backlog(controller) and _is_resync_most_of_load(case, controller):
+            return (
+                f"The periodic resync, every {period_seconds:g} s, causes most reconciles of {controller.controller}. "
+                "A longer period lowers that load."
+            )
     return ""
 
 

@@ -114,6 +114,9 @@ def _examine(case: Case) -> Finding | None:
     is_write_time_measured = case.signals.client.write_api_seconds_mean.known
     if is_harmless and not is_write_time_measured:
         return None
+    has_hang = any(causes.has_hung_reconcile(case, controller) for controller in case.served)
+    if has_hang and not case.signals.client.request_seconds_mean.known and not causes.server_sheds_load(case):
+        return None  # the time of the hung reconcile would be taken for that of the writes
 
     is_cpu_limit_excluded = causes.is_cpu_bound(case) is False
     return finding(

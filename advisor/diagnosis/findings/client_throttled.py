@@ -311,7 +311,12 @@ def _suspect(case: Case) -> Candidate | None:
     else:
         are_requests_quick = request_seconds > 0.0 and not are_requests_slow
         weight = SLIGHT if are_requests_quick else EVEN
-        reason = "QPS and the limiter's wait are not known"
+        if case.signals.client.limiter_wait_seconds_mean.known:
+            reason = "API requests wait in the limiter, for an unknown share of the reconciles' time"
+        elif qps is None:
+            reason = "QPS and the limiter's wait are not known"
+        else:
+            reason = "QPS 0 selects the client's default, and the limiter's wait is not known"
 
     if are_requests_slow and not case.seems_idle:
         support = Support.FIGURE

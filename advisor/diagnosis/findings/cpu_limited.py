@@ -134,7 +134,7 @@ def _suspect(case: Case) -> Candidate | None:
     if causes.is_cpu_bound(case) is not None:
         return None
     limit_cores = case.signals.process.cpu_limit_cores.value
-    limit_text = f"the CPU limit is {limit_cores:g} cores" if limit_cores else "CPU limit and use are not known"
+    limit_text = f"the CPU limit is {limit_cores:g} cores" if limit_cores else "the CPU limit is not known"
     reason = f"{limit_text}, and it is not known whether the process is throttled"
     weight = _weigh_suspicion(case, limit_cores)
     deciding_figures = ("process.cpu_throttled_ratio", "process.cpu_cores")

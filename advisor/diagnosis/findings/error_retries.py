@@ -297,9 +297,16 @@ def _describe_sign_of_failures(case: Case) -> str:
     return ""
 
 
+def _find_onset(case: Case) -> float | None:
+    """Return when the controller with most errors began to fail; None if it has failed throughout the episode."""
+    worst = max(case.served, key=lambda controller: controller.errors_per_second.or_else(0.0), default=None)
+    return None if worst is None else worst.errors_since
+
+
 RULE = Rule(
     _PAGE,
     _examine,
+    find_onset=_find_onset,
     past_title="reconciles failed and were retried",
     charted=("errors_per_second", "reconciles_per_second"),
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.HEALTHY),

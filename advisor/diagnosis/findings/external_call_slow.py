@@ -11,6 +11,8 @@ are, the finding is also made if such reconciles never end, or if there is at le
 (`causes.is_external_bound`).
 
 More workers do help here, because a worker that waits for a dashboard puts no load on the API server.
+
+A reconcile that hangs gets this finding in any controller, with a title of its own. No metric says what it waits for.
 """
 
 from advisor.diagnosis import causes
@@ -24,8 +26,9 @@ from advisor.diagnosis.candidates import (
     name_figures,
 )
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
+from advisor.diagnosis.rule import Decision, Page, Rule, Titles, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.formatting import format_age
 from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
@@ -39,7 +42,8 @@ _PAGE = Page(
     ),
     condition=(
         "The busy time of the controllers that make such calls cannot be explained by the API server, the limiter and "
-        "CPU together: what is left over is at least half of it."
+        "CPU together: what is left over is at least half of it. Or a reconcile of any controller hangs: it has run "
+        "for ten minutes and ten times as long as usual, and is not seen to create or delete objects."
     ),
     refuted_by=(
         "Request durations that account for the time, a CPU quota that stops the process, or a client limiter that "
@@ -47,7 +51,8 @@ _PAGE = Page(
     ),
     what_to_do=(
         "Find the heads that answer slowly (the log names the job or service). Until they are fixed, more workers do "
-        "help here: workers only wait, at little cost to the API server."
+        "help here: workers only wait, at little cost to the API server. If a reconcile hangs, save the log and "
+        "restart the operator. If you end it with SIGQUIT, it logs the stack of each goroutine, which shows the call."
     ),
     what_not_to_do="Do not tune QPS or Burst: these calls do not pass the limiter.",
     rests_on=(
@@ -58,6 +63,7 @@ _PAGE = Page(
     thresholds=("external_share", "idle_workers", "slow_write_seconds", "wait_warning_seconds", "wait_target_seconds"),
 )
 
+_HANG = Titles("A reconcile hangs", "a reconcile hung")
 _KUBERAY_INSTRUCTIONS = (
     "look for time-outs and slow answers of the dashboards in the log (Failed to get job info)",
     "check the network path to the head services, or the Kubernetes proxy if it is used",
@@ -72,7 +78,11 @@ def _examine(case: Case) -> Finding | None:
     """Return the finding if calls to other services than the API server hold the reconcile workers; otherwise None.
 
     Of the controllers that make such calls, the finding names the controller whose workers were busy for longest.
+    A reconcile that hangs comes first.
     """
+    hung = [controller for controller in case.served if causes.has_hung_reconcile(case, controller)]
+    if hung:
+        return describe_hang(case, max(hung, key=lambda controller: controller.waiting_key_seconds.or_else(0.0)))
     if not causes.is_external_bound(case):
         return None
     signals = case.signals
@@ -108,6 +118,33 @@ def _examine(case: Case) -> Finding | None:
         next_steps=_KUBERAY_INSTRUCTIONS if is_kuberay else _OTHER_OPERATOR_INSTRUCTIONS,
         subject=busiest.controller,
         lost_seconds=_estimate_external_share(case) * case.worker_bound_seconds,
+    )
+
+
+def describe_hang(case: Case, controller: ControllerSignals) -> Finding:
+    """Return the finding that a reconcile of `controller` hangs. The caller has already decided that."""
+    age = format_age(controller.longest_running_seconds.or_else(0.0))
+    return finding(
+        case,
+        _PAGE,
+        title=_HANG.present,
+        severity=warning_at_least(case.harm_of(controller)),
+        confidence=Confidence.MEDIUM,  # only the log or a stack can prove that it makes no progress
+        summary=(
+            f"A reconcile of {controller.controller} has held its worker for {age}, and no figure shows progress. "
+            "It probably waits for a call without a timeout, or for a lock."
+        ),
+        shown=(
+            evidence("longest reconcile", controller.longest_running_seconds),
+            evidence("time of a finished reconcile, mean", controller.work_seconds_mean),
+            evidence("objects waiting, peak", controller.depth_peak),
+        ),
+        next_steps=(
+            "save the operator's log, which shows where that reconcile stopped, and then restart the operator",
+            "if it hangs again, end the process with SIGQUIT: it then logs the stack of each goroutine",
+        ),
+        subject=controller.controller,
+        lost_seconds=case.worker_bound_seconds,
     )
 
 
@@ -174,6 +211,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="reconciles waited for slow external calls",
+    special_titles=_HANG,
     suspect=_suspect,
     causal_order=130,
     fixed_by="concurrency",

@@ -276,6 +276,8 @@ def _list_instructions(key: KeyLoad) -> tuple[str, ...]:
     if key.namespace:
         command.append(f"--namespace={key.namespace}")
     command += _SHOW_WRITERS_FLAGS
+    if key.writer:
+        return (f"make {key.writer} write to it less often", shlex.join(command))
     return ("find the client that keeps writing to it, and make it write less", shlex.join(command))
 
 

@@ -134,7 +134,8 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
 
     is_worth_a_warning = may_have_problem and _may_problem_do_harm(case, signs_of_problems)
     questions = best_questions(supported, case) or best_questions(possible, case)
-    unknown_figures = "; ".join(question.text for question in questions) or "anything else"
+    unknown_figures = "; ".join(question.text for question in questions)
+    unknown_lines = [Evidence(text=f"not known: {unknown_figures}")] if questions else []
     cause_lines = [Evidence(text=f"{candidate.code.value}: {candidate.reason}") for candidate in listed_causes]
     return finding(
         case,
@@ -143,7 +144,7 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
         severity=warning_at_least(case.harm) if is_worth_a_warning else Severity.INFO,
         refuses=True,
         summary=summary,
-        shown=(*cause_lines, *_list_known_figures(case), Evidence(text=f"not known: {unknown_figures}")),
+        shown=(*cause_lines, *_list_known_figures(case), *unknown_lines),
         next_steps=tuple(f"find out {question.text} ({question.figure}): {question.how}" for question in questions),
     )
 
@@ -190,8 +191,9 @@ def _name_likeliest(candidates: Sequence[Candidate]) -> str:
 
 
 def _describe_likeliest(candidates: Sequence[Candidate]) -> str:
-    names = _name_likeliest(candidates) or "a cause that no figure here shows"
-    return f"The figures do not decide why. Most likely: {names}."
+    if not candidates:
+        return "None of the operator's figures points to a cause."
+    return f"The figures do not decide why. Most likely: {_name_likeliest(candidates)}."
 
 
 def _list_known_figures(case: Case) -> tuple[Evidence, ...]:

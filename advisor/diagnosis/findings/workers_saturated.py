@@ -124,9 +124,9 @@ def _is_short_of_workers(case: Case, controller: ControllerSignals) -> bool:
     """Whether a controller has a lasting backlog in which objects wait long enough for a warning.
 
     A backlog that comes from a periodic resync drains by itself, and does not count. A backlog does not count either
-    while the figures leave open whether it comes from a resync.
+    while the figures leave open whether it comes from a resync, or if it is behind reconciles that hang.
     """
-    if not _has_lasting_backlog(case, controller):
+    if not _has_lasting_backlog(case, controller) or causes.do_most_workers_hang(case, controller):
         return False
     is_resync_excluded = causes.is_periodic_backlog(case, controller) is False
     return is_resync_excluded and case.harm_of(controller) is not Severity.INFO

@@ -235,6 +235,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    find_onset=lambda case: case.signals.client.conflicts_since,
     past_title="updates were refused because the object had changed",
     charted=("errors_per_second", "reconciles_per_second"),
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.ERROR_RETRIES, FindingCode.HEALTHY),

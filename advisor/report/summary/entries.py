@@ -13,6 +13,7 @@ text is "". The entries "Also" and "Earlier" are made in `advisor.report.summary
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from typing import Final
 
 from advisor.advice.action import get_question, is_step_back
@@ -136,17 +137,22 @@ def _is_named_in_headline(objects: str, reason: Reason | None) -> bool:
 def _make_cause(report: Report) -> Entry:
     """Return the entry with the code and confidence of the first finding, such as "hot-key, high confidence".
 
-    A finding that refuses advice on settings is shown without a confidence. The finding's summary follows if
-    `_is_summary_shown` says so. If the report has possible causes, which the data does not prove, the first three
-    follow, unless the first finding is mere information.
+    A finding that refuses advice on settings is shown without a confidence, and so is a limit that does no harm. The
+    finding's summary follows if `_is_summary_shown` says so. If the report has possible causes, which the data does not
+    prove, the first three follow, unless the first finding is mere information.
 
     The label is "Cause" if the first finding names a problem, or if the report has possible causes, shown or not.
     Otherwise it is "Finding", as for mere information or missing data.
     """
     finding = report.findings[0]
-    confidence = "" if finding.refuses else f", {finding.confidence.value} confidence"
+    if finding.refuses:
+        rating = ""
+    elif finding.severity is Severity.INFO and rule_for(finding.code).is_about_capacity:
+        rating = ", which needs no action at this load"
+    else:
+        rating = f", {finding.confidence.value} confidence"
     summary = finding.summary if _is_summary_shown(report) else ""
-    title = (Span(finding.code.value, "code"), f"{confidence}. {summary}".rstrip())
+    title = (Span(finding.code.value, "code"), f"{rating}. {summary}".rstrip())
     possible_causes = () if finding.severity is Severity.INFO else report.candidates[:MAX_LISTED]
     lines: list[Line] = [(Span(cause.code.value, "code"), f": {cause.reason}") for cause in possible_causes]
     label = "Cause" if is_cause(finding) or report.candidates else "Finding"
@@ -302,17 +308,18 @@ def _choose_prediction(report: Report) -> Prediction | None:
 def _describe_contributions(report: Report) -> str:
     """Show that each of several changes is needed, by the predicted time if that one change is left out.
 
-    An example is "Without the change of --reconcile-concurrency: 24 s; of --qps: 12 s." A change is not named if
+    An example is "Expect 24 s if you leave out --reconcile-concurrency." A change is not named if
     leaving it out makes the time at most 5% longer, or if the setting's present value is unknown or unlimited. Return
     "" if no change is named, or if fewer than two settings with known, finite values change (see `list_contributions`).
     """
     parts = [
-        f"{name_setting(report, contribution.setting)}: {format_value(contribution.without_seconds, Unit.SECONDS)}"
+        f"{format_value(contribution.without_seconds, Unit.SECONDS)} if you leave out "
+        f"{name_setting(report, contribution.setting)}"
         for contribution in report.advice.contributions
     ]
     if not parts:
         return ""
-    return f"Without the change of {'; of '.join(parts)}."
+    return f"Expect {', and '.join(parts)}."
 
 
 def describe_risk(report: Report) -> str:
@@ -361,15 +368,16 @@ def make_patch_code(patch: Patch) -> Code:
 def _make_further_instruction(report: Report) -> list[Block]:
     """Return a paragraph with the first thing that the first finding says to do besides changing the settings.
 
-    Commands are skipped. The list is empty if no instruction remains, or if the finding follows from a failure that
-    Kubernetes or the operator has stated.
+    A command that follows that instruction comes with it. The list is empty if no instruction remains, or if the
+    finding follows from a failure that Kubernetes or the operator has stated.
     """
     finding = report.findings[0]
     if finding.is_stated:
         return []
-    for instruction in list_instructions(finding.next_steps):
+    for instruction, following in pairwise([*list_instructions(finding.next_steps), ""]):
         if not is_command(instruction):
-            return [Paragraph(make_sentence(instruction))]
+            commands = [Code(following, "sh")] if is_command(following) else []
+            return [Paragraph(make_sentence(instruction)), *commands]
     return []
 
 

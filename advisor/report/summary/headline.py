@@ -37,6 +37,7 @@ from advisor.model.signal import Unit
 from advisor.model.signals import KeyLoad
 from advisor.model.start import UnreadyClusters, UnreadyGroup
 from advisor.reasons.grouping import UNNAMED
+from advisor.reasons.kinds import OUTAGES
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary.incident_wording import describe_incident, name_late_requests
 
@@ -170,7 +171,7 @@ def describe_cause(finding: Finding) -> str:
     A finding that is over gives its title in the past tense, if its rule has such a title.
     """
     if finding.until is not None:
-        past_title = rule_for(finding.code).past_title
+        past_title = rule_for(finding.code).get_titles(finding).past
         if past_title:
             return past_title
     return uncapitalise(finding.title)
@@ -346,12 +347,15 @@ def _describe_objects_of_reason(reason: Reason) -> list[str]:
     The first three objects are named, and the others are counted. The namespaces are counted only if the known names
     are in more than one, and with "at least" if the reason has not kept the names of all its objects.
 
-    A failure of the operator itself affects "every object that the operator manages", followed by the operator's Pod if
+    A failure that stops the operator affects "every object that the operator manages", followed by its Pod if
     that is known. For any other failure, the list is empty for a pasted message that names no object.
     """
     objects = name_objects(reason)
     if reason.is_operator:
         is_pod_named = "/" in objects
+        if reason.kind in OUTAGES and not is_pod_named:
+            # Only the log states the failed requests. Nothing shows that the operator has stopped over them.
+            return ["any object for which the operator needs these requests, or every object if it cannot start"]
         runs_as = f" (it runs as {objects})" if is_pod_named else ""
         return [f"every object that the operator manages{runs_as}"]
     if reason.objects == (UNNAMED,):

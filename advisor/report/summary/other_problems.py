@@ -142,7 +142,7 @@ def _describe_periods(report: Report, periods: Sequence[EpisodeReport]) -> Parag
     """
     period = periods[0]
     finding = period.findings[0]
-    cause = rule_for(finding.code).past_title or finding.title
+    cause = rule_for(finding.code).get_titles(finding).past or finding.title
     wait = describe_wait(report, is_over=True) if period.is_verdict else ""
     problem = f"{wait}: {cause}" if wait else cause
     further = f" Further periods with a finding: {len(periods) - 1}." if len(periods) > 1 else ""

@@ -54,10 +54,10 @@ def describe_phase_cause(phase: IncidentPhase, *, is_over: bool) -> str:
         return "new settings were rolled out, and their effect is not known yet"
     if phase.cause is None:
         return "the cause is not proven"
-    rule = rule_for(phase.cause)
+    titles = rule_for(phase.cause).get_titles(phase.finding)
     if not is_over:
-        return uncapitalise(phase.reason or rule.title)
-    past_title = uncapitalise(rule.past_title or rule.title)
+        return uncapitalise(phase.reason or titles.present)
+    past_title = uncapitalise(titles.past or titles.present)
     if not phase.reason:
         return past_title
     if phase.reason_kind is None:
@@ -111,7 +111,7 @@ def describe_outlook(outlook: Outlook | None) -> str:
 
     An example is "120 requests wait; 40 a minute are served and 10 arrive, so it clears in about 4 minutes." While the
     operator is down or retries failed writes, the text gives neither rates nor an end. At other times it also says how
-    many of several requests wait only for their status, and may go on with the rates around a rollout
+    many of several requests have their Pods already, and may go on with the rates around a rollout
     (`_describe_rollout`) and with the objects that a restart has put last (`_describe_starved`).
 
     Return "" without an outlook. Also return "" if the operator is down and only its metrics are known, since a stopped
@@ -127,7 +127,7 @@ def describe_outlook(outlook: Outlook | None) -> str:
     if outlook.trend is BacklogTrend.AWAITS_RETRIES:
         return f"{waiting}. Failed writes are retried after ever longer pauses, so no end can be estimated."
     if outlook.status_count and outlook.waiting_count > 1:
-        waiting += f", {outlook.status_count:,} of them only for their status"
+        waiting += f" (the Pods of {outlook.status_count:,} of them exist already)"
     trend = f"{waiting}; {_describe_rates(outlook)}, so {_describe_trend(outlook)}."
     return " ".join(filter(None, (trend, _describe_rollout(outlook), _describe_starved(outlook))))
 

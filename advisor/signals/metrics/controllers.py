@@ -15,7 +15,7 @@ from advisor.knowledge.defaults import GAUGE_REFRESH_SECONDS, PRIORITY_INITIAL_L
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Quality, Signal, Unit, Window, divide
 from advisor.model.signals import ControllerSignals, PriorityDepth
-from advisor.signals.samples.curves import Curve, combine_gauges, increase, increases
+from advisor.signals.samples.curves import Curve, combine_gauges, find_onset, increase, increases
 from advisor.signals.samples.instances import Histogram, Instances
 from advisor.signals.samples.signal_factory import SignalFactory
 
@@ -195,6 +195,7 @@ class ControllerSeries:
             **_make_keys(make, log),
             queue_wait_seconds_p99=make.missing(Unit.SECONDS),
             api_calls_per_reconcile=make.missing(Unit.COUNT),
+            errors_since=find_onset(self.errors, window),
             scaling=(),
             concurrency_change=None,
         )

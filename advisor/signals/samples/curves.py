@@ -17,6 +17,10 @@ from advisor.model.signal import Window
 
 LONGEST_PAUSE = 3.0
 """Longest pause between known samples, as a multiple of the usual pause."""
+_MIN_ONSET_FACTOR = 4.0
+"""Events have an onset if they are this many times as frequent after it as before. The value is assumed."""
+_MIN_CALM_SECONDS = 60.0
+"""A shorter time before an onset may be only the usual pause between two events."""
 
 
 class Curve:
@@ -144,6 +148,26 @@ def increase(curves: Iterable[Curve], window: Window) -> float | None:
     """Return the total increase of several counters in the window; None if unknown."""
     amounts = [amount for curve in curves if (amount := curve.increase(window)) is not None]
     return sum(amounts) if amounts else None
+
+
+def find_onset(curves: Sequence[Curve], window: Window) -> float | None:
+    """Return the last sample time before counted events became frequent; None if they were as frequent from the start.
+
+    That is where the count is furthest behind an even rise over the window, so a stray earlier event does not move it.
+    """
+    total = increase(curves, window)
+    if not total:
+        return None
+    curve = Curve.merge(curves)
+    mean_rate = total / window.seconds
+    times = (time for time in curve.times if window.start <= time < window.end)
+    onset = min(times, key=lambda time: curve.get(time) - mean_rate * (time - window.start), default=window.start)
+    calm_seconds = onset - window.start
+    if calm_seconds < _MIN_CALM_SECONDS:
+        return None
+    count_before = curve.get(onset) - curve.get(window.start)
+    rate_after = (total - count_before) / (window.end - onset)
+    return onset if rate_after >= _MIN_ONSET_FACTOR * count_before / calm_seconds else None
 
 
 def increases(curves: Sequence[Curve], times: Sequence[float]) -> list[float | None]:

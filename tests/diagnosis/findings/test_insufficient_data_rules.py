@@ -90,11 +90,11 @@ def test_delay_is_not_explained_by_health_or_by_the_third_cause():
 
 def test_evidence_has_only_the_known_figures():
     finding = undecided(facts(unknown_controller(depth_mean=7.0, error_ratio=0.1)), [], [])
-    assert [line.value for line in finding.evidence] == [7, 0.1, None]
+    assert [line.value for line in finding.evidence] == [7, 0.1]
 
 
 def test_evidence_has_no_figure_without_a_controller():
-    assert [line.value for line in undecided(facts(NO_CONTROLLERS), [], []).evidence] == [None]
+    assert undecided(facts(NO_CONTROLLERS), [], []).evidence == ()
 
 
 @table(

@@ -184,7 +184,7 @@ STEPS = (AdvisedInstruction.RAISE_QPS, "kubectl get", "look", "ask")
         "contribution": (
             advise(contributions=(Contribution(setting="qps", with_seconds=2, without_seconds=12),)),
             "Needed",
-            ["--qps: 12 s"],
+            ["12 s if you leave out --qps"],
         ),
         "single change": (advise(), "Needed", []),
         "limit": (advise(next_limit="the server"), "Limit", ["The server."]),
