@@ -57,6 +57,8 @@ def make_curve(
     if not has_model and model.kept.load.capacity is None:
         return None
 
+    if chosen == inputs.current:
+        forecast = _move_to_present_delay(forecast)
     other_names = [other for other in SETTINGS if other != name]
     values = _list_charted_values(model, chosen, name, inputs)
     return DelayCurve(
@@ -68,6 +70,19 @@ def make_curve(
         points=tuple(_make_point(model, forecast, chosen, name, value) for value in values),
         allowed_seconds=model.allowed_seconds,
         is_simulated=forecast.is_simulated,
+    )
+
+
+def _move_to_present_delay(forecast: DelayForecast) -> DelayForecast:
+    """Return a forecast for settings that stay, scaled to the delay that is published for them, often a measurement."""
+    if not forecast.seconds:
+        return forecast
+    factor = forecast.now_seconds / forecast.seconds
+    return replace(
+        forecast,
+        seconds=forecast.now_seconds,
+        low_seconds=factor * forecast.low_seconds,
+        high_seconds=factor * forecast.high_seconds,
     )
 
 
