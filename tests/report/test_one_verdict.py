@@ -4,7 +4,9 @@ import re
 
 import pytest
 
+from advisor.simulator.parameters import OperatorSettings
 from tests.report.verdict.contradictions import check_moment, check_moments
+from tests.report.verdict.staleness import TrueTimes, check_truth
 from tests.support import ROOT
 
 _TEXT = (ROOT / "tests" / "data" / "earlier-pages.txt").read_text(encoding="utf-8")
@@ -42,3 +44,20 @@ def test_webhook_may_be_forgotten_only_after_a_change_of_settings():
 def test_advisory_may_not_deny_the_cause_on_the_overview():
     found = check_moment({"overview": PAGES["throttled"], "advisory": "- CPU limit: CPU is not the limit"})
     assert ("cause is denied", "advisory") in {(one.kind, one.channel) for one in found}
+
+
+@pytest.mark.parametrize(
+    ("page", "kinds"),
+    [
+        ("# **warning** Since 21:08:28 UTC (15 s, ongoing), up to 84 RayClusters wait", ["over but ongoing"]),
+        ("# **critical** 100 RayClusters have waited 82 s for the operator", ["over but ongoing"]),
+        ("# **change** Set concurrency to 16", ["applied but asked for"]),
+        ("# **change** Set concurrency to 24", []),
+        ("# **critical** Recovering: no request is late now", []),
+    ],
+)
+def test_page_may_outlast_the_truth_only_by_the_grace(page, kinds):
+    rollouts = [(0, OperatorSettings(concurrency=10)), (100, OperatorSettings(concurrency=16))]
+    true = TrueTimes(late=[(0, 100)], faults=[], rollouts=rollouts)
+    found = check_truth([(time, {"overview": page}) for time in (189, 191)], true, grace_seconds=90)
+    assert [(time, one.kind) for time, one in found] == [(191, kind) for kind in kinds]

@@ -99,13 +99,18 @@ def list_orders(statements: Iterable[Said]) -> Iterator[tuple[float, str, dict[s
             yield said.time, "notice", parse_orders(said.body.get("next_step", ""))
 
 
+def is_applied(name: str, value: int, rollouts: Rollouts, start: float, end: float) -> bool:
+    """Whether a setting had a value during all of a time."""
+    before = [settings for since, settings in rollouts if since <= start]
+    running = [*before[-1:], *(settings for since, settings in rollouts if start < since <= end)]
+    return bool(running) and all(getattr(settings, name) == value for settings in running)
+
+
 def list_contradictions(statements: Iterable[Said], rollouts: Rollouts) -> Iterator[Contradiction]:
     """Yield each order of a value that runs already, or of a setting that the same page says to keep."""
     for time, channel, orders in list_orders(statements):
-        before = [settings for since, settings in rollouts if since <= time - _ROLLOUT_SECONDS]
-        recent = [*before[-1:], *(settings for since, settings in rollouts if 0 <= time - since < _ROLLOUT_SECONDS)]
         for name, value in orders["set"]:
-            if recent and all(getattr(settings, name) == value for settings in recent):
+            if is_applied(name, value, rollouts, time - _ROLLOUT_SECONDS, time):
                 yield Contradiction(time, channel, f"orders {name} {value}, which runs already")
             if name in orders["keep"]:
                 yield Contradiction(time, channel, f"says both to keep and to set {name}")

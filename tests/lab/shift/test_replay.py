@@ -14,6 +14,7 @@ from tests.lab.shift.table import BARS, format_details
 from tests.lab.shift.truth import Truth, find_truth
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import list_moments
+from tests.report.verdict.staleness import GRACE_SECONDS, TrueTimes, check_truth
 from tests.support import ROOT, find_tool
 
 pytestmark = [pytest.mark.long, pytest.mark.untraced]
@@ -29,6 +30,7 @@ def _check_bars(truth: Truth, source: str) -> None:
     shift = read_shift(_FOLDER)
     said = replay(shift, _FOLDER / "inputs", source, has_forecasts=False)
     assert list(check_moments(list_moments(said))) == []
+    assert list(check_truth(list_moments(said), TrueTimes.from_shift(shift, truth), GRACE_SECONDS[source])) == []
     score = score_source(shift, truth, source, said)
     assert [incident.truth.faults for incident in score.incidents] == [["throttled-client"], ["dead-webhook"]]
     results = {bar.measure: bar.judge(source, [score]) for bar in BARS}

@@ -36,7 +36,7 @@ class Contradiction(NamedTuple):
     other: str
 
 
-class _Page(NamedTuple):
+class Page(NamedTuple):
     text: str
     headline: str
     do: str
@@ -47,10 +47,10 @@ class _Page(NamedTuple):
         return bool(_LASTS.search(self.headline))
 
 
-def _read(rendered: str) -> _Page:
+def read_page(rendered: str) -> Page:
     text = _MARKUP.sub("", _LINK.sub(r"\1", rendered))
     headline, do, recommendation = (pattern.search(text) for pattern in (_HEADLINE, _DO, _RECOMMENDATION))
-    return _Page(
+    return Page(
         text,
         headline="" if headline is None else headline[0],
         do="" if do is None else _PAST_LEAD.sub("", do[1] or do[2] or "").strip(),
@@ -63,7 +63,7 @@ def _find(pattern: str, text: str) -> str:
     return "" if found is None else found[0]
 
 
-def _list_pairs(page: _Page) -> Iterator[tuple[str, str, str]]:
+def _list_pairs(page: Page) -> Iterator[tuple[str, str, str]]:
     """Yield each kind of contradiction with its two statements; "" for one that the page does not make."""
     for cause, order, denial in _CAUSES:
         named = _find(cause, page.headline)
@@ -81,7 +81,7 @@ def _list_pairs(page: _Page) -> Iterator[tuple[str, str, str]]:
     yield from _list_loop_pairs(page)
 
 
-def _list_loop_pairs(page: _Page) -> Iterator[tuple[str, str, str]]:
+def _list_loop_pairs(page: Page) -> Iterator[tuple[str, str, str]]:
     """A large scale-up also makes a hot key, but it ends: its page says how many Pods are left."""
     hot = _HOT_SHARE.search(page.text)
     if (
@@ -96,7 +96,7 @@ def _list_loop_pairs(page: _Page) -> Iterator[tuple[str, str, str]]:
 
 def check_moment(moment: Mapping[str, str]) -> Iterator[Contradiction]:
     """Yield the contradictions within each text of a moment, and between its overview and its Advisory."""
-    pages = {channel: _read(text) for channel, text in moment.items()}
+    pages = {channel: read_page(text) for channel, text in moment.items()}
     found = [(kind, channel, one, other) for channel, page in pages.items() for kind, one, other in _list_pairs(page)]
     for channel, page in pages.items():
         keep = _find(r"Keep the settings: nothing shows that others do better", page.text)
@@ -115,7 +115,7 @@ def check_moments(moments: Iterable[tuple[float, Mapping[str, str]]]) -> Iterato
         yield from ((time, found) for found in check_moment(moment))
         if "overview" not in moment:
             continue
-        overview = _read(moment["overview"])
+        overview = read_page(moment["overview"])
         line = _SETTING_LINE.search(overview.text)
         denial = _find(r"neither admission webhooks nor a priority level account for the time", overview.do)
         if line is not None and _WEBHOOK.search(overview.text):
