@@ -69,6 +69,17 @@ def _began_with_change(report: Report) -> bool:
     return report.change is not None and is_going_back(report, report.change.settings)
 
 
+def _needs_only_to_end(report: Report) -> bool:
+    """Whether the first finding's incident is recovering, and nothing has to be done against its return.
+
+    A load that has merely passed still needs its settings, and an operator that has crashed can crash again.
+    """
+    incident = get_lasting_incident(report)
+    if incident is None or not incident.is_recovering or incident.leading_phase.kind is PhaseKind.DOWN:
+        return False
+    return _has_just_rolled_out(report) or not _can_settings_help(report)
+
+
 def _has_just_rolled_out(report: Report) -> bool:
     """Whether an incident goes on after a rollout that is too recent to be judged.
 
@@ -337,6 +348,7 @@ class Row(NamedTuple):
 
 TABLE: Final = (
     Row(Situation.BEGAN_WITH_CHANGE, _began_with_change, ActionKind.GO_BACK),
+    Row(Situation.RECOVERING, _needs_only_to_end, ActionKind.WAIT),
     Row(Situation.JUST_ROLLED_OUT, _has_just_rolled_out, ActionKind.WAIT),
     Row(Situation.OVERLOADS_SERVER, _overloads_server, ActionKind.CHANGE_SETTINGS),
     Row(Situation.SETTINGS_HELP, _can_settings_help, ActionKind.CHANGE_SETTINGS),

@@ -225,7 +225,7 @@ def find_holding(report: Report) -> Holding | None:
     such objects, or if the problem began with a change of settings.
     """
     incident = get_lasting_incident(report)
-    if incident is None or not incident.holders or report.change is not None:
+    if incident is None or incident.is_recovering or not incident.holders or report.change is not None:
         return None
     _kind, _, full_name = incident.holders[0].partition(" ")  # as in "RayCluster namespace/name"
     keys_of_holder = (key for key in report.keys if key.full_name == full_name)

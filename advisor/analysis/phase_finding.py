@@ -36,14 +36,15 @@ from advisor.delay.measure import Measure
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes.api_server import list_suspect_parts
 from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.findings.resync_load import describe_handover
 from advisor.diagnosis.incidents import diagnose_with_reasons, explain_time
 from advisor.diagnosis.part_reasons import can_stop_requests, select_reasons
-from advisor.diagnosis.phases import LASTING_SECONDS, JudgedPart, add_up, join_parts, limit_phases
+from advisor.diagnosis.phases import BACKLOG_CAUSES, LASTING_SECONDS, JudgedPart, add_up, join_parts, limit_phases
 from advisor.diagnosis.waits import covers_most
 from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
-from advisor.model.phase import IncidentPhase, PhaseKind
+from advisor.model.phase import MEASURING_SECONDS, IncidentPhase, PhaseKind
 from advisor.model.reason import Reason
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
@@ -68,6 +69,8 @@ _MAX_BASELINE_SECONDS: Final = 600.0
 """The writes during an incident are compared with those of up to this much time before the incident. There is no
 comparison if the samples have none of that time, or if the incident already has phases and the samples have less than
 90 s of that time."""
+_CATCH_UP_CAUSES: Final = (None, *BACKLOG_CAUSES, FindingCode.API_SERVER_SLOW)
+"""What any operator shows while it catches up after a pause: a queue, and workers that are busy with their writes."""
 
 
 class _Part(NamedTuple):
@@ -108,7 +111,63 @@ class PhaseFinder:
         A past phase changes in only two cases. A stop, in which the operator is down or its writes fail, continues its
         earlier phase if it returns with the same cause within five minutes and without a rollout (`join_parts`). And an
         incident with more than 30 phases has some of them merged (`limit_phases`).
+
+        An incident that is only the pause of a rollout has that as its one phase (`_explain_by_handover`).
         """
+        handover = self._explain_by_handover(incident)
+        if handover is not None:
+            return incident.with_phases((handover,))
+        last_phase = incident.list_phases()[-1]
+        if last_phase.is_handover:
+            if incident.last_late <= last_phase.until:
+                return incident
+            # The waits have outgrown the pause, so they have another cause.
+            rest = IncidentPhase(since=last_phase.until, until=last_phase.until)
+            incident = incident.with_phases((*incident.phases, rest))
+        return self._judge_phases(incident)
+
+    def _explain_by_handover(self, incident: Incident) -> IncidentPhase | None:
+        """Return the one phase of a short incident that the pause of a rollout explains; None for any other incident.
+
+        A restart with the same settings may be a crash, and keeps its own cause. So does a rollout after which writes
+        fail, or a limit throttles the operator.
+        """
+        if len(incident.phases) > 1 or incident.window.seconds >= MEASURING_SECONDS:
+            return None
+        started_at = max((time for time in self.observed.all_rollouts if time < incident.last_late), default=None)
+        if started_at is None:
+            return None
+        pause = self._find_pause(started_at)
+        if pause.seconds >= USUAL_HANDOVER_SECONDS or not self.measure.is_explained_by_pause(incident, pause):
+            return None
+        catch_up = Window(min(pause.end, incident.last_late), incident.last_late)
+        judged = self._judge_part(_Part(catch_up), incident)
+        is_throttled = not judged.shown.isdisjoint((FindingCode.CLIENT_THROTTLED, FindingCode.CPU_LIMITED))
+        if is_throttled or judged.phase.cause not in _CATCH_UP_CAUSES:
+            return None
+        finding = describe_handover(self.make_case(Episode(EpisodeKind.LOAD, self.whole, "a rollout")), pause.seconds)
+        return IncidentPhase(
+            since=incident.since,
+            until=incident.last_late,
+            is_rollout=True,
+            rollout=started_at,
+            is_handover=True,
+            waiting_seconds=round(self.measure.sum_waiting(incident.window), 3),
+            cause=finding.code,
+            finding=finding,
+            account=finding.summary,
+        )
+
+    def _find_pause(self, started_at: float) -> Window:
+        """Return the time from the old process's stop to the first scrape that can show the new process at work."""
+        scrape_seconds = self.observed.usual_pause_seconds
+        around_start = Window(started_at - scrape_seconds, started_at + scrape_seconds)
+        stops = (down.start for down in self.measure.downtimes if around_start.overlap(down.start, down.end))
+        idle_until = next((idle.end for idle in self.measure.idle_starts if idle.start == started_at), started_at)
+        return Window(min((started_at, *stops)), idle_until + scrape_seconds)
+
+    def _judge_phases(self, incident: Incident) -> Incident:
+        """Cut, diagnose and join the time of an incident that earlier analyses have not settled."""
         *past_phases, present_phase = incident.list_phases()
         is_first_analysis = not past_phases and present_phase.cause is None
         can_use_episode = is_first_analysis and self.has_episodes
@@ -374,7 +433,17 @@ class PhaseFinder:
         has_ended = incident.until is not None or phase.until < incident.last_late
         if has_ended:
             phase = self._explain_ended_phase(phase, earlier, incident)
-        return replace(phase, waiting_seconds=round(max(0.0, waiting_seconds), 3))
+        rollout = self._identify_rollout(phase, earlier)
+        return replace(phase, waiting_seconds=round(max(0.0, waiting_seconds), 3), rollout=rollout)
+
+    def _identify_rollout(self, phase: IncidentPhase, earlier: IncidentPhase | None) -> float | None:
+        """Return the process start of the rollout that began a phase; None if no rollout did, or the data lacks it."""
+        if earlier is not None and earlier.rollout is not None:
+            return earlier.rollout
+        if not phase.is_rollout:
+            return None
+        begin = Window(phase.since - _MIN_PART_SECONDS, phase.since + LASTING_SECONDS)
+        return next((time for time in self.observed.all_rollouts if self._date_takeover(time) in begin), None)
 
     def _sum_waiting_seconds(self, phase: IncidentPhase, earlier: IncidentPhase | None) -> float:
         """Return how long the late requests waited during a phase, added up over all of them.

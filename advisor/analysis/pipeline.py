@@ -17,6 +17,7 @@ from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, 
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.inputs.settings import apply_settings
 from advisor.analysis.options import Options, with_setting
+from advisor.analysis.recovery import mark_recovery
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.advice import Day
 from advisor.model.incident import LoadDelay
@@ -72,7 +73,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     report = _describe(loaded, diagnosed, inputs.target, options)
     if isinstance(loaded.observed, FactsObservation):
         decision = advise(dataclasses.replace(inputs, loads=keep_episode(inputs.findings.episode)))
-        return replace(_conclude(report, decision, loaded), recommendation=None), None
+        return replace(_conclude(report, decision, loaded, diagnosed), recommendation=None), None
 
     unchecked, rejections = loaded.observed.list_unchecked_runs(), loaded.observed.list_level_rejections()
     report = replace(report, unchecked_calls=unchecked, level_rejections=rejections)
@@ -83,7 +84,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
     standing = replace(standing, forecast=decision.choice, needed=list_needed(decision.recommendation))
-    return _conclude(report, decision, loaded), standing
+    return _conclude(report, decision, loaded, diagnosed), standing
 
 
 def _accept_recommended(options: Options, past: Past | None) -> Options:
@@ -254,7 +255,7 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
     )
 
 
-def _conclude(report: Report, decision: Decision, loaded: LoadedInput) -> Report:
+def _conclude(report: Report, decision: Decision, loaded: LoadedInput, diagnosed: Diagnosed) -> Report:
     """Put the decision into a report, and give that its headline."""
     is_missed = report.delay is not None and not report.delay.is_met
     report = replace(
@@ -266,6 +267,7 @@ def _conclude(report: Report, decision: Decision, loaded: LoadedInput) -> Report
         recommendation=decision.recommendation,
     )
     report = replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
+    report = mark_recovery(report, diagnosed.measure)
     return add_phase_actions(replace(report, verdict=make_headline(report)))
 
 

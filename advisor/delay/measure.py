@@ -110,6 +110,11 @@ class LateWait(NamedTuple):
         return Category.START if self.request is None else self.request.category
 
     @property
+    def is_cancelled(self) -> bool:
+        """Whether its request was given up before the operator served it."""
+        return self.request is not None and self.request.is_cancelled
+
+    @property
     def late_at(self) -> float:
         """The time at which the wait exceeded its limit: `allowed_seconds` after its begin, at the latest its end."""
         return min(self.until, self.since + self.allowed_seconds)
@@ -269,6 +274,19 @@ class Measure:
                 return idle
         return None
 
+    def is_explained_by_pause(self, incident: Incident, pause: Window) -> bool:
+        """Whether an incident began with a restart's pause, and most of its requests were late by no more than that.
+
+        If the operator keeps up otherwise, a pause delays the requests that come after it by at most its own length.
+        Those that it has held up may wait as long again, because the new process puts them behind the later ones.
+        """
+        if not pause.start - self.delay.objective.delay_seconds <= incident.since <= pause.end:
+            return False
+        waits = [wait for wait in self.late if _overlaps(wait, incident)]
+        later_waits = [wait for wait in waits if wait.since > pause.end]
+        keeps_up = not later_waits or _measure_excess_seconds(later_waits) <= pause.seconds
+        return bool(waits) and keeps_up and _measure_excess_seconds(waits) <= 2.0 * pause.seconds
+
     def select_counting(self) -> list[LateWait]:
         """Return the late waits that count towards an incident, in the order in which they became late.
 
@@ -336,6 +354,7 @@ class Measure:
             request_count=kind_counts.total() or None,
             total_seconds=round(total_seconds, 3) if requests else None,
             waiting_count=len([wait for wait in observed_waits if wait.is_waiting]),
+            cancelled_count=round(_sum_weights(wait for wait in waits if wait.is_cancelled)),
             kinds=tuple(RequestCount(kind, count, category) for (kind, category), count in kind_counts.most_common()),
             objects=tuple(dict.fromkeys(request.subject for request in requests))[:_MAX_NAMED_OBJECTS],
             quote=_choose_quote(requests),
@@ -371,6 +390,12 @@ def _find_median(waits: Sequence[LateWait]) -> LateWait:
     shortest_first = sorted(waits, key=attrgetter("seconds"))
     running_counts = list(accumulate(wait.weight for wait in shortest_first))
     return shortest_first[bisect_left(running_counts, running_counts[-1] / 2.0)]
+
+
+def _measure_excess_seconds(waits: Sequence[LateWait]) -> float:
+    """Return by how much the median of some late waits has exceeded its limit."""
+    median = _find_median(waits)
+    return median.seconds - median.allowed_seconds
 
 
 def _count_kinds(waits: Iterable[LateWait]) -> Counter[tuple[RequestKind, Category]]:

@@ -12,7 +12,7 @@ from typing import Final
 
 from advisor.delay.measure import Measure
 from advisor.delay.work import MINUTE_SECONDS, Work
-from advisor.model.incident import DelayOrigin
+from advisor.model.incident import DelayOrigin, Incident
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
 from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
@@ -27,6 +27,17 @@ is no outlook, unless the operator is down or the requests await their retries."
 _RECENT_ROLLOUT_SECONDS: Final = 600.0
 """For this long after a rollout of new settings, the outlook also gives the rate of serving from before the rollout, if
 there was a backlog then. `_measure_before_rollout` has the conditions."""
+_MIN_CALM_SECONDS: Final = {DelayOrigin.REQUESTS: 15.0, DelayOrigin.METRICS: 30.0}
+"""A shorter time without a late request shows nothing: the next ones may be about to become late. Metrics need longer,
+because they date the last late request only to the nearest scrape."""
+
+
+def is_calm(measure: Measure, incident: Incident) -> bool:
+    """Whether the operator has worked for a while without a late request or a failed write."""
+    recent = Window(measure.now - _MIN_CALM_SECONDS[measure.delay.origin], measure.now)
+    is_late = incident.last_late > recent.start or any(wait.is_waiting for wait in measure.late)
+    was_down = any(downtime.end > recent.start for downtime in measure.downtimes)
+    return not (is_late or was_down or measure.measure_work(recent, None).failure_count)
 
 
 def make_outlook(measure: Measure, phases: Sequence[IncidentPhase]) -> Outlook | None:
@@ -43,6 +54,9 @@ def make_outlook(measure: Measure, phases: Sequence[IncidentPhase]) -> Outlook |
     trend = _find_trend(measure, present, work)
     if trend is None or not work.waiting_count:
         return None
+    has_free_workers = trend in (BacklogTrend.DRAINS, BacklogTrend.STEADY) and _has_free_workers(present, work)
+    if has_free_workers:
+        trend = BacklogTrend.STEADY
     clears_at = None
     if trend is BacklogTrend.DRAINS and work.clearing_seconds is not None:
         clears_at = round(now + work.clearing_seconds, 3)
@@ -62,7 +76,19 @@ def make_outlook(measure: Measure, phases: Sequence[IncidentPhase]) -> Outlook |
         status_count=work.status_count,
         starved_count=starved_count,
         starved_since=measure.started_at if starved_count else None,
+        has_free_workers=has_free_workers,
     )
+
+
+def _has_free_workers(present: IncidentPhase, work: Work) -> bool:
+    """Whether requests keep arriving, and there is a worker for each one that waits.
+
+    Such requests are late by their own reconciles, as with many Pods behind a slow webhook. The next ones will be late
+    too, so serving those that wait ends nothing.
+    """
+    if work.counts_keys or present.worker_time is None or present.holders:
+        return False
+    return work.arriving_workers > work.chance_workers and work.waiting_count + work.polling_workers < work.workers
 
 
 def _find_worker_time(phases: Sequence[IncidentPhase]) -> WorkerTime | None:

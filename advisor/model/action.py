@@ -24,6 +24,7 @@ class Situation(enum.Enum):
     """The rows of the table that decides the action."""
 
     BEGAN_WITH_CHANGE = enum.auto()
+    RECOVERING = enum.auto()
     JUST_ROLLED_OUT = enum.auto()
     OVERLOADS_SERVER = enum.auto()
     SETTINGS_HELP = enum.auto()

@@ -205,6 +205,10 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     worker_time: WorkerTime | None = None  # of the controller for which the requests queued, if they did
     phases: tuple[IncidentPhase, ...] = ()  # in order of time; none until it has been judged
     outlook: Outlook | None = None  # only while requests wait
+    cancelled_count: int = 0  # late requests whose object was deleted or changed before the operator served them
+    # It is still open, but the operator works, nothing is late, no write fails or skips a webhook, and no step back is
+    # pending.
+    is_recovering: bool = False
 
     @property
     def window(self) -> Window:
@@ -241,10 +245,16 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         return phases[-1] if self.until is None else find_costliest(phases)
 
     @property
+    def named_phase(self) -> IncidentPhase:
+        """The phase whose cause is named: the leading one, but during a recovery the last one that has a cause."""
+        explained = [phase for phase in self.phases if phase.cause is not None]
+        return explained[-1] if self.is_recovering and explained else self.leading_phase
+
+    @property
     def has_resumed(self) -> bool:
         """Whether requests are served again, while its present phase is still that of an operator that is down."""
         is_serving = self.outlook is not None and self.outlook.trend is not BacklogTrend.STOPPED
-        return is_serving and self.leading_phase.kind is PhaseKind.DOWN
+        return (is_serving or self.is_recovering) and self.leading_phase.kind is PhaseKind.DOWN
 
     @property
     def is_operator_down(self) -> bool:
@@ -270,6 +280,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
             account=leading.account,
             worker_time=leading.worker_time,
             outlook=self.outlook if self.until is None else None,
+            is_recovering=self.is_recovering and self.until is None,
         )
 
 

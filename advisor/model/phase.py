@@ -10,7 +10,7 @@ from advisor.model.finding import Finding, FindingCode
 from advisor.model.reason import ReasonKind
 from advisor.model.worker_time import WorkerTime
 
-_MEASURING_SECONDS: Final = 180.0
+MEASURING_SECONDS: Final = 180.0
 """A new process takes over within a minute, and Prometheus has four scrapes of it two minutes later."""
 
 
@@ -43,11 +43,14 @@ class IncidentPhase(msgspec.Struct, frozen=True, kw_only=True):
     worker_time: WorkerTime | None = None
     next_step: str = ""  # the last that was advised in it
     command: str = ""
+    rollout: float | None = None  # the process start with which its settings came; it identifies their change
+    is_handover: bool = False  # its requests were late only because that rollout paused the operator
 
     @property
     def is_new_rollout(self) -> bool:
-        """Whether it began with a rollout, too recently to have a cause."""
-        return self.is_rollout and self.cause is None and self.until - self.since < _MEASURING_SECONDS
+        """Whether it began with a rollout, too recently to have any other cause."""
+        has_other_cause = self.cause is not None and not self.is_handover
+        return self.is_rollout and not has_other_cause and self.until - self.since < MEASURING_SECONDS
 
     @property
     def is_stated(self) -> bool:
@@ -97,3 +100,4 @@ class Outlook(msgspec.Struct, frozen=True, kw_only=True):
     status_count: int = 0  # of the waiting requests, those that have their Pods, and need only a short turn
     starved_count: int = 0  # those that a restart has put behind all new ones, and that get no turn
     starved_since: float | None = None  # that restart
+    has_free_workers: bool = False  # new requests keep coming, and are late although none has to wait for a worker

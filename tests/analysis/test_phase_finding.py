@@ -1,5 +1,6 @@
 """The phases that an analysis finds in metrics."""
 
+import dataclasses
 from itertools import accumulate
 
 import pytest
@@ -98,6 +99,34 @@ def test_rollout_begins_a_phase_that_is_not_judged_by_the_time_before_it():
     incident = follow(roll_out(BACKLOG), until=21)
     assert [(phase.is_rollout, phase.since) for phase in incident.phases[1:]] == [(True, 590)]
     assert incident.leading_phase.is_new_rollout
+    assert [phase.rollout for phase in incident.phases] == [None, 590]
+
+
+def follow_pause(*, workers=4, late_until=640, known=None):
+    """The incident of a start at 590 s, after which each request waits 24 s. One worker ran before."""
+    limit = "controller_runtime_max_concurrent_reconciles"
+    found = [one for one in roll_out(queue("raycluster", depth=during(20, 21, 5))) if one.name != limit]
+    found.append(
+        series(limit, {"controller": "raycluster"}, dict(zip(TIMES, during(20, LAST, workers, usual=1), strict=True)))
+    )
+    loaded = load(found)
+    waits = [LateWait(since, since + 24, 24, 10, is_waiting=False) for since in range(588, late_until, 2)]
+    diagnosed = diagnose_input(loaded, Options())
+    measure = dataclasses.replace(diagnosed.measure, late=waits, now=late_until + 30)
+    finder = PhaseFinder(
+        loaded.observed, loaded.info.window, measure, (), lambda episode: diagnosed.diagnose(episode.window).case, 4
+    )
+    return finder.add_phases(measure.make_incident(waits).with_phases(known.phases if known else ()))
+
+
+def test_pause_of_a_rollout_is_the_cause_of_its_waits_until_they_go_on():
+    paused = follow_pause()
+    assert [(phase.is_handover, phase.rollout) for phase in paused.phases] == [(True, 590)]
+    assert [phase.is_handover for phase in follow_pause(late_until=900, known=paused).phases] == [True, False]
+
+
+def test_restart_with_the_same_settings_is_no_handover():
+    assert not follow_pause(workers=1).leading_phase.is_handover
 
 
 def test_rollout_after_the_last_late_request_is_a_phase_only_until_the_incident_ends():

@@ -125,3 +125,17 @@ def test_rate_before_a_recent_rollout_needs_a_served_backlog(earlier, since, ser
 def test_requests_starve_only_in_a_queue_after_a_restart_during_the_incident(started_at, kind, starved):
     outlook = foresee(phase(100), phase(500, kind=kind), started_at=started_at, count_starved=lambda *_: 4)
     assert (outlook.starved_count, outlook.starved_since) == starved
+
+
+@cases(
+    ("workers", "arriving_workers", "has_end"),
+    {
+        "stream with free workers": (48, 0.7, False),
+        "stream that queues": (2, 0.7, True),
+        "end of a burst": (48, 0, True),
+    },
+)
+def test_requests_that_keep_coming_and_are_late_beside_free_workers_have_no_end(workers, arriving_workers, has_end):
+    present = phase(0, worker_time=WorkerTime(controller="raycluster", workers=workers, busy_workers=2))
+    outlook = foresee(present, work=WORK._replace(workers=workers, arriving_workers=arriving_workers))
+    assert (outlook.clears_at is not None, outlook.has_free_workers) == (has_end, not has_end)

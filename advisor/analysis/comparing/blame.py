@@ -16,6 +16,7 @@ from advisor.model.advice import Patch
 from advisor.model.finding import Finding, Severity, get_highest_severity
 from advisor.model.finding import FindingCode as Code
 from advisor.model.formatting import format_instant
+from advisor.model.incident import Incident
 from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, Rollout
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.reason import State
@@ -111,6 +112,13 @@ def find_phase_cause(report: Report, change: CausingChange) -> Finding | None:
     begins = [phase.since for phase in phases[len(before) :] if phase.cause is cause]
     has_followed = bool(begins) and begins[0] <= change.time + _MAX_ONSET_SECONDS
     return report.findings[0] if is_new and has_followed and report.findings[0].code is cause else None
+
+
+def can_have_begun(incident: Incident, settings: Sequence[ChangedSetting], time: float) -> bool:
+    """Whether a change at a Unix time lowered a setting shortly before an incident whose first cause fits that."""
+    change = CausingChange(time=time, settings=tuple(settings), severity_before=Severity.INFO)
+    cause = next((phase.cause for phase in incident.list_phases() if not phase.is_handover), None)
+    return 0.0 <= incident.since - time <= _MAX_ONSET_SECONDS and cause in _list_possible(change, ran_well=True)
 
 
 def can_fix(settings: Sequence[ChangedSetting], code: Code) -> bool:

@@ -302,6 +302,20 @@ def describe_idle_start(case: Case, seconds: float) -> Finding:
     )
 
 
+def describe_handover(case: Case, seconds: float) -> Finding:
+    """Return the finding for requests that were late only because a rollout paused the operator for ``seconds``."""
+    return finding(
+        case,
+        _PAGE,
+        summary=(
+            f"During the rollout, nothing was reconciled for up to {format_age(seconds)}: "
+            "a new process first waits for the leader lease, and lists all objects."
+        ),
+        shown=(),
+        next_steps=("roll out changes that can wait at a time when few jobs arrive",),
+    )
+
+
 def _suspect(case: Case) -> Candidate | None:
     """Return a resync or a restart as a possible cause. The first of these rules that applies decides.
 

@@ -42,6 +42,7 @@ _SETTING_NAMES: Final = {
     "memory_bytes": "the operator's memory limit",
 }
 _FIXED_TEXTS: Final = {
+    Situation.RECOVERING: "Change nothing. The incident ends by itself if requests stay in time.",
     Situation.JUST_ROLLED_OUT: "Change nothing for a minute: the new settings are being measured.",
     Situation.NO_PROBLEM: "Nothing.",
     Situation.BACKLOG_DRAINS: "Wait as long as the backlog drains. Nothing shows that other settings would be quicker.",
@@ -163,7 +164,8 @@ def _describe_new_settings(action: Action, report: Report) -> str:
     the first finding is over.
     """
     first_finding = report.findings[0]
-    is_over = first_finding.until is not None
+    incident = report.ongoing_incident
+    is_over = first_finding.until is not None or (incident is not None and incident.is_recovering)
     if action.load is not None:
         urgency = f"before the next load like {name_load(action.load)} at {format_time(action.load.worst.since)}, "
     elif is_over:

@@ -145,7 +145,7 @@ def _describe_leading_incident(report: Report, incident: Incident) -> str:
     text = describe_incident(incident, report.data_until)
     if incident.holders or incident.reason or incident.is_operator_down or not has_own_figures(report):
         return text
-    return text + _describe_standout(report, is_over=incident.until is not None)
+    return text + _describe_standout(report, is_over=incident.until is not None or incident.is_recovering)
 
 
 def _describe_time(state: State, now: float) -> str:

@@ -20,6 +20,7 @@ from advisor.model.phase import IncidentPhase
 from advisor.model.signal import Unit
 from advisor.report.summary.phase_wording import describe_phase_cause
 
+RECOVERING: Final = "Recovering: no request is late now"
 _NOUNS: Final = {
     RequestKind.RAYJOB: "RayJob",
     RequestKind.RAYSERVICE: "RayService",
@@ -46,6 +47,8 @@ def describe_incident(incident: Incident, now: float) -> str:
     occupied the workers and where the time went, if that is known.
     """
     clock = format_clock(format_instant(incident.since), now)
+    if incident.is_recovering:
+        return f"{RECOVERING}. From {clock}, {describe_impact(incident)}: {describe_cause(incident)}."
     if incident.until is None:
         when = f"Since {clock} ({format_age(max(now, incident.last_late) - incident.since)}, ongoing)"
     else:
@@ -57,11 +60,13 @@ def describe_impact(incident: Incident) -> str:
     """Say who waited how long, as in "60 RayJobs waited 39 s for the operator".
 
     The time is the median delay of the late requests (`format_delay`). An ongoing incident says "have waited". An
-    incident from metrics has no counts, and says "new requests".
+    incident from metrics has no counts, and says "new requests". Requests that were given up are counted, because their
+    short waits would otherwise read as if they had been served.
     """
     who = name_late_kinds(incident) or "new requests"
-    verb = "have waited" if incident.until is None else "waited"
-    return f"{who} {verb} {format_delay(incident)} for the operator"
+    verb = "have waited" if incident.until is None and not incident.is_recovering else "waited"
+    given_up = f" ({incident.cancelled_count:,} given up unserved)" if incident.cancelled_count else ""
+    return f"{who} {verb} {format_delay(incident)} for the operator{given_up}"
 
 
 def name_late_kinds(incident: Incident) -> str:
@@ -101,10 +106,10 @@ def describe_cause(incident: Incident) -> str:
     That is the present cause of an ongoing incident. For an incident that is over, it is the cause of the one phase in
     which requests waited most, in the past tense. A phase without a known cause is only taken if no phase has one, and
     the back-off after failing writes counts for those writes. The past tense is also used for an operator that was down
-    and serves requests again, although the incident goes on.
+    and serves requests again, although the incident goes on. So it is for an incident that is recovering.
     """
-    is_cause_over = incident.until is not None or incident.has_resumed
-    return describe_phase_cause(incident.leading_phase, is_over=is_cause_over)
+    is_cause_over = incident.until is not None or incident.has_resumed or incident.is_recovering
+    return describe_phase_cause(incident.named_phase, is_over=is_cause_over)
 
 
 def describe_main_causes(incident: Incident) -> str:
@@ -245,7 +250,7 @@ def describe_account(incident: Incident) -> str:
     """
     if not incident.holders:
         return incident.account
-    if incident.until is not None:
+    if incident.until is not None or incident.is_recovering:
         verb = "occupied"
     elif len(incident.holders) > 1:
         verb = "occupy"

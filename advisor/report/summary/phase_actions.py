@@ -1,4 +1,4 @@
-"""Stores an action in each phase of a report's incidents, where pages and notices read it.
+"""Stores an action in each phase of a report's incidents, where notices and the incident's timeline read it.
 
 A phase is a part of an incident that has one cause and one set of settings. The action is the line "Do" of a report.
 While requests wait, each analysis writes its action into the present phase, so a past phase shows what was advised last

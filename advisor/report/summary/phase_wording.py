@@ -47,11 +47,12 @@ def describe_phase_cause(phase: IncidentPhase, *, is_over: bool) -> str:
     finding. Both are in the past tense if ``is_over``, except for a reason that was stored without its kind.
 
     A phase without a known cause gives "the cause is not proven". But if that phase began with a rollout, has been
-    judged for less than three minutes, and is not ``is_over``, the text says that the effect of the new settings is not
-    known yet.
+    judged for less than three minutes, and is not ``is_over``, the text says that the cause is not known yet.
     """
+    if phase.is_handover:
+        return "a rollout of new settings paused the operator"
     if phase.is_new_rollout and not is_over:
-        return "new settings were rolled out, and their effect is not known yet"
+        return "new settings were rolled out, and the cause of the waits since then is not known yet"
     if phase.cause is None:
         return "the cause is not proven"
     titles = rule_for(phase.cause).get_titles(phase.finding)
@@ -96,7 +97,7 @@ def list_past_phases(incident: Incident, now: float) -> list[str]:
 
 def _describe_past_phase(phase: IncidentPhase, window: Window, now: float) -> str:
     clock = format_clock(format_instant(window.start), now)
-    after_rollout = ", after a rollout" if phase.is_rollout else ""
+    after_rollout = ", after a rollout" if phase.is_rollout and not phase.is_handover else ""
     return f"{clock}, for {format_age(window.seconds)}{after_rollout}: {describe_phase_cause(phase, is_over=True)}"
 
 
@@ -126,6 +127,8 @@ def describe_outlook(outlook: Outlook | None) -> str:
         return f"{waiting}, and none is served until the operator runs."
     if outlook.trend is BacklogTrend.AWAITS_RETRIES:
         return f"{waiting}. Failed writes are retried after ever longer pauses, so no end can be estimated."
+    if outlook.has_free_workers:
+        return f"{waiting} although reconcile workers are free, so no end is in sight until reconciles get quicker."
     if outlook.status_count and outlook.waiting_count > 1:
         waiting += f" (the Pods of {outlook.status_count:,} of them exist already)"
     trend = f"{waiting}; {_describe_rates(outlook)}, so {_describe_trend(outlook)}."

@@ -10,6 +10,8 @@ entered a new phase, which is a time with another cause or other settings. Each 
     the served requests a minute double           after 90 s
     the served requests a minute halve            after 60 s
     the backlog grows or stays                    every 2 minutes
+    nothing is late any more                      immediately, and every minute until it is recovering
+    a recovery ends                               immediately
     the present phase has no known cause          whenever its age has doubled
 
 Most signs have further conditions, which the methods of `PhaseWatch` give. For example, failing writes schedule nothing
@@ -64,6 +66,7 @@ class PhaseWatch:
         # change it is the first count that `_follow_pace` got, and before that None.
         self._usual_served_count: float | None = None
         self._was_draining = False  # whether the backlog was draining when it last caused an analysis
+        self._calm_checked_at = -math.inf
 
     def add_reading(self, measure: Measure, present: IncidentPhase, now: float) -> None:
         """Compare a reading with the readings before it, and schedule analyses if the cause may have changed.
@@ -154,19 +157,32 @@ class PhaseWatch:
             self._due_times.append(now)
             self._was_draining = is_draining
 
+    def follow_recovery(self, now: float, *, is_calm: bool, is_recovering: bool) -> None:
+        """Schedule an analysis for now if a reading (``is_calm``) disagrees with the record (``is_recovering``).
+
+        Late requests may come and go with each reading, so a recovery is looked for at most once a minute.
+        """
+        if is_recovering and not is_calm:
+            self._due_times.append(now)
+        elif is_calm and not is_recovering and now - self._calm_checked_at >= MINUTE_SECONDS:
+            self._due_times.append(now)
+            self._calm_checked_at = now
+
     def is_due(self, present: IncidentPhase, now: float) -> bool:
         """Whether the incident should be analysed now.
 
         That is so when the time of a scheduled analysis has come. It is also so when the present phase has no known
         cause, and has twice as much data as at the last analysis. A phase that was analysed in vain when it was 30 s
         old is thus analysed again at 60 s, 120 s, 240 s and so on. A phase without a cause is due immediately if there
-        has been no analysis since it began.
+        has been no analysis since it began. The pause of a rollout counts as no cause, since it explains only the first
+        waits.
         """
         if any(due_time <= now for due_time in self._due_times):
             return True
         age_at_last_analysis = abs(self._analysed_at - present.since)
         has_data_doubled = now - self._analysed_at >= age_at_last_analysis
-        return present.cause is None and has_data_doubled
+        is_cause_open = present.cause is None or present.is_handover
+        return is_cause_open and has_data_doubled
 
     def add_analysis(self, time: float) -> None:
         """Note an analysis of the data up to ``time``, whether or not it has succeeded.

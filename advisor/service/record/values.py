@@ -113,7 +113,7 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
 
         The outlook (when the backlog will be gone) depends on the present phase. So the analysis's outlook is taken if
         its present phase is new to the record. Otherwise the recorded outlook stays, which each reading renews. An
-        incident that is over has no outlook in either case.
+        incident that is over has no outlook in either case. A recovery holds unless a request has been late since.
         """
         recorded = self.incident
         reported_phases = reported.list_phases()
@@ -124,7 +124,9 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
             return self
         is_new_phase = not recorded.phases or reported_phases[-1].since != last_recorded_phase.since
         outlook = reported.outlook if is_new_phase else recorded.outlook
-        return self.with_incident(msgspec.structs.replace(recorded, outlook=outlook).with_phases(reported_phases))
+        is_recovering = reported.is_recovering and recorded.last_late <= reported.last_late
+        judged = msgspec.structs.replace(recorded, outlook=outlook, is_recovering=is_recovering)
+        return self.with_incident(judged.with_phases(reported_phases))
 
     def finalise_if_explained(self) -> "RecordedIncident":
         """Return a copy that is marked as final (`is_fixed`) if the incident is over and has a cause, and else is not.

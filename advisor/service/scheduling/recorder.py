@@ -11,6 +11,7 @@ from typing import Final
 
 from advisor.analysis.inputs.recent_delay import Estimate
 from advisor.delay.measure import CALM_SECONDS
+from advisor.delay.outlook import is_calm
 from advisor.errors import AdvisorError
 from advisor.model.incident import Incident, Objective
 from advisor.model.report import Report
@@ -181,6 +182,7 @@ class Recorder:
         present = incident.leading_phase
         watch.phases.add_reading(entry.measure, present, now)
         watch.phases.follow_outlook(incident.outlook, now)
+        watch.phases.follow_recovery(now, is_calm=is_calm(entry.measure, ongoing), is_recovering=incident.is_recovering)
         return watch.phases.is_due(present, now)
 
     def _take_follower(self, target: OperatorTarget, watch: _Watch) -> Follower:

@@ -63,7 +63,7 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
 def needs_phase_notice(recorded: RecordedIncident) -> bool:
     """Whether the present phase of an ongoing incident calls for an action that has not been announced."""
     *past, present = recorded.incident.list_phases()
-    if not past or present.cause is None or present.kind is PhaseKind.BACK_OFF:
+    if not past or present.cause is None or present.kind is PhaseKind.BACK_OFF or recorded.incident.is_recovering:
         return False
     if _is_starving(recorded.incident) and present.since not in recorded.announced_phases:
         return True
@@ -72,7 +72,8 @@ def needs_phase_notice(recorded: RecordedIncident) -> bool:
         return False
     outlook = recorded.incident.outlook
     if present.cause in BACKLOG_CAUSES:  # any fault leaves a backlog, which needs nothing while it drains
-        is_news = not any(phase.kind is PhaseKind.QUEUE and phase.cause for phase in announced)
+        queues = (phase for phase in announced if phase.kind is PhaseKind.QUEUE and not phase.is_handover)
+        is_news = not any(phase.cause for phase in queues)
         return is_news and outlook is not None and outlook.trend is BacklogTrend.GROWS
     return outlook is None or outlook.clears_at is None or outlook.clears_at - outlook.time > ACTING_SECONDS
 
@@ -145,7 +146,8 @@ def _make_title(incident: Incident) -> str:
     if incident.cause is None:
         return _PAST_OPEN_TITLE if is_over else _OPEN_TITLE
     # The titles of all rules are in the present tense, and that of the rule not-leader is about a standby.
-    if is_over or incident.has_resumed or incident.cause is FindingCode.NOT_LEADER:
+    is_cause_over = is_over or incident.has_resumed or incident.is_recovering or incident.leading_phase.is_handover
+    if is_cause_over or incident.cause is FindingCode.NOT_LEADER:
         return capitalise(describe_cause(incident))
     return rule_for(incident.cause).title
 

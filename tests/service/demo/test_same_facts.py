@@ -3,7 +3,7 @@
 import html
 import re
 import threading
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 import httpx
@@ -14,11 +14,12 @@ from prometheus_client.samples import Sample
 from advisor.cli.serving.live_demo import MAIN, LiveDemo
 from advisor.model.formatting import format_age, format_instant, format_setting
 from advisor.service.demo.demo_operator import WatchIntervals
-from advisor.service.demo.story import CHAPTERS, Story
+from advisor.service.demo.story import CHAPTERS, START, Story
 from tests.lab.shift.orders import read_pages
 from tests.messages import Mentions
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import format_notice
+from tests.report.verdict.staleness import GRACE_SECONDS, TrueTimes, check_truth
 from tests.service.web.pages import ParsedPage
 from tests.service.web.webhook_server import Hook, statuses
 from tests.sources.servers import serve_in_thread
@@ -39,6 +40,7 @@ class Moment:
     samples: list[Sample]
     notices: list[dict[str, Any]]
     texts: dict[str, str]  # the pages as Markdown, and the answer to an agent
+    seconds: float  # of the story
 
     @property
     def incidents(self) -> list[dict[str, Any]]:
@@ -57,7 +59,7 @@ class Moment:
         return {sample.labels[label]: sample.value for sample in own}
 
 
-def _look(client: httpx.Client, hook: Hook) -> Moment:
+def _look(client: httpx.Client, hook: Hook, seconds: float) -> Moment:
     until(lambda: re.search(r"notices_pending\S+ 0\.0", client.get("/metrics").text))
     parts = ("", "incidents", "recommendation", "changes", "keys", "priorities")
     api = {part: client.get(f"/api/v1/operators/{MAIN}/{part}".rstrip("/")).json() for part in parts}
@@ -71,6 +73,7 @@ def _look(client: httpx.Client, hook: Hook) -> Moment:
         [sample for family in families for sample in family.samples],
         [notice for _, _, body in hook.received for notice in body["notices"]],
         read_pages(client, MAIN),
+        seconds,
     )
 
 
@@ -83,7 +86,7 @@ def moments(tmp_path_factory: pytest.TempPathFactory) -> list[Moment]:
 
     def look(operator: str) -> None:
         if operator == MAIN and live.seconds < story.seconds:
-            seen.append(_look(client, hook))
+            seen.append(_look(client, hook, live.seconds))
         else:
             stop.set()
 
@@ -105,19 +108,48 @@ def test_state_and_its_headline(moments: list[Moment]) -> None:
         badge, _, headline = header.text.partition("\n")[0].partition(" ")
         assert badge.lower() == row[1].lower() == state
         assert moment.get_series("platform_state", "state")[state] == 1.0
-        assert row[2].startswith(headline.removesuffix(", but was late earlier"))
+        assert row[2].startswith(headline.removesuffix(", but was late earlier").partition(". The last change")[0])
         assert ("keeps up" in headline) == (state == "ok")
         begins = moment.get_series("incident_start_timestamp_seconds", "cause")
         assert begins == ({} if ongoing is None else {ongoing["cause"] or "open": ongoing["since"]})
         if ongoing is not None:
             assert state == "critical"
-            assert f"{format_age(ongoing['delay_seconds'])} for the operator" in headline
+            assert headline.startswith("Recovering") == ongoing["is_recovering"]
+            impact = header.text if ongoing["is_recovering"] else headline
+            assert f"{format_age(ongoing['delay_seconds'])} for the operator" in impact
     assert {"ok", "critical"} <= {moment.api[""]["platform_state"] for moment in moments}
 
 
 def test_no_page_or_notice_contradicts_itself(moments: list[Moment]) -> None:
     notices = [{"notice": format_notice(notice)} for notice in moments[-1].notices]
     assert list(check_moments(enumerate((*(moment.texts for moment in moments), *notices)))) == []
+
+
+def test_no_page_outlasts_a_chapter_of_the_story(moments: list[Moment]) -> None:
+    story = Story()
+    begins = {chapter.name: story.get_begin(number) for number, chapter in enumerate(CHAPTERS)}
+    faults = [(begins[one.name], begins[one.name] + one.seconds) for one in CHAPTERS if one.is_fault]
+    advised = replace(START, concurrency=10)
+    throttled = replace(advised, qps=5.0, burst=10)
+    settings = {"idle": START, "more workers": advised, "bad change": throttled, "going back": advised}
+    true = TrueTimes(faults, faults, [(begins[name], values) for name, values in settings.items()])
+    pages = ((moment.seconds, moment.texts) for moment in moments)
+    assert list(check_truth(pages, true, GRACE_SECONDS["sidecar"])) == []
+
+
+def test_recovery_is_shown_before_the_verdict_on_its_change_and_then_with_it(moments: list[Moment]) -> None:
+    headlines = [moment.read("overview").text.partition("\n")[0] for moment in moments]
+    has_verdict = ["helped" in headline for headline in headlines if "Recovering" in headline]
+    assert True in has_verdict[has_verdict.index(False) :]
+
+
+def test_chart_of_advisory_passes_through_the_delay_in_its_table(moments: list[Moment]) -> None:
+    charted = [moment.api["recommendation"] for moment in moments if moment.api["recommendation"]["curve"]]
+    assert charted
+    for recommendation in charted:
+        curve = recommendation["curve"]
+        (point,) = (point for point in curve["points"] if point["value"] == curve["recommended"])
+        assert point["seconds"] == pytest.approx(recommendation["loads"][curve["load"]]["then_seconds"])
 
 
 def test_incident_keeps_its_action_after_the_rollout_that_ended_it(moments: list[Moment]) -> None:
@@ -146,7 +178,9 @@ def test_begin_length_cause_and_requests_of_each_incident(moments: list[Moment])
             assert length.removesuffix(" so far") == format_age(incident["last_late"] - incident["since"])
             assert cause.lower() in moment.read(page).text.lower()
             is_measuring = incident["until"] is None and any(last["is_rollout"] for last in incident["phases"][-1:])
-            open_cause = "their effect is not known yet" if is_measuring else "not proven"
+            open_cause = "not known yet" if is_measuring else "not proven"
+            if incident["is_recovering"]:
+                open_cause = [phase["cause"] for phase in incident["phases"] if phase["cause"]][-1]
             assert (incident["cause"] or open_cause) in moment.read(page, "cause").text
             assert waited.startswith(f"{incident['request_count']} ")
             assert sum(int(row[1]) for row in moment.read(page, "teams").rows[1:]) == incident["request_count"]

@@ -18,6 +18,7 @@ from advisor.service.state.service_state import Service
 from advisor.service.web.mcp_endpoint import StoredOperators
 from tests.analysis.report_examples import example
 from tests.service.record.explained_incidents import BEGIN, Watched, incident, make_report
+from tests.service.web.pages import page
 
 SATURATED = "workers-saturated"
 
@@ -68,6 +69,8 @@ def test_present_phase_follows_the_advice_and_keeps_it_when_it_is_over():
     assert advise(incident(last=140)) == first
     calm = replace(example().source, window=Window(BEGIN, BEGIN + 170))
     assert advise(incident(last=145), waiting_count=0, source=calm, **no_change) == first
+    for path in ("/", "/operators/eu", "/incidents/1"):  # pages show the present action instead
+        assert "--reconcile-concurrency from" not in page(watched.world, path).text
     assert advise(incident(last=145, is_over=True), waiting_count=0, **no_change) == first
 
 

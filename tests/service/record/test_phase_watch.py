@@ -142,3 +142,16 @@ def test_backlog_is_sized_every_two_minutes_until_it_drains(trend, times):
             watch.add_analysis(now)
             analysed.append(now)
     assert analysed == times
+
+
+@pytest.mark.parametrize(
+    ("is_calm", "is_recovering", "times"), [(True, False, [0, 60]), (True, True, []), (False, True, [0, 30, 60])]
+)
+def test_recovery_is_looked_for_once_a_minute_and_its_end_immediately(is_calm, is_recovering, times):
+    watch, analysed = PhaseWatch(), []
+    for now in (0, 30, 60):
+        watch.follow_recovery(now, is_calm=is_calm, is_recovering=is_recovering)
+        if watch.is_due(QUEUE, now):
+            watch.add_analysis(now)
+            analysed.append(now)
+    assert analysed == times

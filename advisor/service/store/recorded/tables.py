@@ -10,7 +10,7 @@ import msgspec
 from msgspec.structs import replace
 
 from advisor.delay.measure import Measure
-from advisor.delay.outlook import make_outlook
+from advisor.delay.outlook import is_calm, make_outlook
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
@@ -221,9 +221,12 @@ class Record:
         recorded = known or RecordedIncident(operator=operator, incident=incident)
         known_outlook, phases = recorded.incident.outlook, recorded.incident.list_phases()
         outlook = known_outlook if measure is None else make_outlook(measure, phases)
+        # Only an analysis can find a recovery, but any reading can end it.
+        is_recovering = recorded.incident.is_recovering and measure is not None and is_calm(measure, incident)
+        incident = replace(incident, outlook=outlook, is_recovering=is_recovering)
         recorded = self.put_incident(
             replace(
-                recorded.with_incident(replace(incident, outlook=outlook).with_phases(recorded.incident.phases)),
+                recorded.with_incident(incident.with_phases(recorded.incident.phases)),
                 is_end_observed=measured.is_end_observed,
                 teams=dict(measured.teams) or recorded.teams,
             )

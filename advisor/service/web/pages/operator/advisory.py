@@ -30,13 +30,13 @@ _BADGES: Final = {
     Status.SUFFICES: ("info", "keep"),
     Status.NEAREST: ("warning", "keep"),
     Status.PENDING: ("unknown", "pending"),
-    Status.UNKNOWN: ("", "none"),
+    Status.UNKNOWN: ("", "no advice"),
 }
 _SUMMARIES: Final = {
     Status.SUFFICES: "Keep the settings",
     Status.NEAREST: "Keep the settings: nothing shows that others do better",
     Status.PENDING: "A setting is too low; the data gives no value",
-    Status.UNKNOWN: "None: the data does not show whether other settings are needed",
+    Status.UNKNOWN: "The data does not show whether other settings are needed",
 }
 
 
@@ -98,13 +98,19 @@ def make_view(service: Service, name: str) -> View:
         Section("The objective, day by day", list(_list_days(service, name, days, recommendation)), "days"),
     ]
     context = (name, ", as of ", make_minute_span(status.report.time))
-    tone, badge = (
-        ("", "optional") if recommendation_wording.is_offer(recommendation) else _BADGES[recommendation.status]
-    )
+    tone, badge = _choose_badge(recommendation)
     headline = Headline(
         summarise_recommendation(recommendation), tone, badge, [context], blocks=[make_export_menu(), *doubts]
     )
     return View(title=title, headline=headline, sections=sections, data=recommendation, operator=name)
+
+
+def _choose_badge(recommendation: Recommendation) -> tuple[str, str]:
+    if recommendation_wording.is_offer(recommendation):
+        return "", "optional"
+    if recommendation.status is Status.UNKNOWN and recommendation.awaits_backlog:
+        return "", "keep"
+    return _BADGES[recommendation.status]
 
 
 def _list_days(service: Service, name: str, days: Sequence[Day], recommendation: Recommendation) -> Iterator[Block]:

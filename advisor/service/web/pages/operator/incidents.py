@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 
 from flask import abort, request, url_for
 
-from advisor.analysis.comparing.blame import can_fix
+from advisor.analysis.comparing.blame import can_fix, can_have_begun
 from advisor.model.formatting import capitalise, format_age
 from advisor.model.incident import Incident, Request
 from advisor.model.report import Timeline
@@ -20,6 +20,7 @@ from advisor.report.document_model import (
     Block,
     Bullets,
     Code,
+    Entry,
     Fold,
     Heading,
     Headline,
@@ -54,6 +55,7 @@ from advisor.service.web.pages.components import (
 )
 from advisor.service.web.pages.operator import delay_chart
 from advisor.service.web.pages.parts.incident_timeline import make_timeline, mark_phases
+from advisor.service.web.pages.parts.present_state import describe_present_action
 from advisor.service.web.pages.parts.worker_time import list_time_sections
 from advisor.service.web.request_args import MAX_DIGITS, abort_if_unknown, get_page, make_pager
 
@@ -164,7 +166,11 @@ def make_view(service: Service, number: int) -> View:
     details, deliveries = record.get_details(number), service.store.outbox.list_deliveries(number)
     changes = list_changes(service.store, name, now, service.change_rules(), limit=_MAX_CHANGES)
     teams: list[Row] = [(link_team(name, team), f"{count:,}") for team, count in recorded.teams.items()]
-    cause = [*_explain_cause(recorded), Heading("What to do"), *_advise(recorded, changes)]
+    cause = [*_explain_cause(recorded), *_name_causing_change(recorded, changes)]
+    if recorded.ending is not Ending.ONGOING:
+        cause += [Heading("What to do"), *_recall_advice(recorded, changes)]
+    advisory = Span("Advisory", href=url_for("pages.advisory", name=name))
+    cause.append(Paragraph((advisory, " has the current recommendation.")))
     sections = [
         *_list_tiles(recorded, deliveries),
         Section("Over time", [_draw(service, recorded, details, changes)], "charts", "two-thirds plots stacked"),
@@ -178,13 +184,14 @@ def make_view(service: Service, number: int) -> View:
         Section("Before it", list(_describe_before(service, recorded, changes)), "before"),
     ]
     text = f"Incident {number}: {wording.describe_main_causes(incident)}"
-    blocks = [make_export_menu(), Paragraph(describe_outlook(incident.outlook))]
+    blocks = [make_export_menu(), *_advise(service, recorded), Paragraph(describe_outlook(incident.outlook))]
+    badge = "recovering" if incident.is_recovering else recorded.ending.value
     blocks += _list_server_failures(service, recorded, now)
     if is_export():
         blocks.insert(0, Paragraph(_summarise(recorded, now)))
     return View(
         title=f"Incident {number} of {name}",
-        headline=Headline(text, _TONES[recorded.ending], recorded.ending.value, [name], blocks=blocks),
+        headline=Headline(text, _TONES[recorded.ending], badge, [name], blocks=blocks),
         sections=sections,
         data={
             **make_incident_values(recorded),
@@ -292,6 +299,8 @@ def _read_latest(
 
 
 def _explain_cause(recorded: RecordedIncident) -> Iterator[Block]:
+    if recorded.incident.is_recovering:
+        recorded = recorded.with_incident(recorded.incident.with_phases((recorded.incident.named_phase,)))
     incident, finding = recorded.incident, recorded.explanation.finding
     link = () if incident.cause is None else (" (", make_finding_link(incident.cause), ")")
     yield Paragraph((capitalise(wording.describe_cause(incident)), *link, "."))
@@ -301,19 +310,35 @@ def _explain_cause(recorded: RecordedIncident) -> Iterator[Block]:
         yield Bullets([evidence.text for evidence in select_evidence(finding)][:_MAX_EVIDENCE], is_note=True)
 
 
-def _advise(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[Block]:
-    """Yield the next step. Once the settings have changed, the values that it names may no longer hold."""
+def _name_causing_change(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[Block]:
+    """Yield the last change before an incident, if it came shortly before and lowered what the incident lacked."""
+    incident = recorded.incident
+    change = next((change for change in changes if change.since <= incident.since), None)
+    if change is not None and can_have_begun(incident, change.changed, change.since):
+        link = Span(use_arrows(change.description), href=url_for("pages.changes", name=recorded.operator))
+        age = format_age(incident.since - change.since)
+        yield Paragraph((f"The incident began {age} after the change ", link, ", which lowered the limit that it met."))
+
+
+def _advise(service: Service, recorded: RecordedIncident) -> Iterator[Block]:
+    """Yield the line "Do" of an open incident."""
+    if recorded.ending is Ending.ONGOING:
+        action = describe_present_action(recorded, service.readable_report(service.store.latest(recorded.operator)))
+        if action.text:
+            yield Entry("Do", make_action_blocks(action))
+
+
+def _recall_advice(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[Block]:
+    """Yield what was advised. Once the settings have changed, the values that it names may no longer hold."""
     explanation, name = recorded.explanation, recorded.operator
     step = make_action_blocks(ActionText(explanation.next_step, explanation.command)) if explanation.next_step else []
     later = [change for change in changes if _may_answer(change, recorded.incident)]
-    if later and recorded.ending is not Ending.ONGOING:
+    if later:
         yield Paragraph(("The next change was ", *_describe_change(later[-1], name)))
         yield Fold("The advice at that time", step)
-    else:
-        is_past = step and recorded.ending is not Ending.ONGOING
-        yield Paragraph("The advice at that time was:" if is_past else "", is_note=True)
+    elif step:
+        yield Paragraph("The advice at that time was:", is_note=True)
         yield from step
-    yield Paragraph((Span("Advisory", href=url_for("pages.advisory", name=name)), " has the current recommendation."))
 
 
 def _may_answer(change: Change, incident: Incident) -> bool:

@@ -10,12 +10,18 @@ from flask import url_for
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Recommendation
 from advisor.model.formatting import UNKNOWN, format_age, format_clock, format_instant, format_setting, get_setting_name
-from advisor.model.incident import Delay, DelayOrigin
+from advisor.model.incident import Delay, DelayOrigin, Incident
 from advisor.model.report import Report
+from advisor.model.results.comparison import Outcome
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.summary.entries import make_action_blocks
-from advisor.report.summary.incident_wording import describe_account, describe_objective, format_share, name_counted
+from advisor.report.summary.incident_wording import (
+    describe_account,
+    describe_objective,
+    format_share,
+    name_counted,
+)
 from advisor.report.summary.phase_wording import describe_outlook
 from advisor.report.summary.server_failures import make_failure_entries
 from advisor.service.record.values import DelayHistory, RecordedIncident
@@ -24,7 +30,7 @@ from advisor.service.state.freshness import Health, Outdated, explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.json_values import make_incident_values, make_status_values
-from advisor.service.web.page_layout import View, make_minute_span
+from advisor.service.web.page_layout import View, make_minute_span, make_time_span
 from advisor.service.web.pages.changes import summarise_change
 from advisor.service.web.pages.components import (
     format_seconds,
@@ -39,7 +45,13 @@ from advisor.service.web.pages.operator.advisory import summarise_recommendation
 from advisor.service.web.pages.operator.incidents import make_incident_list
 from advisor.service.web.pages.operator.queue_keys import describe_driver, link_key
 from advisor.service.web.pages.parts.blocked import list_blocked_rows
-from advisor.service.web.pages.parts.present_state import CALM, UNREADABLE, describe_present, list_doubts
+from advisor.service.web.pages.parts.present_state import (
+    CALM,
+    UNREADABLE,
+    describe_present,
+    list_doubts,
+    summarise_incident,
+)
 from advisor.service.web.request_args import TimeRange, get_status_or_empty, get_time_range
 
 _MAX_ROWS: Final = 4
@@ -90,6 +102,9 @@ def make_view(service: Service, name: str) -> View:
     headline = _make_headline(service, status, report, outdated, span)
     if headline.text == CALM and history.delay is not None and not history.delay.is_met:
         headline = msgspec.structs.replace(headline, text=f"{CALM}, but was late earlier")
+    elif status.incident is not None and status.incident.incident.is_recovering:
+        verdict = _describe_verdict(status.incident.incident, changes)
+        headline = msgspec.structs.replace(headline, text=headline.text + verdict)
     return View(title=name, headline=headline, sections=sections, data=data, operator=name)
 
 
@@ -112,20 +127,36 @@ def _make_headline(
         blocks.append(Paragraph(UNREADABLE, style="empty"))
     elif report is not None and outdated is None and state.health is Health.UNKNOWN:
         blocks.append(Paragraph(report.verdict))
-    if status.incident is not None and outdated is None:
-        incident = status.incident.incident
-        blocks += [Paragraph(describe_account(incident)), Paragraph(describe_outlook(incident.outlook))]
     if state.step.text:
         blocks.append(Entry("Do", make_action_blocks(state.step._replace(command=""))))
+    if status.incident is not None and outdated is None:
+        blocks += _describe_incident(status.incident.incident)
     if report is not None:
         blocks += make_failure_entries(report)
     about: tuple[str | Span, ...] = (_describe_settings(status),)
     if (ongoing := status.incident) is not None:
         link = Span(f"Incident {ongoing.id}", href=url_for("pages.incident", number=ongoing.id))
         about = (link, ", since ", make_minute_span(ongoing.incident.since), about[0] and " \N{MIDDLE DOT} ", *about)
-        if outdated is None and ongoing.incident.request_count and not ongoing.incident.waiting_count:
-            blocks.append(Paragraph("No request is late now. The incident ends if it stays that way.", is_note=True))
+    elif status.report is not None:
+        about = (*about, about[0] and " \N{MIDDLE DOT} ", "as of ", make_time_span(status.report.time))
     return Headline(state.headline, badge.tone, badge.text, [about], blocks=blocks)
+
+
+def _describe_incident(incident: Incident) -> list[Block]:
+    if incident.is_recovering:
+        return [Paragraph(f"{summarise_incident(incident)}.")]
+    blocks: list[Block] = [Paragraph(describe_account(incident)), Paragraph(describe_outlook(incident.outlook))]
+    if incident.request_count and not incident.waiting_count:
+        blocks.append(Paragraph("No request is late now. The incident ends if it stays that way.", is_note=True))
+    return blocks
+
+
+def _describe_verdict(incident: Incident, changes: Sequence[Change]) -> str:
+    """Return what the last change did, to follow a headline; "" unless it began a phase and has been judged."""
+    if not changes or changes[0].outcome in (None, Outcome.NOT_COMPARABLE):
+        return ""
+    has_begun_phase = any(phase.rollout == changes[0].since for phase in incident.phases)
+    return f". The last change {summarise_change(changes[0])}" if has_begun_phase else ""
 
 
 def _describe_settings(status: OperatorStatus) -> str:

@@ -6,6 +6,7 @@ from typing import Final
 
 from flask import url_for
 
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.formatting import capitalise, format_age
 from advisor.model.incident import Incident, Request
 from advisor.model.phase import IncidentPhase
@@ -67,7 +68,7 @@ def _describe_end(recorded: RecordedIncident, requests: Sequence[Request]) -> st
 def _list_phases(incident: Incident) -> Iterator[tuple[float, Row]]:
     phases = incident.list_phases()
     for number, (phase, window) in enumerate(zip(phases, incident.list_phase_windows(), strict=True), start=1):
-        is_present = incident.until is None and number == len(phases)
+        is_present = incident.until is None and not incident.is_recovering and number == len(phases)
         name = Span(f"Phase {number}", "word", "critical" if is_present else "")
         # The step of the present phase stands once on the page, where it is current.
         yield (
@@ -85,13 +86,28 @@ def _describe(phase: IncidentPhase, window: Window, *, is_present: bool) -> str:
 
 
 def _list_rollouts(recorded: RecordedIncident, changes: Sequence[Change]) -> Iterator[tuple[float, Row]]:
-    """Yield the changes of settings in and around the incident; one that began a phase has the time of that."""
+    """Yield the changes of settings in and around the incident, and the rollouts of phases that none of them is."""
     incident, address = recorded.incident, url_for("pages.changes", name=recorded.operator)
-    begins = [phase.since for phase in incident.phases if phase.is_rollout]
+    unnamed = [phase for phase in incident.phases if phase.is_rollout]
     for change in sorted(changes, key=lambda change: change.since):
-        near = (time for time in begins if abs(change.since - time) <= _SIGHTING_SECONDS)
-        time = min(near, key=lambda begin: abs(change.since - begin), default=change.since)
+        time = change.since
+        phase = next((phase for phase in reversed(unnamed) if _has_begun(change, phase)), None)
+        if phase is not None:
+            unnamed.remove(phase)
+            time = phase.rollout or phase.since
         if incident.since - _AROUND_SECONDS <= time <= incident.last_late + _AROUND_SECONDS:
-            begins = [begin for begin in begins if begin != time]
             yield time, ("Rollout", Span(use_arrows(change.description), href=address), "")
-    yield from ((time, ("Rollout", "The operator started with other settings.", "")) for time in begins)
+    yield from ((phase.since, ("Rollout", "The operator started with other settings.", "")) for phase in unnamed)
+
+
+def _has_begun(change: Change, phase: IncidentPhase) -> bool:
+    """Whether a change is the rollout that began a phase: both name the same start of the operator.
+
+    Phases of earlier releases name none, but begin when that process took over. A change whose start was not seen has
+    the time of a later report.
+    """
+    if change.rollout is None:
+        return -USUAL_HANDOVER_SECONDS <= change.time - phase.since <= _SIGHTING_SECONDS
+    if phase.rollout is None:
+        return abs(phase.since - change.rollout) <= USUAL_HANDOVER_SECONDS
+    return phase.rollout == change.rollout

@@ -3,6 +3,8 @@
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from advisor.analysis.owners import get_platform_problem
 from advisor.model.formatting import capitalise, format_age
 from advisor.model.incident import Incident
@@ -11,8 +13,9 @@ from advisor.model.report import Report
 from advisor.model.results.checks import Link, Outcome
 from advisor.report.document_model import Block, Paragraph
 from advisor.report.summary import make_summary
-from advisor.report.summary.action_wording import ActionText
-from advisor.report.summary.incident_wording import describe_cause, describe_impact
+from advisor.report.summary.action_wording import ActionText, describe_action
+from advisor.report.summary.incident_wording import RECOVERING, describe_cause, describe_impact
+from advisor.service.record.values import RecordedIncident
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.notice_wording import describe_problem
 from advisor.service.state.service_state import Service
@@ -41,10 +44,11 @@ def describe_present(
         return PresentState(health, "The operator's current state is unknown")
     if health is Health.OK:
         return PresentState(health, CALM)
-    if (ongoing := status.incident) is not None:
-        step = ActionText(ongoing.explanation.next_step, ongoing.explanation.command)
-        return PresentState(health, summarise_incident(ongoing.incident), step)
     report = read_report()
+    if (ongoing := status.incident) is not None:
+        is_recovering = ongoing.incident.is_recovering and not is_outdated
+        headline = RECOVERING if is_recovering else summarise_incident(ongoing.incident)
+        return PresentState(health, headline, describe_present_action(ongoing, report))
     if report is None:
         return PresentState(health, UNREADABLE)
     problem = get_platform_problem(report)
@@ -55,6 +59,19 @@ def describe_present(
     first, *others = text.next_step.split("\n")
     step = ActionText(first if is_command(first) else capitalise(first), next(filter(is_command, others), ""))
     return PresentState(health, text.summary.partition("\n")[0], step)
+
+
+def describe_present_action(ongoing: RecordedIncident, report: Report | None) -> ActionText:
+    """Return what to do now about an open incident: the action of the last report, if that knows the incident.
+
+    Otherwise it is what the present phase has stored, which was advised while its requests last waited.
+    """
+    reported = None if report is None else report.ongoing_incident
+    if report is not None and reported is not None and reported.since == ongoing.incident.since:
+        # A reading may have ended the recovery since.
+        present = replace(reported, is_recovering=ongoing.incident.is_recovering)
+        return describe_action(replace(report, incidents=(*report.incidents[:-1], present)))
+    return ActionText(ongoing.explanation.next_step, ongoing.explanation.command)
 
 
 def summarise_incident(incident: Incident) -> str:

@@ -1,0 +1,48 @@
+"""Decides whether an open incident is recovering.
+
+An incident stays open for a calm time after its last late request, which is just when users look whether their fix has
+worked. It is recovering if the operator works, nothing is late, no write fails or skips a webhook, and no step back is
+pending. Ten workers that empty the queue while a webhook's calls fail open have therefore not recovered it.
+
+Recovery changes only what is said. It neither ends an incident, nor waits for the verdict on a change.
+"""
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from advisor.advice.action import is_step_back
+from advisor.advice.action_details import has_state
+from advisor.delay.measure import Measure
+from advisor.delay.outlook import is_calm
+from advisor.diagnosis.part_reasons import can_stop_requests
+from advisor.model.advice import RecommendationState
+from advisor.model.reason import Owner
+from advisor.model.report import Report
+from advisor.reasons.kinds import get_owner
+
+_UNCHECKED_SECONDS: Final = 60.0
+"""How far back a skipped webhook counts. Only the API server's metrics show it, and they may be a minute old."""
+
+
+def mark_recovery(report: Report, measure: Measure | None) -> Report:
+    """Return the report with `Incident.is_recovering` judged anew. The report must have its recommendation."""
+    ongoing = report.ongoing_incident
+    if ongoing is None or measure is None:
+        return report
+    skips_webhook = any(
+        calls.can_be_own and measure.now - calls.until < _UNCHECKED_SECONDS for calls in report.unchecked_calls
+    )
+    does_harm_go_on = skips_webhook or _has_stated_failure(report) or _is_step_back_pending(report)
+    marked = replace(ongoing, is_recovering=is_calm(measure, ongoing) and not does_harm_go_on)
+    return replace(report, incidents=tuple(marked if other is ongoing else other for other in report.incidents))
+
+
+def _has_stated_failure(report: Report) -> bool:
+    """Whether the operator or its writes still fail, for a reason that is not one team's."""
+    failures = (reason for reason in report.reasons if reason.is_ongoing and can_stop_requests(reason))
+    return any(get_owner(reason) is Owner.PLATFORM for reason in failures)
+
+
+def _is_step_back_pending(report: Report) -> bool:
+    return report.change is not None or is_step_back(report) or has_state(report, RecommendationState.GOING_BACK)
