@@ -176,7 +176,7 @@ def _settings() -> str:
     return "\n\n".join(parts) + "\n"
 
 
-def _documented_fields(section: type, values: object) -> Iterator[tuple[str, float | None, str]]:
+def _documented_fields(section: type, values: object) -> Iterator[tuple[str, float | tuple[()] | None, str]]:
     """Yield name, default and docstring of each field, from the source: attributes have no docstrings at run time."""
     tree = ast.parse(inspect.getsource(section)).body[0]
     assert isinstance(tree, ast.ClassDef)

@@ -87,7 +87,7 @@ class Ceiling(NamedTuple):
     """
 
     value: float
-    reason: str
+    reason: str  # "" leaves the reason for an unchanged setting to the findings
 
 
 def find_ceilings(

@@ -9,18 +9,25 @@ from msgspec.structs import replace
 from advisor.advice.changes import HarmfulChange
 from advisor.advice.webhook_rates import count_safe_workers, estimate_rate, follow_webhook
 from advisor.analysis import Options, override
+from advisor.analysis.comparing.change_history import ChangeHistory
+from advisor.analysis.inputs.source_opening import open_source
+from advisor.analysis.pipeline import Past, follow_operator
 from advisor.model.advice import RecommendationState
 from advisor.model.inputs.change import ChangedSetting
+from advisor.model.inputs.source_data import Setup
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook
+from advisor.report.summary.action_wording import describe_action
 from advisor.signals.metrics.server_parts import Calls
 from advisor.signals.metrics.unchecked_calls import OwnCreations
 from advisor.signals.metrics.webhook_loads import list_pod_webhooks, list_webhook_loads
 from advisor.signals.samples.series_names import FAILED_OPEN
 from advisor.sources.metrics.webhook_samples import list_webhook_samples
 from advisor.sources.recordings.pseudonyms import Pseudonyms
+from advisor.sources.specs import FileSpec, SourceSpec
 from tests.advice.backlogs import list_advised, make_backlog, recommend
 from tests.advice.trials import keep, occur
 from tests.signals.builders import every, series, store
+from tests.support import SHARED, UNSIMULATED
 
 POLICY = PodWebhook(name="policy.example.com", is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
 DURATION = "apiserver_admission_webhook_admission_duration_seconds"
@@ -50,7 +57,7 @@ def measure(*minutes, webhook=POLICY, earlier=(), start=0.0):
         count(f"{DURATION}_sum", (number * minute.seconds for number, minute in counts), operation="CREATE"),
         failures,
     )
-    creations = OwnCreations(failures.times, own, [minute.workers for minute in minutes])
+    creations = OwnCreations(failures.times, own, slow_counts=(), workers=[minute.workers for minute in minutes])
     return follow_webhook(webhook, list_webhook_loads(counters, webhook, creations), earlier, failures.times[-1])
 
 
@@ -150,6 +157,25 @@ def test_kept_load_gets_the_workers_of_the_bound(runs, is_slow, bound):
     loads = keep(*runs, is_slow=is_slow)
     assert list_advised(recommend(1, loads=loads))["concurrency"] > bound
     assert list_advised(recommend(1, loads=loads, webhooks=(allow(bound),)))["concurrency"] == bound
+
+
+def test_step_up_to_the_capacity_ends_at_the_bound_and_a_step_down_stays():
+    loads = keep(occur(1, 0.25), occur(32, 2.0, day=1.0))
+    assert list_advised(recommend(2, loads=loads))["concurrency"] > 3
+    assert list_advised(recommend(2, loads=loads, webhooks=(allow(3),)))["concurrency"] == 3
+    assert recommend(32, loads=loads, webhooks=(allow(3),)).advice == recommend(32, loads=loads).advice
+
+
+@pytest.mark.parametrize(("bound", "advised"), [(3, 3), (1, None)])
+def test_bound_stays_while_the_data_has_neither_configurations_nor_calls(bound, advised):
+    recording = FileSpec(SHARED / "recordings" / "saturated-one-worker")
+    loaded = open_source(SourceSpec(None, (recording,), Setup()))
+    known = measure(Minute(1, 2.4 / bound), start=loaded.info.window.start - 3600.0)
+    changes = ChangeHistory(recommendation=recommend(1, webhooks=(known,)))
+    report, _ = follow_operator(loaded, UNSIMULATED, Past(standing=None, whole=loaded, changes=changes))
+    assert list_advised(report.recommendation).get("concurrency") == advised
+    assert report.recommendation.webhooks == (known,)
+    assert (POLICY.name in describe_action(report).text) == (advised is None)
 
 
 def test_polls_get_no_more_than_the_bound():

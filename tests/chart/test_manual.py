@@ -12,10 +12,10 @@ from tests.support import ROOT
 
 
 def test_manual_lists_exactly_the_granted_rules(helm: Helm) -> None:
+    with_webhooks = helm.rendered({"watcher": {"webhookConfigurations": {"enabled": True}}})
     granted = {
         (resource, verb)
-        for name in ("default", "sidecar")
-        for manifest in helm.manifests(name)
+        for manifest in (*helm.manifests("default"), *helm.manifests("sidecar"), *with_webhooks)
         if manifest["kind"] in ("Role", "ClusterRole")
         for rule in manifest["rules"]
         for resource in rule["resources"]

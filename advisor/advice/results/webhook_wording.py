@@ -21,8 +21,8 @@ def add_webhook_limit(advice: Advice, inputs: AdviceInputs) -> Advice:
         return advice
     if not _needs_more_than(bound.workers, inputs):
         return advice
-    reason = f"more than {bound.workers:g} could let Pods skip the webhook {bound.webhook.name}"
-    limit = f"The reconcile workers are held back: {reason}. {_describe_webhook(bound)}"
+    reason = f"more reconcile workers could let Pods skip the webhook {bound.webhook.name}"
+    limit = f"Do not go beyond a concurrency of {bound.workers:g}: {reason}. {_describe_webhook(bound)}"
     advice = replace(advice, limiting_webhook=bound.webhook.name)
     if advice.concurrency.moves:
         return replace(advice, next_limit=f"{limit} If it answers more after this step, a further one can follow.")

@@ -16,10 +16,11 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Final
 
-from advisor.advice.action import get_question, is_step_back
+from advisor.advice.action import decide_action, get_question, is_step_back
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, get_measured_period, has_own_figures
 from advisor.diagnosis.time_wording import describe_room
+from advisor.model.action import Situation
 from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import capitalise, describe_quantity, format_value
@@ -87,7 +88,9 @@ def make_entries(report: Report) -> Iterator[Block]:
     yield from _make_action(report, action)
     # If changes are recommended, they are shown under "Do". If the action is something else, they are shown under
     # "Earlier" or "Also" (`make_past_problems`). In both cases, there is no entry "Settings".
-    if not action.changes_settings and not unmentioned_changes:
+    # Nor is there one if "Do" says that a webhook holds the workers back.
+    is_held_back = bool(report.advice.limiting_webhook) and decide_action(report).situation is Situation.SERVER_IS_FULL
+    if not action.changes_settings and not unmentioned_changes and not is_held_back:
         yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=USEFUL_RANK)
     room = describe_room(report.poll_loads) if report.ongoing_incident is None else ""
     yield Entry("Room", [Paragraph(room)], rank=USEFUL_RANK)
