@@ -70,7 +70,12 @@ def test_short_queue_is_explained_before_an_earlier_one():
     [
         pytest.param(WORKERS, build_queue(), [500, 240, 2, 960, 8], id="reconciles a minute"),
         pytest.param(WORKERS, build_queue(polled_count=0.0, poll_seconds=3.0), [500, 240, 2, 960, 8], id="no polls"),
-        pytest.param(WORKERS, build_queue("rayjob", polled_count=70.0, poll_seconds=3.0), [70, 10, 500, 3], id="polls"),
+        pytest.param(
+            WORKERS,
+            build_queue("rayjob", polled_count=70.0, poll_seconds=3.0),
+            [70, 3, 500, 240, 2, 960, 8],
+            id="polls",
+        ),
         pytest.param(QPS, build_queue(qps=100.0), [50, 400, 8], id="QPS for each worker"),
         pytest.param(CPU, build_queue(cpu_cores=0.246), [0.12, 2, 16], id="CPU for each worker"),
         pytest.param(WORKERS, build_queue(is_held=True), [2], id="held workers have no rate"),
