@@ -107,7 +107,7 @@ def _overloads_server(report: Report) -> bool:
     """Whether the thing to do is to go back to fewer workers, because more only overload the API server.
 
     Fewer workers must be recommended for that reason, and the report must not lead with an unrelated problem. So the
-    report has to lead with an incident while a backlog has shown the capacity, with the timeouts that show the
+    report has to lead with an incident while its own data shows the capacity, with the timeouts that show the
     capacity, with the time of a load that met the capacity, or with mere information. The result is always False if the
     report leads with an incident in which the operator is down, since it first has to run again.
     """
@@ -117,7 +117,8 @@ def _overloads_server(report: Report) -> bool:
         return False
     if incident is not None and incident.leading_phase.kind is PhaseKind.DOWN:
         return False
-    if incident is not None and recommendation.capacity is not None:
+    capacity = recommendation.capacity
+    if incident is not None and capacity is not None and capacity.time >= report.source.window.start:
         return True
     if report.findings[0].severity is Severity.INFO or _leads_with_own_timeouts(report, recommendation):
         return True
@@ -126,15 +127,12 @@ def _overloads_server(report: Report) -> bool:
 
 
 def _leads_with_own_timeouts(report: Report, recommendation: Recommendation) -> bool:
-    """Whether the report leads with failed calls of a webhook, and this analysis shows that the workers cause them.
-
-    The analysis shows that if the recommendation has a capacity of the API server that is dated at the end of this
-    report's data. A capacity that was learnt earlier does not count.
-    """
+    """Whether the report leads with failed calls of a webhook, and its own data shows that the workers cause them."""
     reason = get_leading_reason(report)
     if reason is None or reason.kind is not ReasonKind.WEBHOOK_UNREACHABLE:
         return False
-    return recommendation.capacity is not None and recommendation.capacity.time >= report.source.window.end
+    capacity = recommendation.capacity
+    return capacity is not None and capacity.has_failures and capacity.time >= report.source.window.start
 
 
 def _can_settings_help(report: Report) -> bool:

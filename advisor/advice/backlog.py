@@ -21,8 +21,8 @@ from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog, Demand
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR
 from advisor.advice.search import choose_at_least, estimate_needs
+from advisor.advice.server.rows import CLEAR_FACTOR
 
 _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
 """The workers that a backlog needs are rounded up to one of these numbers: 4, 6, 8, 12, 16, 24 and so on. Small changes

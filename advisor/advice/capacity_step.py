@@ -10,21 +10,17 @@ two spare workers do. After such timeouts, the step back is made from twice the 
 
 import math
 from collections.abc import Sequence
-from typing import Final
 
 from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR, describe_capacity, has_new_failures
 from advisor.advice.search import Sizing
+from advisor.advice.server.capacity import describe_capacity
+from advisor.advice.server.rows import CLEAR_FACTOR, FAR_FACTOR, SAME_FACTOR
 from advisor.advice.step import count_lasting_workers
 from advisor.model.advice import Capacity
-
-_FAR_FACTOR: Final = 2.0
-"""Two numbers of workers are far apart if one is at least twice the other. Measured capacities vary by less. The
-workers that polls may get above a capacity are also bounded by this factor: to half of the workers that did harm."""
 
 
 def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
@@ -32,7 +28,7 @@ def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
 
     Polls of running objects write nothing, so the ceiling rises to the workers that the polls of the usual work need.
     The polls of a burst do not count. But if some number of workers has done harm, polls raise the ceiling to at most
-    half of that number. The ceiling is never below the capacity's own workers.
+    half of that number. Workers that nearly reach the ceiling stay, since one more is not worth a restart.
     """
     capacity = inputs.capacity
     if capacity is None:
@@ -40,8 +36,11 @@ def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     models = [LoadModel(kept.model, inputs, kept) for kept in inputs.loads]
     polling_workers = count_lasting_workers(models)
     if capacity.is_harmful:
-        polling_workers = min(polling_workers, capacity.tried_workers // _FAR_FACTOR)
-    return Ceiling(max(capacity.workers, polling_workers), describe_capacity(capacity))
+        polling_workers = min(polling_workers, capacity.tried_workers // FAR_FACTOR)
+    most_workers = max(capacity.workers, polling_workers)
+    workers = inputs.current.concurrency
+    is_nearly_reached = workers < most_workers <= SAME_FACTOR * workers
+    return Ceiling(workers if is_nearly_reached else most_workers, describe_capacity(capacity))
 
 
 def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> Sizing | None:
@@ -64,7 +63,7 @@ def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> 
         return inputs.current.with_value("concurrency", ceiling.value)
     if not _must_step_back(capacity, ceiling.value, models, inputs):
         return None
-    return inputs.current.with_value("concurrency", _choose_fewer_workers(ceiling.value, inputs))
+    return inputs.current.with_value("concurrency", _choose_fewer_workers(capacity, ceiling.value, inputs))
 
 
 def _has_gone_back_too_far(capacity: Capacity, models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
@@ -85,28 +84,21 @@ def _has_gone_back_too_far(capacity: Capacity, models: Sequence[LoadModel], inpu
 def _must_step_back(
     capacity: Capacity, ceiling_workers: float, models: Sequence[LoadModel], inputs: AdviceInputs
 ) -> bool:
-    """Whether workers above the capacity are worth a restart with fewer. The first rule that applies decides.
+    """Whether workers above the capacity are worth a restart with fewer. `advise_timing` says when to make it.
 
-    1. The load that met the capacity has run with the present workers since, without meeting it again: False.
-    2. The capacity was not shown by failed writes, and either the present backlog is shrinking or the data leaves open
-       whether a late load lacks CPU: False.
-    3. Too many workers have done harm (writes failed, or other clients were slowed), and the present workers are at
-       least as many as did that harm, or at least twice ``ceiling_workers``: True.
-    4. The present workers are at least twice ``ceiling_workers``, and a late load was quicker with fewer: True.
-    5. Otherwise: False.
+    They are if so many workers have done harm, or if they are far too many and a late load was quicker with fewer.
     """
     workers = inputs.current.concurrency
-    if _has_served_since(capacity, inputs):
+    if workers < capacity.tried_workers and _has_served_since(capacity, inputs):
         return False
-    if not has_new_failures(capacity.before, capacity.after):
+    if not capacity.has_failures:
         # A CPU limit makes writes look as slow as a full API server does. Fewer workers would then be slower still.
         late_models = [model for model in models if model.is_late_now]
         may_lack_cpu = any(model.load.rulings.cpu_cores.effect is Effect.UNKNOWN for model in late_models)
-        # A restart would prolong a backlog that is draining, and nothing fails in the meantime.
-        is_draining = inputs.backlog is not None and inputs.backlog.clearing_seconds is not None
-        if may_lack_cpu or is_draining:
+        are_needed_for_polls = FAR_FACTOR * count_lasting_workers(models) > workers
+        if may_lack_cpu or are_needed_for_polls:
             return False
-    is_far_above = workers >= _FAR_FACTOR * ceiling_workers
+    is_far_above = workers >= FAR_FACTOR * ceiling_workers
     if capacity.is_harmful and (is_far_above or workers >= capacity.tried_workers):
         return True
     return is_far_above and any(_was_quicker_with_fewer(model, inputs) for model in models)
@@ -140,14 +132,15 @@ def _was_quicker_with_fewer(model: LoadModel, inputs: AdviceInputs) -> bool:
     return any(SAME_FACTOR * (trial.delay_seconds or math.inf) <= present_seconds for trial in with_fewer)
 
 
-def _choose_fewer_workers(ceiling_workers: float, inputs: AdviceInputs) -> float:
+def _choose_fewer_workers(capacity: Capacity, ceiling_workers: float, inputs: AdviceInputs) -> float:
     """Return the workers to step back to: those of the ceiling, or a similar number that is recommended already.
 
     Each analysis measures the capacity a little differently. If 6 workers are recommended and the capacity now seems to
-    be 5, the 6 stay, so that the user is not sent a new value every few minutes. Two numbers are similar if the larger
-    is less than twice the smaller. The recommended number stays only if it is below the present workers.
+    be 5, the 6 stay, so that the user is not sent a new value every few minutes. They do not stay if 6 parallel Pods
+    would still fail.
     """
     workers = inputs.current.concurrency
     recommended = inputs.unapplied.get("concurrency", workers)
-    is_similar = max(recommended, ceiling_workers) < _FAR_FACTOR * min(recommended, ceiling_workers)
-    return recommended if recommended < workers and is_similar else ceiling_workers
+    is_similar = max(recommended, ceiling_workers) < FAR_FACTOR * min(recommended, ceiling_workers)
+    would_fail = capacity.has_failures and recommended > capacity.after.answered_parallel
+    return recommended if recommended < workers and is_similar and not would_fail else ceiling_workers

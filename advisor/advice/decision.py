@@ -31,7 +31,6 @@ from advisor.advice.results.choice import Choice, SizingMethod, make_advice
 from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
 from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.states import Trigger, find_next_state
-from advisor.advice.trial import drop_refuted_capacity, follow_trials
 from advisor.advice.values import (
     get_values,
     is_at_least,
@@ -79,10 +78,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     previous = previous or Previous()
     last = previous.recommendation
     inputs = limit_earlier_values(_add_needed_values(inputs, last))
-    trial, capacity = follow_trials(inputs, last)
-    loads = [drop_refuted_capacity(kept, trial) for kept in inputs.loads]
-    backlog = _select_backlog(inputs)
-    inputs = dataclasses.replace(inputs, loads=loads, backlog=backlog, trial=trial, backlog_capacity=capacity)
+    inputs = dataclasses.replace(inputs, backlog=_select_backlog(inputs))
 
     choice = choose_values(inputs, previous.choice)
     advice = make_advice(choice, inputs)

@@ -66,7 +66,9 @@ def _is_quick_without_news(inputs: AdviceInputs) -> bool:
     A kept load that has only just begun counts as a backlog here.
     """
     has_backlog = inputs.backlog is not None or any(kept.model.has_just_begun for kept in inputs.loads)
-    return inputs.is_quick and not has_backlog and inputs.overload is None
+    capacity = inputs.capacity
+    is_overloading = capacity is not None and capacity.has_failures and inputs.current.concurrency > capacity.workers
+    return inputs.is_quick and not has_backlog and not is_overloading
 
 
 def _is_applied(choice: Choice, inputs: AdviceInputs) -> bool:

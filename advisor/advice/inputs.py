@@ -11,15 +11,15 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from advisor.advice.changes import HarmfulChange, MeasuredChange
-from advisor.advice.loads.backlog import Backlog, Crowding, Overload
+from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
-from advisor.advice.loads.server_capacity import SAME_FACTOR
 from advisor.advice.patches import Target
 from advisor.advice.search import Model, Sizing
+from advisor.advice.server.rows import SAME_FACTOR, Row
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.knowledge.profiles import KUBERAY
-from advisor.model.advice import Capacity, Day, RolloutTrial, find_latest
+from advisor.model.advice import Capacity, Day, RolloutTrial
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
@@ -72,21 +72,12 @@ class AdviceInputs:
     # its writes fail. If nothing is late, `advise` keeps the backlog only if it is rising, or if a needed value is not
     # applied yet.
     backlog: Backlog | None = None
-    # The creations of Pods before and after a rollout that happened during a backlog. The caller passes the trial of
-    # the last rollout, or None if that rollout met no backlog or its result is not known yet. Before any value is
-    # chosen, `advise` puts the last recommendation's trial here, unless the caller's trial is newer. So a trial stays
-    # for 14 days, even if later rollouts met no backlog.
+    # The Pods before and after the last rollout, if that met a backlog. They are only passed on to the recommendation,
+    # for the verdict on that change.
     trial: RolloutTrial | None = None
-    # Timeouts of Pods in the last ten minutes of the operator's present process. It is None unless their pattern shows
-    # that the operator's own workers cause them: they last through a minute while other Pods get through, or they come
-    # at the peaks of the load (`advisor.analysis.overload_finding`).
-    overload: Overload | None = None
-    # The worst peak of those ten minutes at which Pods queued at a full webhook; None without such a peak.
-    crowding: Crowding | None = None
-    # The API server's capacity that `trial.py` has learnt from the four fields above, now or earlier.
-    # `advise` fills it in. It is None if no capacity was learnt, or if the capacity has been refuted or is more than 14
-    # days old.
-    backlog_capacity: Capacity | None = None
+    # The observations of the API server, and the capacity that they show (`advisor.advice.server`).
+    server_rows: Sequence[Row] = ()
+    capacity: Capacity | None = None
     # Whether to skip all simulations and searches. They take seconds, which would hold up the report of an incident. A
     # backlog still gets its values, which come from a formula. Settings that have served a load, a step to the API
     # server's capacity and a try need no search either.
@@ -140,16 +131,6 @@ class AdviceInputs:
         QPS is also infinite if the client limiter is off.
         """
         return Sizing.from_settings(self.target.settings)
-
-    @property
-    def capacity(self) -> Capacity | None:
-        """The most recent limit of the API server that a backlog or a burst has run into; None if none is known.
-
-        It is the newest of `backlog_capacity` and the capacities of the kept loads, even if an older one is lower. A
-        capacity that has been refuted or forgotten no longer counts.
-        """
-        load_capacities = [kept.load.capacity for kept in self.loads]
-        return find_latest([self.backlog_capacity, *load_capacities])
 
     @property
     def is_measuring_rollout(self) -> bool:

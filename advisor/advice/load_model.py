@@ -30,8 +30,8 @@ from advisor.advice.loads.kept import KeptLoad, get_last_with, is_doubtful_with,
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR, SAME_FACTOR
 from advisor.advice.search import SETTINGS, Outcome, Sizing, size_burst
+from advisor.advice.server.rows import CLEAR_FACTOR, SAME_FACTOR
 from advisor.diagnosis import causes
 from advisor.model.advice import DelayForecast, Occurrence, Prediction, Writes, narrow_to_pods
 from advisor.model.formatting import format_value

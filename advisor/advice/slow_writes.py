@@ -14,11 +14,11 @@ from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR
 from advisor.advice.search import Sizing, choose_at_least, estimate_needs
+from advisor.advice.server.capacity import seems_queued
+from advisor.advice.server.rows import CLEAR_FACTOR, Pressure, Row
 from advisor.advice.step import count_whole_step_workers
-from advisor.advice.trial import find_unqueued
-from advisor.model.advice import RolloutTrial, Writes
+from advisor.model.advice import Writes
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
 
@@ -27,7 +27,7 @@ def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     """Return the most workers of a try behind slow writes that already seem to queue: 1.5 times the present workers.
 
     The number is rounded up, so 1 worker may become 2. During a backlog, while the API server's capacity is unknown,
-    only that backlog counts. Its writes seem to queue if its Pods take twice as long as before the last rollout, or if
+    only that backlog counts. Its writes seem to queue if its Pods take twice as long as in an earlier backlog, or if
     its findings say so. Otherwise the findings of the kept loads that deserve a try count.
 
     Findings suggest a queue if they say both that more workers are untried and that they would do harm. The result is
@@ -38,7 +38,7 @@ def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
         return None
     smallest_step = float(math.ceil(CLEAR_FACTOR * inputs.current.concurrency))
     if inputs.backlog is not None and inputs.capacity is None:
-        slowdown = _describe_slowdown(inputs.backlog.writes, inputs.trial)
+        slowdown = _describe_slowdown(inputs.backlog.writes, inputs.server_rows)
         if slowdown:
             return Ceiling(smallest_step, slowdown)
         # The findings of the present backlog are newer than those of the kept loads.
@@ -52,11 +52,12 @@ def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     return None
 
 
-def _describe_slowdown(pods: Writes | None, trial: RolloutTrial | None) -> str:
-    """Say that the Pods of a backlog take twice as long as fewer Pods did before a rollout; empty if they do not."""
+def _describe_slowdown(pods: Writes | None, rows: Sequence[Row]) -> str:
+    """Say that the Pods of a backlog take far longer than fewer Pods once did; empty if they do not."""
     if pods is None:
         return ""
-    unqueued = find_unqueued(pods, trial)
+    backlogs = (row.pods for row in rows if row.pressure is Pressure.BACKLOG)
+    unqueued = next((earlier for earlier in backlogs if seems_queued(pods, earlier)), None)
     if unqueued is None:
         return ""
     now = format_value(pods.seconds, Unit.SECONDS)

@@ -16,8 +16,9 @@ from collections.abc import Sequence
 from typing import Final
 
 from advisor.advice.load_model import LoadModel
-from advisor.advice.loads.server_capacity import CLEAR_FACTOR, MIN_SERVED_WRITES
 from advisor.advice.search import round_down, round_up
+from advisor.advice.server.capacity import MIN_SERVED_WRITES
+from advisor.advice.server.rows import CLEAR_FACTOR
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy

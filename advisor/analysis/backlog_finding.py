@@ -17,7 +17,7 @@ from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import allow_workers_for_backlog
 from advisor.analysis.diagnosing import Diagnosed
 from advisor.analysis.options import Options
-from advisor.analysis.pod_rates import find_working_since, measure_pods
+from advisor.analysis.server_rows import RowReader, find_working_since
 from advisor.delay.work import POD_CONTROLLER, TRIAL_SECONDS, Work
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
@@ -120,7 +120,8 @@ def _measure(
     first = min(bisect_left(scrapes, window.start), len(scrapes) - 2)
     window = Window(scrapes[first], scrapes[-1])
     diagnosis = diagnosed.diagnose(window)
-    case, writes = diagnosis.case, measure_pods(observed, diagnosis)
+    case = diagnosis.case
+    writes = RowReader(observed, options).measure_pods(window)
     load = make_load(diagnosis, options.policy, is_late=True, has_new_objects=writes is not None)
     queues = (replace(queue, is_short=_lacks_workers(queue, case, is_late=is_late)) for queue in load.queues)
     rulings = allow_workers_for_backlog(load.rulings, diagnosis)

@@ -11,6 +11,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.findings import read_findings, settle_findings
 from advisor.advice.loads.kept import keep_episode
 from advisor.advice.patches import Target
+from advisor.advice.server.capacity import find_capacity
 from advisor.advice.values import keep_settings, list_needed
 from advisor.advice.webhook_rates import follow_webhook
 from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, list_operating_points
@@ -78,7 +79,8 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     unchecked, rejections = loaded.observed.list_unchecked_runs(), loaded.observed.list_level_rejections()
     report = replace(report, unchecked_calls=unchecked, level_rejections=rejections)
     standing, inputs = _add_loads(inputs, loaded, diagnosed, options, past)
-    inputs = _add_backlog(inputs, loaded.observed, diagnosed, options)
+    inputs = _add_capacity(inputs, standing)
+    inputs = _add_backlog(inputs, loaded.observed, diagnosed, options, past)
     report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)
     inputs = _add_webhooks(inputs, loaded.observed, past)
     report, inputs = _add_changes(report, inputs, loaded, options, past)
@@ -152,12 +154,22 @@ def _add_loads(
 ) -> tuple["Standing", AdviceInputs]:
     """Add the hardest loads of this observation and of earlier ones."""
     # Imported here: facts have no loads over time, and their reports are faster without.
-    from advisor.analysis.standing.collecting import Standing, add_provisional, collect_loads, follow_changes
+    from advisor.advice.server.table import restore_table
+    from advisor.analysis.standing.collecting import (
+        Standing,
+        add_provisional,
+        collect_loads,
+        follow_changes,
+        observe_server,
+    )
     from advisor.analysis.standing.days import list_days
     from advisor.analysis.standing.sightings import LoadFinder
 
     kept, is_quick = (None, False) if past is None else (past.standing, past.is_quick)
     standing = kept or Standing()
+    if past is not None and not standing.server.rows:
+        standing = replace(standing, server=restore_table(past.changes.recommendation))
+    standing = observe_server(standing, loaded, options)
     if past is not None and past.whole.info.window != loaded.info.window and not is_quick:
         loaded = apply_settings(past.whole, options)
         diagnosed = diagnose_input(loaded, _accept_recommended(options, past))
@@ -174,23 +186,26 @@ def _add_loads(
     return standing, dataclasses.replace(inputs, loads=loads, days=days, is_quick=is_quick)
 
 
+def _add_capacity(inputs: AdviceInputs, standing: "Standing") -> AdviceInputs:
+    """Add what the table of observations shows of the API server."""
+    from advisor.analysis.standing.hardest import add_capacity
+
+    capacity = find_capacity(standing.server.rows)
+    loads = [add_capacity(kept, capacity) for kept in inputs.loads]
+    return dataclasses.replace(inputs, loads=loads, server_rows=standing.server.rows, capacity=capacity)
+
+
 def _add_backlog(
-    inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed, options: Options
+    inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed, options: Options, past: Past | None
 ) -> AdviceInputs:
-    """Add the present backlog, and what the last rollout and the last minutes show of the API server's capacity."""
+    """Add the present backlog, and the Pods on both sides of a rollout that met a backlog."""
     # Imported here: facts have no present, and their reports are faster without.
     from advisor.analysis.backlog_finding import find_backlog
-    from advisor.analysis.crowding_finding import find_crowding
-    from advisor.analysis.overload_finding import find_overload
-    from advisor.analysis.pod_rates import measure_trial
+    from advisor.analysis.server_rows import RowReader
 
-    return dataclasses.replace(
-        inputs,
-        backlog=find_backlog(observed, diagnosed, options),
-        trial=measure_trial(observed, diagnosed),
-        overload=find_overload(observed, diagnosed),
-        crowding=find_crowding(observed),
-    )
+    last = None if past is None else past.changes.recommendation
+    trial = RowReader(observed, options).find_trial(None if last is None else last.trial)
+    return dataclasses.replace(inputs, backlog=find_backlog(observed, diagnosed, options), trial=trial)
 
 
 def _mark_delays(

@@ -30,7 +30,7 @@ of a long reconcile instead. In the lab's backlogs behind admission webhooks, th
 TRIAL_SECONDS: Final = 120.0
 """The rates of a backlog count as measured once the operator has worked on it for this long. Settings may be sized for
 a younger backlog too, but then with extra room. A rollout of new settings is judged once objects have queued for this
-long without a pause, or earlier if the queue empties or new failures appear (`advisor.analysis.pod_rates` has the
+long without a pause, or earlier if the queue empties or new failures appear (`advisor.analysis.server_rows` has the
 further conditions). The arrival of observed requests is measured over at most this time.
 
 One worker behind a slow webhook starts about twenty clusters in this time, so one cluster more or less changes the

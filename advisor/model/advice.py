@@ -1,7 +1,6 @@
 """Advice on settings with its patches and predicted effects, and the standing recommendation."""
 
 import enum
-from collections.abc import Iterable
 from typing import Final
 
 import msgspec
@@ -15,6 +14,8 @@ KEPT_DAYS: Final = 14
 """For how long a load counts. Two weeks hold each weekly run twice."""
 DAY_SECONDS: Final = 86_400.0
 KEPT_SECONDS: Final = KEPT_DAYS * DAY_SECONDS
+CREATIONS_PER_POD: Final = 2.0
+"""KubeRay records an Event for each Pod that it has created."""
 OUTAGE_RATIO: Final = 0.5
 """Failures for each success if no Pod gets through: a new cluster's Service and two Events still do, for two tries."""
 
@@ -214,7 +215,8 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
     parallel: float  # how many were under way at the same time
     seconds: float  # the usual time of one that succeeded
     count: int  # of those that succeeded
-    failed_count: int = 0  # answered with 429 or 5xx, which includes a webhook's timeout
+    failed_count: int = 0  # answered with 429 or 5xx, which includes a webhook's timeout; or unchecked
+    unchecked_count: int = 0  # of the failed ones, those that were created without a webhook that timed out
     is_distorted: bool = False  # whether that time includes waits for the CPU quota or the client limiter
     has_outage: bool = False  # whether most failures were server errors that came too quickly for any queue
     is_blurred: bool = False  # whether the scrapes were too sparse for the burst, so that ``parallel`` may be too low
@@ -227,14 +229,19 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
         return self.answered_parallel / self.seconds
 
     @property
+    def attempt_count(self) -> int:
+        """How many succeeded or failed."""
+        return self.count + self.failed_count
+
+    @property
     def failed_share(self) -> float:
         """The share of them that failed."""
-        return self.failed_count / (self.count + self.failed_count)
+        return self.failed_count / self.attempt_count
 
     @property
     def answered_parallel(self) -> float:
         """How many of those that were under way at the same time succeeded."""
-        return self.parallel * self.count / (self.count + self.failed_count)
+        return self.parallel * self.count / self.attempt_count
 
 
 def narrow_to_pods(*writes: Writes) -> list[Writes]:
@@ -260,35 +267,31 @@ class RolloutTrial(msgspec.Struct, frozen=True, kw_only=True):
     before: Writes
     after: Writes
     cpu_cores: float | None = None  # the operator's use after it
-    unqueued: Writes | None = None  # of an earlier rollout with fewer in parallel, if twice as quick as ``before``
+    unqueued: Writes | None = None  # only in the reports of earlier releases
 
 
 class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     """The limit that a load met at the API server: more parallel writes only made each of them slower."""
 
-    time: float  # Unix time of the occurrence that showed it
-    tried_workers: float  # of that occurrence
+    time: float  # Unix time at which the observation ended that showed it
+    tried_workers: float  # of that observation
     before: Writes  # with fewer in parallel; if timeouts alone showed the limit, ``after`` without its failures
     after: Writes
     workers: float  # the fewest that reach it
     is_harmful: bool  # whether writes failed, or further workers only slowed other clients
-    reached_per_second: float | None = None  # the Pods that got through without failures; only from a backlog
+    reached_per_second: float | None = None  # the Pods that got through each second; null beside failures
+    has_failures: bool = False  # whether Pods failed or skipped a webhook because there were too many
 
     @property
     def is_compared(self) -> bool:
-        """Whether writes with fewer in parallel were measured."""
-        return self.before.parallel != self.after.parallel
+        """Whether the time of a write without a queue was measured."""
+        return self.before.seconds != self.after.seconds
 
     @property
     def served_writes(self) -> float:
         """How many writes are served at the same time."""
         before, after = narrow_to_pods(self.before, self.after)
         return after.per_second * before.seconds
-
-
-def find_latest(capacities: Iterable[Capacity | None]) -> Capacity | None:
-    """Return the capacity that was met last; None if there is none."""
-    return max(filter(None, capacities), key=lambda capacity: capacity.time, default=None)
 
 
 class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
@@ -445,10 +448,11 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     webhooks: tuple[MeasuredWebhook, ...] | None = None  # that can see Ray's Pods; null if they were not read
     has_backlog: bool = False  # whether late requests wait for full workers now
     awaits_backlog: bool = False  # whether the settings get time to show their effect on a backlog that they inherited
-    trial: RolloutTrial | None = None  # of the last rollout that met a backlog
-    capacity: Capacity | None = None  # that a backlog has met; bursts keep theirs in ``loads``
+    trial: RolloutTrial | None = None  # of the last rollout, if that met a backlog or has ended failures
+    capacity: Capacity | None = None  # of the API server; the bursts in ``loads`` that have met it repeat it
 
     @property
     def met_capacity(self) -> Capacity | None:
-        """The latest capacity of the API server that a backlog or a burst has met."""
-        return find_latest((self.capacity, *(load.capacity for load in self.loads)))
+        """The capacity of the API server. Earlier releases stored that of a burst only with its load."""
+        capacities = filter(None, (self.capacity, *(load.capacity for load in self.loads)))
+        return max(capacities, key=lambda capacity: capacity.time, default=None)

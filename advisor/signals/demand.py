@@ -75,6 +75,13 @@ class DemandSeries:
         """Return the starts of the RayClusters created in a window."""
         return self._timeline.starts(window, self._log)
 
+    def count_created_pods(self, window: Window) -> float | None:
+        """Return the Pods that were created in a window; None unless all of its object changes were seen in time."""
+        is_unwatched = any(window.overlap(*span) > 0.0 for span in self._unwatched)
+        if not self._timeline.changes or window.start < self._timeline.complete_since or is_unwatched:
+            return None
+        return sum(map(len, self._timeline.list_created_pods(window).values()))
+
     def signals(self, window: Window) -> DemandSignals:
         """Return all demand signals of one window."""
         if window not in self._signals:

@@ -177,6 +177,14 @@ class Observations:
         counts = zip(OBJECT_SERIES, self._demand.object_counts, strict=True)
         return {kind: (count.peak(window) or 0.0) - (count.get(window.start) or 0.0) for kind, count in counts}
 
+    def count_created_pods(self, window: Window) -> float | None:
+        """Return the Pods that were created in a window; None if object changes do not show that."""
+        return self._demand.count_created_pods(window)
+
+    def measure_cpu_cores(self, window: Window) -> float | None:
+        """Return the operator's mean CPU use in a window."""
+        return self._process.measure_cpu_cores(window)
+
     def episodes(self, rules: CutRules, incidents: Sequence[Window] = ()) -> tuple[Episode, ...]:
         """Return the episodes of the whole observation; each incident gets one of its own."""
         episodes, first = list[Episode](), 0

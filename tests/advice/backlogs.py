@@ -1,4 +1,4 @@
-"""Present backlogs and rollouts' trials with round figures."""
+"""Present backlogs with round figures."""
 
 from advisor.advice.decision import Previous, advise
 from advisor.advice.loads.backlog import Backlog, Demand
@@ -6,7 +6,6 @@ from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.values import get_values, list_moves
 from advisor.delay.work import Waiting, Work
-from advisor.model.advice import RolloutTrial, Writes
 from tests.advice.trials import make_inputs, make_kept, make_queue, make_rulings, occur
 
 TURN_SECONDS = 6.0
@@ -29,19 +28,6 @@ def make_backlog(
     figures = {"waiting": waiting, "serving_workers": workers, "arriving_workers": arriving, "workers": workers}
     demand = Demand(Work(**figures | (work or {})), workers, working_share, fields.pop("cpu_share", 1.0))
     return Backlog(since=0.0, load=model, demands=(demand,), **fields)
-
-
-def make_pods(parallel, per_second, failed_count=0, **fields):
-    """Return the creations of Pods in two minutes."""
-    count = round(120.0 * per_second)
-    seconds = 120.0 * parallel / (count + failed_count)
-    return Writes(parallel=parallel, seconds=seconds, count=count, failed_count=failed_count, **fields)
-
-
-def make_trial(before, after, time=100.0, **fields):
-    """Return a rollout on whose sides all workers were busy."""
-    workers = {"workers_before": before.parallel, "workers": after.parallel}
-    return RolloutTrial(time=time, before=before, after=after, **workers | fields)
 
 
 def recommend(workers, backlog=None, last=None, loads=(), **given):

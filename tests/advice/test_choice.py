@@ -223,7 +223,7 @@ def test_next_limit_is_named_for_a_load_that_needs_more(load, present, values, h
 def test_capacity_is_the_next_limit_beyond_half_of_its_workers(workers, only_polls, is_named):
     hard = {"capacity": build_capacity(8.0), "kind": LoadKind.STEADY}
     load = keep("", occur(2), build_queue(waits_for_calls=only_polls), hard=hard)
-    assert (list_figures(choose(load, concurrency=workers).advice.next_limit) == [30]) is is_named
+    assert (list_figures(choose(load, concurrency=workers).advice.next_limit) == [1800]) is is_named
 
 
 @pytest.mark.parametrize(
@@ -329,7 +329,7 @@ def test_tight_memory_rises_with_the_workers_and_is_part_of_their_rollback(worke
     ("is_full", "advice", "loads", "figures"),
     [
         (True, build_advice(), [], []),
-        (True, build_advice(), [FULL], [30]),
+        (True, build_advice(), [FULL], [1800]),
         (True, build_advice(concurrency=8.0), [], None),
         (False, build_advice(), [], None),
     ],

@@ -269,7 +269,7 @@ def test_qps_is_not_raised_with_a_burst_that_did_worse(changed, has_more_qps):
 
 
 @pytest.mark.parametrize(
-    ("workers", "forbidden_beyond", "then"), [(32, None, 4), (2, None, 4), (2, 2, None), (32, 2, 4)]
+    ("workers", "forbidden_beyond", "then"), [(32, None, 6), (2, None, 6), (2, 2, None), (32, 2, 6)]
 )
 def test_finding_forbids_going_up_to_a_capacity_but_not_coming_down_to_it(workers, forbidden_beyond, then):
     rulings = make_rulings(concurrency=Effect.HARMFUL)

@@ -8,13 +8,13 @@ from msgspec.structs import replace
 from advisor.advice.load_model import DELAY, QUEUE_WAIT, LoadModel
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect, Ruling
-from advisor.advice.loads.server_capacity import measure_capacity
 from advisor.advice.patches import Target
 from advisor.advice.search import Sizing
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import LoadKind
 from advisor.model.incident import Category, Objective
 from advisor.model.inputs.policy import Policy
+from tests.advice.server_rows import learn
 from tests.advice.trials import (
     make_inputs,
     make_kept,
@@ -250,7 +250,7 @@ def test_setting_is_short_until_it_is_raised(workers, is_short):
     )
 
 
-CAPACITY = {"capacity": measure_capacity(occur(32, 1.0), [occur(1, 0.125)], ())}
+CAPACITY = {"capacity": learn(occur(1, 0.125).writes, occur(32, 1.0).writes)}
 """Four writes are served at a time."""
 
 

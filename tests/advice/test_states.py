@@ -180,13 +180,13 @@ def test_nothing_is_ruled_out_while_the_data_leaves_the_cause_of_a_late_load_ope
 
 
 def test_overload_leads_back_to_the_capacity_and_more_capacity_to_another_step():
-    loads = keep(occur(1, 0.2), occur(8, 0.48, 1, delay_seconds=22.0))
+    loads = keep(occur(1, 0.4), occur(8, 1.2, 1, delay_seconds=22.0))
     back = decide(loads, 8)
     assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 4}, {"concurrency": 4})
-    loads = keep(occur(4, 0.27, 2, delay_seconds=26.0), kept=loads)
+    loads = keep(occur(4, 0.6, 2, delay_seconds=26.0), kept=loads)
     full = decide(loads, 4, back)
     assert (*summarise(full), full.status) == (State.AT_CAPACITY, {"concurrency": 4}, {}, Status.NEAREST)
-    again = decide(keep(occur(4, 0.19, 3, delay_seconds=15.0), kept=loads), 4, full)
+    again = decide(keep(occur(4, 0.4, 3, delay_seconds=15.0), kept=loads), 4, full)
     assert again.state is State.ADVISED
     assert again.needed["concurrency"] > 4
 
@@ -269,7 +269,7 @@ def test_values_from_before_a_harmful_change_stand_only_if_they_undo_it(delay_se
 @pytest.mark.parametrize(("old_workers", "goes_back"), [(16, False), (8, False), (6, True)])
 def test_change_is_not_undone_to_workers_that_overloaded_the_server(old_workers, goes_back):
     change = HarmfulChange(0.0, [ChangedSetting("concurrency", old_workers, 4)], is_blamed=True)
-    state = decide(keep(occur(1, 0.2), occur(8, 0.48, 1)), 4, harmful=change).state
+    state = decide(keep(occur(1, 0.4), occur(8, 1.2, 1)), 4, harmful=change).state
     assert (state is State.GOING_BACK) is goes_back
 
 

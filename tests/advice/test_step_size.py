@@ -8,10 +8,11 @@ from msgspec.structs import replace
 from advisor.advice import capacity_step, slow_writes, step
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.loads.server_capacity import measure_capacity
 from advisor.advice.search import Sizing
+from advisor.advice.server.capacity import find_capacity
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
+from tests.advice.server_rows import tabulate_bursts
 from tests.advice.trials import keep, make_kept, make_models, make_queue, make_rulings, occur
 
 NO_WRITES = replace(occur(1), writes=None)
@@ -149,20 +150,20 @@ HARMLESS = occur(1, 0.01, delay_seconds=90.0), occur(32, 0.08, 1)
 @pytest.mark.parametrize(
     ("occurrences", "workers", "advised", "then"),
     [
-        pytest.param(OVERLOAD, 32, None, 4, id="harm"),
-        pytest.param(OVERLOAD, 8, None, 4, id="twice the capacity"),
-        pytest.param(OVERLOAD, 7, None, None, id="near enough"),
-        pytest.param(OVERLOAD, 4, None, None, id="at it"),
+        pytest.param(OVERLOAD, 32, None, 6, id="harm"),
+        pytest.param(OVERLOAD, 12, None, 6, id="twice the capacity"),
+        pytest.param(OVERLOAD, 11, None, None, id="near enough"),
+        pytest.param(OVERLOAD, 6, None, None, id="at it"),
         pytest.param(OVERLOAD, 3, None, None, id="a little below"),
-        pytest.param(OVERLOAD, 2, None, 4, id="gone back too far"),
+        pytest.param(OVERLOAD, 2, None, 6, id="gone back too far"),
         pytest.param((*OVERLOAD, occur(2, 0.25, 2, delay_seconds=5.0)), 2, None, None, id="but in time there"),
-        pytest.param((occur(1, 0.25), occur(8, 0.5, 1)), 8, None, 4, id="harm with less than twice the capacity"),
-        pytest.param((occur(1, 0.25), occur(8, 0.5, 1)), 9, None, 4, id="still more than did that harm"),
-        pytest.param((occur(1, 0.25), occur(24, 2.0, 1)), 2, None, 3, id="half as many again are served"),
-        pytest.param(OVERLOAD, 32, 16.0, 4, id="a much higher value is replaced"),
-        pytest.param(OVERLOAD, 32, 7.0, 7, id="a near value stands"),
-        pytest.param(OVERLOAD, 32, 8.0, 4, id="a far one does not"),
-        pytest.param((*OVERLOAD, occur(8, 0.5, 2, parallel=1.1)), 8, None, None, id="these workers have done no harm"),
+        pytest.param((occur(1, 0.5), occur(8, 1.0, 1)), 8, None, 6, id="harm with less than twice the capacity"),
+        pytest.param((occur(1, 0.5), occur(8, 1.0, 1)), 9, None, 6, id="still more than did that harm"),
+        pytest.param((occur(1, 0.25), occur(24, 2.0, 1)), 2, None, 4, id="half as many again are served"),
+        pytest.param(OVERLOAD, 32, 16.0, 6, id="a much higher value is replaced"),
+        pytest.param(OVERLOAD, 32, 11.0, 11, id="a near value stands"),
+        pytest.param(OVERLOAD, 32, 12.0, 6, id="a far one does not"),
+        pytest.param((*OVERLOAD, occur(12, 0.25, 2, parallel=1.1)), 12, None, None, id="these workers did no harm"),
         pytest.param(HARMLESS, 32, None, None, id="neither harm nor a gain"),
         pytest.param((occur(1, 0.01, delay_seconds=32.0), HARMLESS[1]), 32, None, 8, id="it was quicker with fewer"),
         pytest.param((occur(1, 0.01, delay_seconds=35.0), HARMLESS[1]), 32, None, None, id="but within the noise"),
@@ -176,7 +177,7 @@ def test_step_to_a_capacity(occurrences, workers, advised, then):
 
 def meet_capacity(*occurrences, is_harmful=True):
     """Return a load with these trials, for which 32 workers on the second day showed that 4 reach the capacity."""
-    capacity = replace(measure_capacity(OVERLOAD[1], OVERLOAD[:1], ()), is_harmful=is_harmful)
+    capacity = replace(find_capacity(tabulate_bursts(*OVERLOAD).rows), workers=4.0, is_harmful=is_harmful)
     return make_kept(*occurrences, load={"capacity": capacity})
 
 

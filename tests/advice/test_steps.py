@@ -4,14 +4,11 @@ import dataclasses
 
 import msgspec
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from advisor import Options, RecordingSource, analyse
 from advisor.advice.action import decide_action
 from advisor.advice.decision import advise
-from advisor.advice.loads.server_capacity import measure_capacity
 from advisor.analysis import load_source
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.bursts import Bursts
@@ -25,6 +22,7 @@ from advisor.model.signal import Window
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.recommendation_wording import describe_status
 from tests.advice.diagnosed_loads import burst, choose_for, load_of
+from tests.advice.server_rows import tabulate_bursts
 from tests.diagnosis.advising import make_inputs, make_previous
 from tests.diagnosis.builders import loaded_client, saturated, settings
 from tests.recorded_reports import report_on
@@ -47,49 +45,9 @@ def occur(workers, seconds, day=0.0, **writes):
 
 def keep(*occurrences, has_failed=()):
     loads = (HardLoad(kind=LoadKind.RAYCLUSTERS, size=800, occurrences=(seen,)) for seen in occurrences)
-    (pick,) = hardest.pick_hardest((), (Sighting(load, None, has_failed=load.worst in has_failed) for load in loads))
+    sightings = (Sighting(load, None, has_failed=load.worst in has_failed) for load in loads)
+    (pick,) = hardest.pick_hardest((), sightings, tabulate_bursts(*occurrences))
     return hardest.KeptLoad(load=pick.load, modelled=pick.modelled, model=None)
-
-
-@given(st.integers(1, 40), st.integers(2, 64), st.floats(0.005, 0.5))
-def test_learnt_workers_fill_the_seats_of_a_server_at_most_twice(seats, workers, seconds):
-    capacity = measure_capacity(occur(workers, seconds * max(1.0, workers / seats)), [occur(1, seconds)], ())
-    if workers <= seats:
-        assert capacity is None
-    elif workers > 2 * seats:
-        assert capacity.served_writes == pytest.approx(seats)
-        assert seats <= capacity.workers <= 2 * seats + 1
-
-
-@pytest.mark.parametrize(
-    ("seen", "around"),
-    [
-        pytest.param(occur(10, 0.4, failed_count=900), (), id="most writes fail"),
-        pytest.param(occur(10, 0.4), (occur(1, 0.4).writes,), id="writes are as slow outside the burst"),
-        pytest.param(occur(10, 0.4, is_distorted=True), (), id="the CPU quota stops the operator"),
-        pytest.param(occur(2, 1.0), (), id="slower than a queue can make them"),
-        pytest.param(occur(10, 0.1, failed_count=50), (), id="a short outage, and then quick writes"),
-    ],
-)
-def test_other_causes_show_no_capacity(seen, around):
-    assert measure_capacity(occur(10, 0.4), [occur(1, 0.1)], ()) is not None
-    assert measure_capacity(seen, [occur(1, 0.1)], around) is None
-
-
-@pytest.mark.parametrize(("failed_before", "is_harmful"), [(0, True), (15, False)])
-def test_only_failures_that_came_with_the_step_are_its_harm(failed_before, is_harmful):
-    capacity = measure_capacity(occur(10, 0.1, failed_count=20), [occur(1, 0.03, failed_count=failed_before)], ())
-    assert capacity.is_harmful is is_harmful
-
-
-def test_mean_time_of_all_creations_shows_a_capacity_only_once_it_has_doubled():
-    assert measure_capacity(occur(6, 0.03), [occur(1, 0.016)], ()) is None
-    assert measure_capacity(occur(6, 0.3), [occur(1, 0.16)], ()) is None
-    assert measure_capacity(occur(6, 0.4), [occur(1, 0.16)], ()).is_harmful
-
-
-def test_two_timeouts_beside_slower_writes_end_the_steps():
-    assert measure_capacity(occur(4, 0.3, failed_count=2), [occur(1, 0.2)], ()).workers == 2
 
 
 def test_burst_that_metrics_leave_in_doubt_is_not_said_to_suffice():
@@ -102,31 +60,10 @@ def test_burst_that_metrics_leave_in_doubt_is_not_said_to_suffice():
     assert "watcher" in describe_status(standing)
 
 
-def test_usual_writes_prove_a_capacity_only_together_with_failures():
-    quiet = (occur(1, 0.1).writes,)
-    assert measure_capacity(occur(32, 2.0), (), quiet) is None
-    assert measure_capacity(occur(32, 2.0, failed_count=40), (), quiet).workers == 2
-
-
 def test_failing_burst_counts_if_it_is_an_overload_but_not_if_it_is_an_outage():
     overload, outage = occur(32, 2.0, 1, failed_count=12), occur(32, 0.01, 1, failed_count=3000)
     assert keep(occur(1, 0.25), overload, has_failed=[overload]).load.count == 2
     assert keep(occur(1, 0.25), outage, has_failed=[outage]).load.count == 1
-
-
-def test_capacity_stays_with_its_load_until_more_gets_through():
-    history = (occur(1, 0.25), occur(32, 2.0, 1), occur(4, 0.25, 10))
-    (kept,) = hardest.forget_old([keep(*history)], 20 * DAY_SECONDS)
-    assert kept.load.capacity.served_writes == 4
-    assert hardest.forget_old([kept], 25 * DAY_SECONDS) == []
-    assert keep(*history, occur(16, 0.25, 11)).load.capacity is None
-
-
-def test_quick_writes_of_a_much_smaller_burst_refute_no_capacity():
-    kept = keep(occur(1, 0.25), occur(32, 2.0, 1))
-    tail = HardLoad(kind=LoadKind.RAYCLUSTERS, size=150, occurrences=(replace(occur(4, 0.05, 2), is_late=False),))
-    (pick,) = hardest.pick_hardest([kept], [Sighting(tail, None)])
-    assert pick.load.capacity.served_writes == 4
 
 
 @pytest.mark.parametrize(("seconds", "workers"), [(0.02, 10), (0.3, 6), (0.45, 4), (3.0, 2)])
@@ -164,7 +101,7 @@ def test_load_in_time_is_offered_only_a_small_step():
 def test_real_overload_of_a_webhook_leads_back_without_a_forecast():
     report = report_on(STEPS / "late-again-after-the-advice")
     standing = msgspec.json.decode(msgspec.json.encode(report.recommendation), type=type(report.recommendation))
-    assert (standing.status, standing.needed, standing.meets_objective) == (Status.CHANGE, {"concurrency": 4}, False)
+    assert (standing.status, standing.needed, standing.meets_objective) == (Status.CHANGE, {"concurrency": 6}, False)
     assert standing.loads[0].capacity.after.failed_count == 12
     assert standing.loads[0].then_seconds == pytest.approx(27.0, rel=0.2)
     assert [seen.value for seen in standing.curve.measured] == [1, 32]

@@ -1,19 +1,12 @@
-"""What the trials of a load say about settings and about the API server's capacity."""
+"""What the trials of a load say about settings."""
 
 import pytest
 from msgspec.structs import replace
 
 from advisor.advice.loads import kept
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.loads.server_capacity import (
-    describe_capacity,
-    has_new_failures,
-    has_risen,
-    is_outage,
-    mark_disturbed,
-    measure_capacity,
-)
 from advisor.analysis.standing import hardest
+from advisor.analysis.standing.disturbance import is_outage, mark_disturbed
 from advisor.analysis.standing.outages import cut_request, find_inherited, mark_delays
 from advisor.analysis.standing.sightings import Sighting
 from advisor.model.advice import DAY_SECONDS, LoadKind
@@ -78,178 +71,9 @@ def test_load_is_minor_beside_one_of_the_same_settings_that_lost_over_twice_the_
     assert kept.is_minor(load, [load, other]) is is_minor
 
 
-BLURRED = occur(16, 0.4, parallel=2, failed_count=9, is_blurred=True)
-
-
-@pytest.mark.parametrize(
-    ("before", "after", "learnt"),
-    [
-        pytest.param(occur(2, 0.1), occur(3, 0.12), None, id="writes within the noise"),
-        pytest.param(occur(2, 0.125), occur(4, 0.25), (2, False), id="slower writes without a gain"),
-        pytest.param(occur(2, 0.1), occur(8, 0.37), (3, True), id="a small gain leaves a short queue"),
-        pytest.param(occur(2, 0.25), occur(8, 0.9), (2, True), id="but none that others notice"),
-        pytest.param(occur(2, 0.1), occur(8, 0.37, failed_count=9), (2, True), id="and none after failures"),
-        pytest.param(occur(4, 0.1), occur(5, 0.125), (4, False), id="the smallest step that counts"),
-        pytest.param(occur(5, 0.1), occur(6, 0.2), None, id="a smaller one"),
-        pytest.param(occur(2, 0.01), occur(4, 0.04), (2, False), id="twice as slow as a queue explains"),
-        pytest.param(occur(1, 0.01), occur(4, 0.08), (1, False), id="the same after a larger step"),
-        pytest.param(occur(8, 0.125), occur(15, 0.1875), None, id="the smallest gain that counts"),
-        pytest.param(occur(1, 0.1875), occur(8, 0.28125), None, id="a slowdown that more Pods may explain"),
-        pytest.param(occur(1, 0.1), replace(occur(8), writes=None), None, id="too few writes"),
-        pytest.param(occur(1, 0.1), replace(occur(8, 0.4), settings={}), None, id="unknown workers"),
-        pytest.param(occur(8, 0.125), occur(8, 0.16, failed_count=9), (4, True), id="failures and a short queue"),
-        pytest.param(occur(2, 0.125), occur(2, 0.25, failed_count=9), (1, True), id="it has fallen to a single write"),
-        pytest.param(occur(2, 0.01), occur(4, 0.041), None, id="slower than that"),
-        pytest.param(occur(1, 0.01), occur(8, 0.019), None, id="a gain, and less than half of the time in a queue"),
-        pytest.param(occur(1, 0.01), occur(9, 0.02), (9, False), id="a gain, and half of it"),
-        pytest.param(occur(1, 0.01), occur(30, 0.04), (15, False), id="twice the writes that are served"),
-        pytest.param(occur(1, 0.125), occur(8, 0.22), None, id="room for another step"),
-        pytest.param(occur(1, 0.2), occur(8, 0.29), None, id="slow writes that hardly got slower"),
-        pytest.param(occur(1, 0.25), occur(8, 0.34), None, id="slow for others, but with a gain"),
-        pytest.param(occur(2, 0.28), occur(3, 0.39, pod_share=0.5), (3, False), id="Pods take 0.78 s"),
-        pytest.param(occur(2, 0.28), occur(3, 0.41, pod_share=0.5), (2, True), id="Pods take 0.82 s"),
-        pytest.param(occur(1, 0.1), occur(8, 0.13, failed_count=9), (4, True), id="failures halve the workers"),
-        pytest.param(occur(1, 0.1), occur(16, 0.6, failed_count=9), (3, True), id="or leave those that are served"),
-        pytest.param(occur(6, 0.1), occur(10, 0.125, failed_count=9), (6, True), id="but not fewer than did no harm"),
-        pytest.param(occur(8, 0.1, parallel=1), occur(8, 0.4), None, id="no lower settings"),
-        pytest.param(occur(8, 0.125), occur(8, 0.5, failed_count=9), (2, True), id="the capacity has fallen"),
-        pytest.param(occur(16, 0.2), BLURRED, (3, True), id="sparse scrapes show too few in parallel"),
-        pytest.param(
-            occur(16, 0.2),
-            occur(16, 1.2, parallel=1, failed_count=9, is_blurred=True),
-            (2, True),
-            id="two at least",
-        ),
-        pytest.param(occur(16, 0.2), occur(16, 0.8, is_distorted=True), None, id="slow in a hidden limiter"),
-        pytest.param(
-            occur(16, 0.2), occur(16, 0.8, is_distorted=True, failed_count=9), (4, True), id="which explains no failure"
-        ),
-        pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=500), (3, True), id="many timeouts in an overload"),
-        pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=800), None, id="only their Events get through"),
-        pytest.param(occur(1, 0.07), occur(10, 0.1, failed_count=700), None, id="many failures without a wait"),
-        pytest.param(occur(16, 0.2), occur(16, 4.0, failed_count=500), None, id="a webhook that hangs"),
-        pytest.param(occur(16, 0.2), occur(16, 0.8, failed_count=90, has_outage=True), None, id="quick failures"),
-        pytest.param(occur(1, 0.2), occur(2, 0.4, failed_count=9), (1, True), id="one write at a time"),
-        pytest.param(occur(8, 0.125), occur(8, 0.15, failed_count=9), None, id="failures without a queue"),
-        pytest.param(occur(16, 0.125), occur(8, 0.5, failed_count=9), None, id="only higher settings"),
-        pytest.param(disturbed(occur(1, 0.1)), occur(8, 0.4), None, id="no trial with them"),
-    ],
-)
-def test_capacity_follows_from_the_writes_of_a_step(before, after, learnt):
-    capacity = measure_capacity(after, [before], ())
-    assert (capacity and (capacity.workers, capacity.is_harmful)) == learnt
-
-
-def with_pods(workers, pod_seconds, day=0.0, **given):
-    """Return a burst whose mean creation takes 0.3 s with any number of workers."""
-    return occur(workers, 0.3, day, pod_seconds=pod_seconds, pod_share=0.5, **given)
-
-
-@pytest.mark.parametrize(
-    ("before", "after", "learnt"),
-    [
-        pytest.param(with_pods(2, 0.5), with_pods(10, 1.25), (5, True), id="Pods queue"),
-        pytest.param(with_pods(2, 0.5), with_pods(10, 0.55), None, id="Pods are as quick as before"),
-        pytest.param(with_pods(10, 4.2), with_pods(16, 5.0, failed_count=130), (10, True), id="a timeout caps it"),
-        pytest.param(occur(2, 0.1, pod_seconds=0.5), with_pods(10, 0.55), None, id="only their share has risen"),
-        pytest.param(occur(2, 0.3), with_pods(10, 1.25), None, id="a Pod is not compared with any creation"),
-    ],
-)
-def test_bursts_are_compared_by_their_pods_if_both_have_the_time_of_a_pod(before, after, learnt):
-    capacity = measure_capacity(after, [before], ())
-    assert (capacity and (capacity.workers, capacity.is_harmful)) == learnt
-
-
-@pytest.mark.parametrize(
-    ("quiet", "served_writes"),
-    [
-        pytest.param(with_pods(1, 0.5), 4.0, id="Pods are quick around it"),
-        pytest.param(with_pods(1, 1.2), None, id="the webhook has become slower"),
-        pytest.param(occur(1, 0.3), 4.0, id="creations are quick around it"),
-        pytest.param(occur(1, 0.7), None, id="creations have become slower"),
-    ],
-)
-def test_slow_pods_of_a_burst_are_no_capacity_if_the_writes_around_it_are_slow_too(quiet, served_writes):
-    capacity = measure_capacity(with_pods(10, 1.25), [with_pods(2, 0.5)], [quiet.writes])
-    assert (capacity and capacity.served_writes) == served_writes
-
-
-@pytest.mark.parametrize("earlier", [[], [with_pods(6, 0.75)]])
-@pytest.mark.parametrize(("pod_seconds", "is_higher"), [(0.75, False), (0.5, True)])
-def test_capacity_has_risen_if_pods_are_quicker_whatever_the_mean_creation_takes(earlier, pod_seconds, is_higher):
-    capacity = measure_capacity(with_pods(10, 1.25), [with_pods(2, 0.5)], ())
-    assert has_risen(capacity, with_pods(6, pod_seconds), earlier) is is_higher
-
-
-def test_lowest_capacity_of_all_comparisons_counts():
-    capacity = measure_capacity(occur(16, 0.8, 2), [occur(8, 0.4), occur(1, 0.2)], ())
-    assert (capacity.workers, capacity.tried_workers, capacity.time) == (5, 16, 2 * DAY_SECONDS)
-
-
-@pytest.mark.parametrize(
-    ("around", "has_capacity"),
-    [
-        pytest.param([occur(1, 0.1)], True, id="quick"),
-        pytest.param([occur(1, 0.1, failed_count=400)], False, id="an outage"),
-        pytest.param([occur(1, 0.1, has_outage=True)], False, id="a short outage"),
-        pytest.param([occur(1, 0.1), occur(1, 0.4)], True, id="slow on one side"),
-        pytest.param([occur(6, 0.4)], False, id="slow with fewer in parallel"),
-        pytest.param([occur(7, 0.4)], True, id="slow with about as many"),
-    ],
-)
-def test_writes_around_a_burst_can_clear_it(around, has_capacity):
-    capacity = measure_capacity(occur(9, 0.4), [occur(1, 0.1)], [seen.writes for seen in around])
-    assert (capacity is not None) is has_capacity
-
-
-@pytest.mark.parametrize(("seconds", "has_capacity"), [(0.5, True), (0.49, False)])
-def test_usual_writes_are_a_reference_only_for_much_slower_ones(seconds, has_capacity):
-    capacity = measure_capacity(occur(8, seconds, failed_count=9), (), [occur(1, 0.125).writes])
-    assert (capacity is not None) is has_capacity
-
-
-@pytest.mark.parametrize(("before", "after", "are_new"), [(0, 0, False), (0, 1, True), (2, 6, False), (2, 7, True)])
-def test_failures_are_new_beyond_three_times_their_earlier_share(before, after, are_new):
-    assert has_new_failures(*(occur(1, failed_count=count).writes for count in (before, after))) is are_new
-
-
-def test_few_earlier_writes_prove_no_failure_to_be_new():
-    assert not has_new_failures(occur(1, count=100).writes, occur(1, failed_count=4).writes)
-    assert has_new_failures(occur(1, count=100).writes, occur(1, failed_count=5).writes)
-
-
 @pytest.mark.parametrize(("failed_count", "is_one"), [(399, False), (400, True)])
 def test_outage_has_a_failure_for_two_successes(failed_count, is_one):
     assert is_outage(occur(1, failed_count=failed_count).writes) is is_one
-
-
-@pytest.mark.parametrize(
-    ("failed_count", "earlier", "seen", "is_higher"),
-    [
-        pytest.param(0, [], occur(4, 0.21), False, id="about as many get through"),
-        pytest.param(0, [], occur(4, 0.2), True, id="a quarter more"),
-        pytest.param(8, [], occur(4, 0.2), False, id="a quarter more than beside timeouts"),
-        pytest.param(8, [], occur(4, 0.16), True, id="half as many again"),
-        pytest.param(0, [occur(4, 0.2)], occur(4, 0.17), False, id="as quick as with these workers before"),
-        pytest.param(0, [occur(4, 0.3125)], occur(4, 0.25), True, id="quicker than that"),
-        pytest.param(0, [occur(4, 0.25), occur(4, 0.9)], occur(4, 0.25), False, id="quicker than only one of two"),
-        pytest.param(0, [occur(4, 0.3)], occur(4, 0.2, parallel=2), False, id="quicker since fewer were under way"),
-        pytest.param(
-            0, [occur(4, 0.25)], occur(4, 0.25, parallel=5), True, id="a quarter more under way, and as quick"
-        ),
-        pytest.param(0, [], replace(occur(4), writes=None), False, id="too few writes"),
-    ],
-)
-def test_capacity_has_risen_if_writes_are_clearly_quicker(failed_count, earlier, seen, is_higher):
-    capacity = measure_capacity(occur(8, 0.5, failed_count=failed_count), [occur(1, 0.125)], ())
-    assert has_risen(capacity, seen, earlier) is is_higher
-
-
-@pytest.mark.parametrize("is_blurred", [True, False])
-def test_somewhat_more_writes_refute_only_a_capacity_from_sparse_scrapes(is_blurred):
-    overload = BLURRED if is_blurred else occur(16, 0.4, parallel=5.7, failed_count=9)
-    capacity = measure_capacity(overload, [occur(16, 0.2)], ())
-    assert has_risen(capacity, occur(3, 0.15), ()) is is_blurred
 
 
 GOOD = occur(8, 0.125, delay_seconds=5.0)
@@ -300,10 +124,6 @@ def test_slow_burst_is_a_second_one_from_the_end_of_the_first(pause_seconds, is_
     assert mark_disturbed(SLOW, [GOOD, first], ()).is_disturbed is is_disturbed
 
 
-def test_capacity_is_described_with_its_new_failures():
-    assert "37" in describe_capacity(measure_capacity(occur(8, 0.5, failed_count=37), [occur(1, 0.125)], ()))
-
-
 @pytest.mark.parametrize(
     ("queued_seconds", "effect", "is_kept"),
     [(9.0, Effect.POSSIBLE, True), (0.0, Effect.POSSIBLE, False), (9.0, Effect.USELESS, False)],
@@ -314,13 +134,13 @@ def test_episode_is_kept_as_in_time_if_a_setting_may_have_saved_time(queued_seco
     assert [known.modelled.is_late for known in loads] == ([False] if is_kept else [])
 
 
-def test_one_slow_trial_shows_no_capacity_and_replaces_no_model_but_two_do():
+def test_one_slow_trial_replaces_no_model_but_two_do():
     history = (occur(1, 0.1), occur(8, 0.15, 1, delay_seconds=16.0), occur(8, 0.9, 2, delay_seconds=45.0))
     (known,) = keep(*history)
     assert (known.load.capacity, known.modelled, known.load.trials) == (None, history[1], history[:2])
     assert known.load.occurrences[-1].is_disturbed
     (later,) = keep(occur(8, 0.9, 3, delay_seconds=45.0), kept=[known])
-    assert later.load.capacity.is_harmful
+    assert later.modelled.delay_seconds == 45.0
     assert later.load.occurrences == later.load.trials
 
 

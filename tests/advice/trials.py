@@ -17,6 +17,7 @@ from advisor.advice.loads.rulings import Effect, Ruling, Rulings
 from advisor.advice.loads.simulated_predictions import reproduce_load
 from advisor.advice.patches import Target
 from advisor.advice.search import SETTINGS
+from advisor.advice.server.capacity import find_capacity
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import Sighting
 from advisor.diagnosis.engine import Diagnosis, diagnose
@@ -30,6 +31,7 @@ from advisor.model.results.comparison import Outcome
 from advisor.model.signal import Window
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
+from tests.advice.server_rows import tabulate_bursts
 from tests.diagnosis.builders import a_finding, case, loaded_client, saturated, settings
 from tests.simulator.points import point
 
@@ -72,7 +74,9 @@ def keep(*occurrences, kept=(), around=(), **model):
         return KeptLoad(load=pick.load, modelled=seen, model=made)
 
     sightings = (Sighting(make_hard(seen), None, around=around) for seen in occurrences)
-    return tuple(map(add_model, hardest.pick_hardest(kept, sightings)))
+    server = tabulate_bursts(*(seen for known in kept for seen in known.load.occurrences), *occurrences)
+    picks = hardest.pick_hardest(kept, sightings, server)
+    return tuple(hardest.add_capacity(add_model(pick), find_capacity(server.rows)) for pick in picks)
 
 
 def make_queue(workers=1.0, wait_seconds=20.0, *, qps=0.0, cores=0.0, **fields):
@@ -131,6 +135,7 @@ def make_inputs(loads, workers, *, now=0.0, qps=100.0, cores=None, episode=None,
     episode = episode or Findings.for_planned_load(target.settings).episode
     findings = Findings(window=Window(now - 300.0, now), episode=episode, is_behind=is_behind)
     defaults = {"target": target, "findings": findings, "objective": Objective(), "policy": Policy()}
+    defaults["capacity"] = next((known.load.capacity for known in loads if known.load.capacity), None)
     return AdviceInputs(loads=loads, random=random.Random, **defaults | given)
 
 

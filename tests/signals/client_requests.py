@@ -27,8 +27,8 @@ class Interval(NamedTuple):
         return pods + [self.update_seconds] * self.other_count
 
 
-def observe_client(intervals, *, failure_code="500", bucket_interval_count=None):
-    """Return the observations of an operator with ten workers.
+def observe_client(intervals, *, failure_code="500", bucket_interval_count=None, workers=10):
+    """Return the observations of an operator whose workers do nothing but create objects.
 
     With a ``bucket_interval_count``, the store has buckets for only that many of the first intervals.
     """
@@ -47,7 +47,9 @@ def observe_client(intervals, *, failure_code="500", bucket_interval_count=None)
     limiter_seconds = add_up(interval.pod_count * interval.limiter_seconds for interval in intervals)
     created_counts = add_up(interval.pod_count + interval.other_count - interval.failed_count for interval in intervals)
     found = [
-        *controller(times=list(counts), workers=[10] * len(counts)),
+        *controller(
+            times=list(counts), workers=[workers] * len(counts), work=list(add_up(map(sum, durations)).values())
+        ),
         *histogram(_DURATION, {"verb": "POST"}, total=add_up(map(sum, durations)), count=counts, bounds=bounds),
         *histogram(_DURATION, {"verb": "PUT"}, total=update_seconds, count=update_counts),
         series("rest_client_rate_limiter_duration_seconds_sum", {"verb": "POST"}, limiter_seconds),

@@ -10,7 +10,7 @@ from tests.signals.client_requests import Interval, observe_client
 
 
 def measure(*intervals, **options):
-    observed = observe_client(intervals, **options)
+    observed = observe_client(intervals, workers=256, **options)
     return observed.activity.measure_writes(observed.scrapes)
 
 
@@ -79,3 +79,17 @@ def test_minutes_of_a_real_operator_give_the_api_servers_own_count_of_pods_or_no
     buckets = [(bound, total_count - count) for bound, count in above_by_bound.items()]
     bound = find_pod_bound(buckets, Calls(total_count * mean_seconds, total_count), update_seconds)
     assert above_by_bound.get(bound) == pytest.approx(true_pod_count, abs=2)
+
+
+def test_slow_creations_that_outnumber_the_workers_include_events():
+    thirteen_at_a_time = Interval(90, 2.2, other_count=2)
+    observed = observe_client([thirteen_at_a_time], workers=10)
+    assert observed.activity.measure_writes(observed.scrapes).pod_seconds is None
+
+
+def test_narrow_buckets_of_a_native_histogram_are_no_gap():
+    durations = [0.02 * 1.03**number for number in range(40)] + [1.2] * 50
+    bounds = [2.0 ** (index / 8) for index in range(-48, 8)]
+    buckets = [(bound, sum(seconds <= bound for seconds in durations)) for bound in bounds]
+    bound = find_pod_bound(buckets, Calls(sum(durations), len(durations)), update_seconds=0.03)
+    assert sum(seconds > bound for seconds in durations) == 50

@@ -10,7 +10,6 @@ What limits the settings:
 
 - `rulings.py` says for one period whether a higher value of each setting is needed, useless or harmful.
 - `findings.py` chooses the period whose findings apply to the whole observation.
-- `server_capacity.py` learns how many writes the API server can serve at the same time.
 
 How a load would go with other settings:
 

@@ -86,7 +86,7 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
     load: Load  # the last two minutes as a load; its rulings say which settings can help
     # The work of each controller whose workers are full, and are set by the concurrency flag. It is never empty.
     demands: tuple[Demand, ...]
-    # The creations of Pods; None if fewer than 10 Pods, or fewer than 20 objects of all kinds, were created.
+    # The creations of Pods; None if there were too few to measure.
     writes: Writes | None = None
     # API requests a second for the kind of object that gets most, since QPS limits each kind separately. If `writes` is
     # known, this is its rate of Pods. Otherwise it is the result of `usage.measure_used_qps`, or 0 if that is None.
@@ -132,22 +132,3 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
         A single flag sets the concurrency of all controllers, so that controller decides its value.
         """
         return max(self.demands, key=lambda demand: demand.count_needed_workers(policy))
-
-
-class Overload(NamedTuple):
-    """Timeouts of Pods that the operator's own workers cause. `advisor.analysis.overload_finding` finds them."""
-
-    writes: Writes  # the creations of Pods while they timed out
-    # The most workers that were busy without a timeout, as a mean over a span of 15 s or more. A span counts only if
-    # the span after it had no timeout either, and if it lies in the last ten minutes and in the operator's present
-    # process. The value is 0 if there was no such span, and also if the overload was found by timeouts that lasted
-    # through the last minute.
-    harmless_workers: float = 0.0
-
-
-class Crowding(NamedTuple):
-    """A peak of the load at which a webhook was full. `advisor.analysis.crowding_finding` finds it."""
-
-    time: float  # Unix time at which the peak ended
-    quick: Writes  # the creations of Pods in a busy time without a queue
-    slow: Writes  # the creations of Pods at the peak; each took at least 1.5 times as long

@@ -21,9 +21,9 @@ from typing import Final
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.naming import name_load
 from advisor.advice.loads.queues import Queue
-from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.explanation import format_amount, format_workers
 from advisor.advice.search import Sizing
+from advisor.advice.server.capacity import describe_capacity
 from advisor.model.advice import Capacity, HardLoad, Prediction
 from advisor.model.formatting import capitalise, format_kind, format_setting, format_value
 from advisor.model.signal import Unit
@@ -180,7 +180,7 @@ def explain_step_back(capacity: Capacity) -> str:
         return f"{measurement}. So {answered}, and about half as many are safe."
     slowdown = parallel / capacity.served_writes
     return (
-        f"{measurement}. Writes were {slowdown:.2g} times slower, so "
+        f"{measurement}. Each Pod that got through cost {slowdown:.2g} times the time, so "
         f"{parallel:.3g} / {slowdown:.2g} = {capacity.served_writes:.2g} are served at a time. The others only queue."
     )
 

@@ -106,7 +106,8 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     The first of these cases that applies decides:
 
     1. No late requests wait in a backlog, or the concurrency, QPS and the CPU limit all stay: "".
-    2. The settings have fewer workers or a lower QPS: "", or only the warning that is described below.
+    2. The settings have fewer workers or a lower QPS: to wait for the end of a shrinking backlog, if Pods only queue at
+       the API server. Otherwise "", or only the warning that is described below.
     3. The polls of running objects alone fill the workers, and the backlog has no estimated end: "Restart now".
     4. No end of the backlog is in sight: "Restart now", followed by the warning if it applies.
     5. A restart saves at least 30 s: the text says by how much a restart is quicker than waiting.
@@ -131,6 +132,9 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     warning = _STARVATION_WARNING if would_starve_waiting_objects else ""
     lowers_workers_or_qps = not chosen.is_at_least(current.with_value("cpu_cores", 0.0))
     if lowers_workers_or_qps:
+        is_only_queueing = inputs.capacity is not None and not inputs.capacity.has_failures
+        if is_only_queueing and backlog.clearing_seconds is not None:
+            return "Restart once this backlog is gone: it is shrinking, and a restart would prolong it."
         return warning
     if demand.work.is_filled_by_polls and backlog.clearing_seconds is None:
         return "Restart now: the polls of running objects keep the reconcile workers full."

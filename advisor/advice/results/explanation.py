@@ -243,7 +243,7 @@ def describe_next_limit(
 def describe_full_server(capacity: Capacity) -> str:
     """Say that the API server's measured capacity is the limit, and what the user can do to raise that capacity."""
     return (
-        f"The limit is the API server's capacity of about {capacity.after.per_second:,.0f} creations a second. "
+        f"The limit is the API server's capacity of about {60.0 * capacity.after.per_second:,.0f} Pods a minute. "
         "To go faster, give its admission webhooks, the operator's priority level or the server more capacity first."
     )
 

@@ -23,9 +23,9 @@ from advisor.advice.changes import HarmfulChange
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.naming import describe_occurrence, format_time
-from advisor.advice.loads.server_capacity import describe_capacity
 from advisor.advice.results.choice import Choice, SizingMethod
 from advisor.advice.results.curve import add_measured
+from advisor.advice.server.capacity import describe_capacity
 from advisor.advice.values import (
     get_values,
     is_at_least,
@@ -84,7 +84,7 @@ def make_recommendation(
         has_backlog=inputs.backlog is not None and inputs.backlog.is_late,
         awaits_backlog=inputs.backlog is not None and inputs.backlog.awaits_effect,
         trial=inputs.trial,
-        capacity=inputs.backlog_capacity,
+        capacity=inputs.capacity,
         curve=curve,
         assumes=_list_assumed_settings(advice),
     )
@@ -106,7 +106,7 @@ def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceIn
         objective=inputs.objective,
         loads=tuple(kept.load for kept in inputs.loads),
         trial=inputs.trial,
-        capacity=inputs.backlog_capacity,
+        capacity=inputs.capacity,
         days=inputs.days,
     )
 

@@ -1,6 +1,8 @@
 """Compares two reports: whether a change of settings helped, and its costs.
 
-The operator delay of similar loads decides (`delays`). Only where a report has none do its figures decide (`figures`).
+`make_verdict` has the one order of the evidence. Failures that follow the workers come first, since no
+shorter delay makes up for them. During a backlog the rate of Pods is next, and otherwise the operator delay of similar
+loads (`delays`). Only where a report has none do its figures decide (`figures`). A verdict never says what to do.
 """
 
 from collections.abc import Iterator, Sequence
@@ -8,7 +10,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.loads.server_capacity import SAME_FACTOR, describe_capacity, has_new_failures
+from advisor.advice.server.capacity import describe_capacity, describe_failures
+from advisor.advice.server.rows import SAME_FACTOR, has_more_failures
 from advisor.analysis.comparing.delays import DelayVerdict, choose_origin, find_busiest, is_similar, judge_delays
 from advisor.analysis.comparing.figures import EVERYTHING, Obstacle, judge_figures, list_obstacles, list_refusals
 from advisor.analysis.comparing.notes import list_costs, list_notes
@@ -42,11 +45,32 @@ def compare_reports(before: Report, after: Report, rules: ComparisonRules) -> Co
     earlier, later = list_own_loads(before), list_own_loads(after)
     have_delays = bool(earlier and later) and choose_origin(earlier) is choose_origin(later)
     if not have_delays or any(list_refusals(pair)):
-        return _compare_figures(pair, rules)
+        return make_verdict(before, after, None, rules)
     verdict = judge_delays(earlier, later, rules)
     if _overlooks_incident(verdict.deciding, after):
-        return _compare_figures(pair, rules)
-    return compare_by_delay(before, after, verdict, rules, busiest_after=find_busiest(later))
+        return make_verdict(before, after, None, rules)
+    return make_verdict(before, after, verdict, rules)
+
+
+def make_verdict(
+    before: Report, after: Report, evidence: RolloutTrial | DelayVerdict | None, rules: ComparisonRules
+) -> Comparison:
+    """Return the comparison of two reports by the best `evidence` on their change, or by their figures without any."""
+    pair = ReportPair(ReportFigures(before), ReportFigures(after))
+    if isinstance(evidence, DelayVerdict):
+        comparison = _compare_delays(pair, evidence, rules)
+    elif isinstance(evidence, RolloutTrial):
+        comparison = replace(with_outcome(_compare_figures(pair, rules), *_judge_rate(evidence)), trial=evidence)
+    else:
+        comparison = _compare_figures(pair, rules)
+
+    by_failures = _judge_failures(before, after, comparison)
+    if by_failures is None:
+        return comparison
+    outcome, reason = by_failures
+    if comparison.outcome is Outcome.NOT_COMPARABLE:
+        return with_outcome(comparison, outcome, reason)
+    return with_outcome(comparison, outcome, f"{reason}; {comparison.reasons[0]}", *comparison.reasons[1:])
 
 
 def _overlooks_incident(deciding: DelayChange | None, after: Report) -> bool:
@@ -64,22 +88,18 @@ def list_own_loads(report: Report) -> list[LoadDelay]:
     return [load for load in report.load_delays if load.ran_with(settings)]
 
 
-def compare_by_delay(
-    before: Report, after: Report, verdict: DelayVerdict, rules: ComparisonRules, busiest_after: LoadDelay | None = None
-) -> Comparison:
+def _compare_delays(pair: ReportPair, verdict: DelayVerdict, rules: ComparisonRules) -> Comparison:
     """Return the comparison that a verdict on the delay decides; the figures of the reports add its costs."""
-    pair, deciding = ReportPair(ReportFigures(before), ReportFigures(after)), verdict.deciding
+    deciding = verdict.deciding
     comparison = _compare_figures(pair, rules, verdict)
     others = tuple(change for change in verdict.pairs if change is not deciding)
     reasons = tuple(describe_delay_change(change) for change in others)
     if deciding is None:
-        reason = _explain_missing_partner(verdict.awaited, busiest_after)
+        reason = _explain_missing_partner(verdict.awaited, find_busiest(list_own_loads(pair.after.report)))
         return replace(with_outcome(comparison, Outcome.NOT_COMPARABLE, reason, *reasons), delays=others, costs=())
     outcome, reason = _OUTCOMES[deciding.trend], describe_delay_change(deciding)
     if objection := _object_to_gain(deciding, comparison.quantities):
         outcome, reason = Outcome.NO_CLEAR_CHANGE, f"{objection}, although {reason}"
-    if overload := _find_overload(before, after):
-        outcome, reason = Outcome.WORSE, f"{overload}; {reason}"
     return replace(
         with_outcome(comparison, outcome, reason, *reasons),
         quantities=(_make_delay_quantity(deciding, rules), *comparison.quantities),
@@ -87,34 +107,41 @@ def compare_by_delay(
     )
 
 
-def compare_by_trial(before: Report, after: Report, trial: RolloutTrial, rules: ComparisonRules) -> Comparison:
-    """Return the comparison of a change that was made during a backlog.
+def _judge_rate(trial: RolloutTrial) -> tuple[Outcome, str]:
+    """Judge a change during a backlog by its Pods. The delay cannot, since requests have waited before it too."""
+    old, new = trial.before.per_second, trial.after.per_second
+    rates = f"{60.0 * old:,.0f} Pods a minute before the change, and {60.0 * new:,.0f} after it"
+    reason = f"the operator created {rates}"
+    if trial.before.unchecked_count or trial.after.unchecked_count:
+        reason += ", not counting the unchecked ones"
+    if new >= SAME_FACTOR * old:
+        return Outcome.BETTER, reason
+    if old >= SAME_FACTOR * new:
+        return Outcome.WORSE, reason
+    return Outcome.NO_CLEAR_CHANGE, reason
 
-    The delay cannot judge such a change, since the requests have waited before it too. The rate of Pods does.
+
+def _judge_failures(before: Report, after: Report, comparison: Comparison) -> tuple[Outcome, str] | None:
+    """Judge a change by the failures that came with more workers or went with fewer; None if there are none.
+
+    The API server's table has ruled out chance and failures at any load. Fewer workers have ended the failures only if
+    they have met a backlog or a similar load since, which a comparison with an outcome shows.
     """
-    old, new = trial.before, trial.after
-    rates = f"{60.0 * old.per_second:,.0f} Pods a minute before the change, and {60.0 * new.per_second:,.0f} after it"
-    reason = f"during the backlog the operator created {rates}"
-    outcome = Outcome.NO_CLEAR_CHANGE
-    if has_new_failures(old, new):
-        outcome, reason = Outcome.WORSE, f"{new.failed_count:,} creations timed out or were refused; {reason}"
-    elif has_new_failures(new, old):
-        outcome, reason = Outcome.BETTER, f"fewer creations time out or are refused; {reason}"
-    elif new.per_second >= SAME_FACTOR * old.per_second:
-        outcome = Outcome.BETTER
-    elif old.per_second >= SAME_FACTOR * new.per_second:
-        outcome = Outcome.WORSE
-    by_figures = _compare_figures(ReportPair(ReportFigures(before), ReportFigures(after)), rules)
-    return replace(with_outcome(by_figures, outcome, reason), trial=trial)
-
-
-def _find_overload(before: Report, after: Report) -> str:
-    """Describe the failures that came with more workers; no shorter delay makes up for these."""
-    old, new = (report.settings.concurrency.value or 0.0 for report in (before, after))
-    capacity = None if after.recommendation is None else after.recommendation.met_capacity
-    if capacity and old < capacity.tried_workers == new and has_new_failures(capacity.before, capacity.after):
-        return describe_capacity(capacity)
-    return ""
+    trial = comparison.trial
+    if trial is not None and trial.workers < trial.workers_before and has_more_failures(trial.before, trial.after):
+        return Outcome.BETTER, f"{describe_failures(trial.before)} before, and {trial.after.failed_count:,} afterwards"
+    capacity = None if after.recommendation is None else after.recommendation.capacity
+    old_workers, new_workers = (report.settings.concurrency.value for report in (before, after))
+    if capacity is None or not capacity.has_failures or not old_workers or not new_workers:
+        return None
+    # A higher QPS or CPU limit can send more Pods at a time too.
+    sends_more = trial is not None and trial.after.parallel >= SAME_FACTOR * trial.before.parallel
+    has_overloaded = capacity.tried_workers == new_workers and capacity.time > before.data_until
+    if has_overloaded and (sends_more or old_workers < new_workers):
+        return Outcome.WORSE, describe_capacity(capacity)
+    if new_workers < capacity.tried_workers == old_workers and comparison.outcome is not Outcome.NOT_COMPARABLE:
+        return Outcome.BETTER, f"the overload has ended, in which {describe_failures(capacity.after)}"
+    return None
 
 
 def _object_to_gain(deciding: DelayChange, quantities: Sequence[Quantity]) -> str:

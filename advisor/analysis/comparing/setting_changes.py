@@ -10,10 +10,9 @@ from msgspec.structs import replace
 
 from advisor.analysis.comparing.blame import stops_operator
 from advisor.analysis.comparing.comparison import (
-    compare_by_delay,
-    compare_by_trial,
     compare_reports,
     list_own_loads,
+    make_verdict,
     with_outcome,
 )
 from advisor.analysis.comparing.delays import DelayVerdict, find_busiest, judge_delays, select_latest
@@ -114,13 +113,11 @@ def measure_change(before: Report, after: Report, seen: float, rules: ChangeRule
         return with_outcome(compare_reports(before, after, rules.comparison), Outcome.WORSE, reason)
     trial = None if after.recommendation is None else after.recommendation.trial
     if trial is not None and abs(trial.time - seen) <= rules.settle_seconds:
-        return compare_by_trial(before, after, trial, rules.comparison)
+        return make_verdict(before, after, trial, rules.comparison)
     if not before.load_delays:
         return _measure_by_figures(before, after, seen, rules)
-    verdict = judge_change(before, after, seen, rules)
-    if verdict.deciding is None:
-        return None
-    return compare_by_delay(before, after, verdict, rules.comparison)
+    comparison = make_verdict(before, after, judge_change(before, after, seen, rules), rules.comparison)
+    return comparison if is_settled(comparison) else None
 
 
 def _measure_by_figures(before: Report, after: Report, seen: float, rules: ChangeRules) -> Comparison | None:

@@ -23,11 +23,15 @@ from msgspec.structs import replace
 from advisor.advice.changes import get_new_values
 from advisor.advice.loads.kept import KeptLoad, is_minor
 from advisor.advice.results.choice import Choice
+from advisor.advice.server.table import ServerTable, add_rows
 from advisor.advice.values import is_at_least
+from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
+from advisor.analysis.server_rows import RowReader
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import LoadFinder, Seen
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.advice import Knob
 from advisor.model.incident import Objective
 from advisor.model.inputs.settings import Settings
@@ -55,6 +59,8 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True):
     # same, and in the two further cases of `earlier_choice.reuse_choice`.
     forecast: Choice | None = None
     needed: dict[str, Knob] = {}  # a copy of the recommendation's needed values, which only earlier releases read
+    # The observations of the API server. The history stores them apart, since earlier releases would drop this field.
+    server: ServerTable = ServerTable()
 
 
 def follow_changes(standing: Standing, loaded: LoadedInput, options: Options, change: "LastChange | None") -> Standing:
@@ -71,6 +77,16 @@ def follow_changes(standing: Standing, loaded: LoadedInput, options: Options, ch
     return _follow_stated_settings(standing, settings, observed.starts, change)
 
 
+def observe_server(standing: Standing, loaded: LoadedInput, options: Options) -> Standing:
+    """Return `standing` with the rows that an input adds to the API server's table."""
+    assert isinstance(loaded.observed, Observations)
+    likely_cores = [CHART_CPU_LIMIT_CORES]
+    if (advised := standing.needed.get("cpu_cores")) is not None and advised.value:
+        likely_cores.append(advised.value)
+    rows = RowReader(loaded.observed, options, likely_cores).list_new_rows(standing.server)
+    return replace(standing, server=add_rows(standing.server, rows, loaded.info.window.end))
+
+
 def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options) -> Standing:
     """Return `standing` with the loads that no earlier analysis has taken, and without those that are too old.
 
@@ -84,9 +100,15 @@ def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, o
     whole = loaded.info.window
     sightings, seen = finder.list_sightings(standing.seen)
     kept_loads = hardest.forget_old(standing.loads, whole.end)
-    picks = hardest.pick_hardest(kept_loads, sightings)
+    picks = hardest.pick_hardest(kept_loads, sightings, standing.server)
     if loaded.read_closely is not None:  # the samples are coarse, but parts of them can be read again in full
-        picks = hardest.pick_at_full_resolution(kept_loads, picks, loaded.read_closely, options)
+        sightings = []
+        for part in map(loaded.read_closely, hardest.list_close_windows(picks)):
+            standing = observe_server(standing, part, options)
+            part_finder = LoadFinder(part, diagnose_input(part, options), options, is_last=True)
+            sightings += part_finder.list_sightings(Seen())[0]
+        sightings.sort(key=lambda sighting: sighting.window.start)
+        picks = hardest.restore_counts(hardest.pick_hardest(kept_loads, sightings, standing.server), picks)
 
     if finder.is_last:
         loads = _simulate_only_deciding(picks, get_known_values(observed.settings(whole)))
@@ -105,7 +127,7 @@ def add_provisional(standing: Standing, finder: LoadFinder, since: float) -> tup
     most four loads, so such a late load may push a kept one out of it.
     """
     late_sightings = (sighting for sighting in finder.list_provisional(standing.seen) if sighting.window.end > since)
-    picks = hardest.pick_hardest(standing.loads, late_sightings)
+    picks = hardest.pick_hardest(standing.loads, late_sightings, standing.server)
     return tuple(hardest.make_kept(pick, may_simulate=False) for pick in picks)
 
 

@@ -14,23 +14,22 @@ more slowly (`_is_repeat_of`). Suppose that these bursts of RayJobs come on five
     5. size 700, in time with 4 workers  is dropped, since settings that serve 2,000 also serve 700
 
 A model is not replaced without a reason, so that the recommendation does not move with the noise of each night.
-`_stands_for` lists the reasons. Bursts under different settings also show the API server's capacity, which is stored
-with the loads that have met it.
+`_stands_for` lists the reasons.
 """
 
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from advisor.advice.loads.kept import KeptLoad
-from advisor.advice.loads.server_capacity import has_new_failures, has_risen, mark_disturbed, measure_capacity
+from advisor.advice.server.capacity import find_capacity
+from advisor.advice.server.rows import Row
+from advisor.advice.server.table import EMPTY_TABLE, ServerTable
 from advisor.advice.values import is_same
-from advisor.analysis.diagnosing import diagnose_input
-from advisor.analysis.inputs.loading import LoadedInput
-from advisor.analysis.options import Options
-from advisor.analysis.standing.sightings import LoadFinder, Seen, Sighting
+from advisor.analysis.standing.disturbance import mark_disturbed
+from advisor.analysis.standing.sightings import Sighting
 from advisor.delay.measure import CALM_SECONDS
 from advisor.model.advice import KEPT_SECONDS, Capacity, HardLoad, LoadKind, Occurrence
 from advisor.model.incident import Category, Objective
@@ -63,22 +62,25 @@ class Pick(NamedTuple):
     origin: KeptLoad | Sighting  # the kept load that has the model already, or the sighting to make the model from
 
 
-def pick_hardest(kept: Iterable[KeptLoad], sightings: Iterable[Sighting]) -> list[Pick]:
+def pick_hardest(
+    kept: Iterable[KeptLoad], sightings: Iterable[Sighting], server: ServerTable = EMPTY_TABLE
+) -> list[Pick]:
     """Return the loads to keep, the hardest first, after new `sightings` have been added to the `kept` loads.
 
     The sightings must be in order of time. Each is counted as another occurrence of a kept load, or takes the place of
     easier loads of its kind, or becomes a further load, or is dropped. At most four loads remain. Late loads rank
     first, by their delay, and the others follow by their size. The loads are sorted only when a load is added or takes
     the place of another. A further occurrence of a kept load leaves the order as it is.
+
+    A sighting that has failed was an outage and is dropped, unless the `server`'s table shows an overload at its time.
     """
-    picks = [_pick_kept(kept_load) for kept_load in kept]
+    capacity = find_capacity(server.rows)
+    picks = [_outdate(_pick_kept(kept_load), server.refutation) for kept_load in kept]
     for sighting in sightings:
         occurrence = _mark_if_disturbed(sighting, picks)
         new = Pick(replace(sighting.load, occurrences=(occurrence,)), occurrence, sighting)
-        if occurrence.is_disturbed:
-            picks = _add(picks, new)
-        else:
-            picks = _add_trial(picks, new, sighting)
+        if occurrence.is_disturbed or not sighting.has_failed or _has_overloaded(sighting, capacity):
+            picks = [_outdate(pick, server.refutation) for pick in _add(picks, new)]
     return picks
 
 
@@ -105,36 +107,6 @@ def _mark_if_disturbed(sighting: Sighting, picks: Iterable[Pick]) -> Occurrence:
         if _have_same_size(pick.load, load) or (sighting.is_ongoing and pick.load.size > load.size):
             earlier_occurrences += pick.load.occurrences
     return mark_disturbed(occurrence, earlier_occurrences, sighting.around)
-
-
-def _add_trial(picks: Sequence[Pick], new: Pick, sighting: Sighting) -> list[Pick]:
-    """Return the picks with an undisturbed occurrence, and with what its writes show of the API server's capacity.
-
-    `_add` decides whether the occurrence is kept. Even if it is not, every kept burst with comparable writes gets the
-    capacity that the new burst has met, if it has met one. If the new burst shows more capacity than a kept burst has
-    met, that burst's old capacity is dropped.
-
-    Two kinds of sighting are treated differently, unless their own parallel writes have made writes fail. A sighting
-    with `has_failed` is dropped, since it was an outage. Any other ongoing one is added, but changes no capacity,
-    because the first writes of a burst are often its slowest.
-    """
-    capacity = _find_capacity(sighting, picks)
-    has_overloaded_server = capacity is not None and has_new_failures(capacity.before, capacity.after)
-    if sighting.has_failed and not has_overloaded_server:
-        return list(picks)
-    if sighting.is_ongoing and not has_overloaded_server:
-        return _add(picks, new)
-
-    updated_picks = [_drop_capacity(pick, new) if _shows_more_capacity(new, pick) else pick for pick in picks]
-    updated_picks = _add(updated_picks, new)
-    if capacity is None:
-        return updated_picks
-    return [
-        pick._replace(load=replace(pick.load, capacity=capacity))
-        if _have_comparable_writes(pick.load, new.load)
-        else pick
-        for pick in updated_picks
-    ]
 
 
 def _have_comparable_writes(load: HardLoad, other: HardLoad) -> bool:
@@ -169,78 +141,59 @@ def _have_same_size(load: HardLoad, other: HardLoad) -> bool:
     return max(load.size, other.size) <= _MAX_SAME_SIZE_FACTOR * min(load.size, other.size)
 
 
-def _find_capacity(sighting: Sighting, picks: Iterable[Pick]) -> Capacity | None:
-    """Return the API server's capacity that a burst has met, by comparing its writes with those of earlier bursts.
-
-    The result is None if the writes stayed quick, or if there is nothing to compare them with. Without a suitable
-    earlier burst, the writes just before and after this burst may serve (see `measure_capacity`). The result is also
-    None for a load that is no burst: such a load does not fill the API server, so its slow writes have another cause.
-    """
-    load = sighting.load
-    if not load.is_burst:
-        return None
-    comparable_loads = [pick.load for pick in picks if _have_comparable_writes(pick.load, load)]
-    earlier_occurrences = [occurrence for other in comparable_loads for occurrence in other.occurrences]
-    return measure_capacity(load.occurrences[0], earlier_occurrences, sighting.around)
-
-
-def _shows_more_capacity(new: Pick, kept: Pick) -> bool:
-    """Whether the writes of a new burst show that the API server now has more capacity than a kept load has met.
-
-    The result is False if the kept load has met no capacity, or if the two are not bursts of the same kind or size. It
-    is also False if the new burst has less than two thirds of the kept load's size. Such a burst may be the tail of
-    that load, whose writes are quick because they create no Pods, and so pass no webhook.
-    """
-    load = kept.load
-    if load.capacity is None or not _have_comparable_writes(load, new.load):
+def _has_overloaded(sighting: Sighting, capacity: Capacity | None) -> bool:
+    """Whether the failures during a load came from its own parallel Pods, and so were no outage."""
+    if capacity is None or not capacity.has_failures:
         return False
-    is_large_enough = _MAX_SAME_SIZE_FACTOR * new.load.size >= load.size
-    return is_large_enough and has_risen(load.capacity, new.modelled, load.trials)
+    return sighting.window.start <= capacity.time <= sighting.window.end + CALM_SECONDS
 
 
-def _drop_capacity(kept: Pick, new: Pick) -> Pick:
-    """Return a kept load without its capacity, after the `new` burst has shown that the API server can do more now.
-
-    The load also loses its occurrences with more workers than the new burst had, unless it has no others. Their writes
-    queued at the old capacity, so they no longer say what that many workers would do.
-    """
+def add_capacity(kept: KeptLoad, capacity: Capacity | None) -> KeptLoad:
+    """Return a load with the API server's capacity if it is a burst that has had the workers to meet it."""
     load = kept.load
-    new_workers = new.modelled.settings.get("concurrency", math.inf)
+    most_workers = max(occurrence.settings.get("concurrency", 0.0) for occurrence in load.occurrences)
+    has_met_it = capacity is not None and load.is_burst and most_workers >= capacity.workers
+    return replace(kept, load=replace(load, capacity=capacity if has_met_it else None))
+
+
+def _outdate(pick: Pick, refutation: Row | None) -> Pick:
+    """Return a load that knows that the API server's capacity was refuted since it first came.
+
+    The load loses its earlier occurrences with more workers than the refuting row had, unless it has no other trials.
+    Their writes queued at the old capacity, so they no longer say what that many workers would do.
+    """
+    load = pick.load
+    if refutation is None or load.occurrences[0].until > refutation.since:
+        return pick
     valid_occurrences = tuple(
-        occurrence for occurrence in load.occurrences if occurrence.settings.get("concurrency", 0.0) <= new_workers
+        occurrence
+        for occurrence in load.occurrences
+        if occurrence.until > refutation.since or occurrence.settings.get("concurrency", 0.0) <= refutation.workers
     )
-    load = replace(
-        load, capacity=None, capacity_rose_at=new.modelled.since, occurrences=valid_occurrences or load.occurrences
-    )
-    return kept._replace(load=load)
+    load = replace(load, capacity_rose_at=refutation.since)
+    shortened = replace(load, occurrences=valid_occurrences)
+    return pick._replace(load=shortened if shortened.trials else load)
 
 
-def pick_at_full_resolution(
-    kept: Iterable[KeptLoad],
-    coarse_picks: Sequence[Pick],
-    read_closely: Callable[[Window], LoadedInput],
-    options: Options,
-) -> list[Pick]:
-    """Read the new loads that coarse samples have shown once more at full resolution, and pick the hardest again.
+def list_close_windows(coarse_picks: Sequence[Pick]) -> list[Window]:
+    """Return the times of the new loads that have to be read again at full resolution.
 
     A long range of a Prometheus is first read with coarse samples, which are enough to find the loads but not to model
-    them. Of each new load among `coarse_picks`, the modelled occurrence is read again by `read_closely`. So is its last
-    trial, if that had other settings. The result still counts the occurrences that were not read again.
+    them. Of each new load, the modelled occurrence is read again. So is its last trial, if that had other settings.
     """
-    sightings = []
+    occurrences = []
     for pick in coarse_picks:
         if not isinstance(pick.origin, Sighting):
             continue
-        occurrences = [pick.modelled]
+        occurrences.append(pick.modelled)
         last_trial = pick.load.trials[-1]
         if not is_same(last_trial.settings, pick.modelled.settings):
             occurrences.append(last_trial)
-        for occurrence in occurrences:
-            loaded = read_closely(Window(occurrence.since - _MARGIN_SECONDS, occurrence.until + _MARGIN_SECONDS))
-            finder = LoadFinder(loaded, diagnose_input(loaded, options), options, is_last=True)
-            close_sightings, _seen = finder.list_sightings(Seen())
-            sightings += close_sightings
-    picks = pick_hardest(kept, sorted(sightings, key=lambda sighting: sighting.window.start))
+    return [Window(each.since - _MARGIN_SECONDS, each.until + _MARGIN_SECONDS) for each in occurrences]
+
+
+def restore_counts(picks: Sequence[Pick], coarse_picks: Sequence[Pick]) -> list[Pick]:
+    """Return the loads that were read at full resolution, counting also the occurrences that were not read again."""
     return [pick._replace(load=replace(pick.load, count=_find_highest_count(pick, coarse_picks))) for pick in picks]
 
 
@@ -365,17 +318,13 @@ def _add_to_repeated(picks: Sequence[Pick], candidates: Sequence[Pick], new: Pic
 def _inherit(new: Pick, replaced: Pick) -> Pick:
     """Return a new load with what it takes over from the kept load that it replaces.
 
-    The new load takes over the API server's capacity, unless it has its own. It takes over the earlier occurrences and
+    The new load takes over the time at which the server's capacity last rose. It takes over the earlier occurrences and
     their count only if it is the same load. That is so if the replaced load is a repeat of the new one by
     `_is_repeat_of`, which mainly means a size within a factor of 1.5. It is also so, at any size, if the replaced
     load's last occurrence overlaps the new one in time, as when it was only its beginning. In any other case they are
     dropped, since the trials of a clearly smaller load say nothing about the larger one.
     """
-    load = replace(
-        new.load,
-        capacity=new.load.capacity or replaced.load.capacity,
-        capacity_rose_at=new.load.capacity_rose_at or replaced.load.capacity_rose_at,
-    )
+    load = replace(new.load, capacity_rose_at=new.load.capacity_rose_at or replaced.load.capacity_rose_at)
     new = new._replace(load=load)
     is_same_load = _is_repeat_of(replaced, new) or _overlap(replaced.load.occurrences[-1], new.modelled)
     if not is_same_load:
@@ -403,7 +352,7 @@ def _stands_for(kept: Pick, new: Pick) -> bool:
         return False
     if _needs_own_model(new.modelled, kept.modelled):
         return False
-    is_model_outdated = kept.modelled.since < (kept.load.capacity_rose_at or 0.0)
+    is_model_outdated = kept.modelled.until <= (kept.load.capacity_rose_at or -math.inf) < new.modelled.until
     return not (is_model_outdated and new.modelled.is_late)
 
 

@@ -77,7 +77,7 @@ class RunWindows:
 
         The first rollout that comes more than 17 s after the run began ends that time, even if most of the run follows.
         The new settings have inherited the backlog, so its delay says nothing about them; they are judged by their
-        throughput instead (see `advisor.advice.trial`).
+        throughput instead (see `advisor.analysis.server_rows`).
         """
         around = self._widen_to_scrapes_and_bursts(run)
         # A rollout within the run's first 17 s is not in its middle. The requests may have waited for that restart.

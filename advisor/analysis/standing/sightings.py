@@ -27,10 +27,10 @@ from msgspec.structs import replace
 
 from advisor.advice.loads.load import Load, make_load
 from advisor.advice.loads.rulings import has_queued, is_users_work
-from advisor.advice.loads.server_capacity import is_outage
 from advisor.analysis.diagnosing import Diagnosed
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
+from advisor.analysis.standing.disturbance import is_outage
 from advisor.analysis.standing.reading import LoadReader
 from advisor.analysis.standing.run_windows import RunWindows
 from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS
@@ -52,9 +52,7 @@ minutes that a watcher holds, together with the calm time that ends it. If no la
 end is taken however short it is."""
 _AROUND_BURST_SECONDS: Final = 600.0
 """The operator's writes are also measured for this long before and after a burst. If they were slow or failed then too,
-the API server had a problem of its own, and the burst was not its cause. For the server's capacity, these writes count
-only if at most two thirds as many were under way as in the burst. `measure_capacity` and `mark_disturbed` say how slow
-they must be, and how many must have failed."""
+the API server had a problem of its own, and the burst was not its cause. `mark_disturbed` has the rule."""
 _CAUSE_KINDS: Final = {
     FindingCode.EXTERNAL_CALL_SLOW: LoadKind.HELD_WORKERS,
     FindingCode.HOT_KEY: LoadKind.HELD_WORKERS,
@@ -99,7 +97,7 @@ class Sighting:
     # Whether it is a late burst that higher settings would not have helped: a stated failure or stuck objects are its
     # cause, its writes look like an outage (`is_outage`), or nothing points to a setting
     # (`LoadFinder._make_sighting_in_window`). Such a burst is no load, unless its own parallel writes made writes fail.
-    # `hardest._add_trial` tells the two apart.
+    # `hardest.pick_hardest` tells the two apart.
     has_failed: bool = False
     # For a burst, the writes in the ten minutes before it and in those after it. A side with fewer than 20 successful
     # creations is left out.

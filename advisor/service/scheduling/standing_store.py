@@ -1,12 +1,14 @@
-"""Hands the hardest loads of each operator from one analysis to the next, also across restarts."""
+"""Hands each operator's hardest loads and its API server's table to the next analysis, also across restarts."""
 
 import logging
 import threading
-from typing import Final
+from collections.abc import Callable
+from typing import Final, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
-from advisor.advice.loads.kept import KeptLoad
+from advisor.advice.server.table import ServerTable, add_rows
 from advisor.analysis.standing.collecting import Standing
 from advisor.analysis.standing.hardest import join_loads
 from advisor.model.advice import KEPT_SECONDS, Day
@@ -16,7 +18,7 @@ from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 
 _LOG: Final = logging.getLogger(__name__)
-_STANDING: Final = msgspec.json.Decoder(Standing)
+_Document = TypeVar("_Document", Standing, ServerTable)
 
 
 class StandingStore:
@@ -26,8 +28,8 @@ class StandingStore:
         self._store = store
         self._unwritten: dict[str, Standing] = {}
         """On a full disk, memory has to do: otherwise each analysis would search again."""
-        self._added: dict[str, tuple[KeptLoad, ...]] = {}
-        """Loads of the past that a running analysis may not have got."""
+        self._added: dict[str, Standing] = {}
+        """Loads and rows of the past that a running analysis may not have got."""
         self._lock = threading.Lock()
 
     def get(self, operator: str) -> Standing:
@@ -38,13 +40,19 @@ class StandingStore:
     def keep(self, operator: str, standing: Standing) -> None:
         """Replace what stands for an operator."""
         with self._lock:
-            self._write(operator, _add_loads(standing, self._added.pop(operator, ())))
+            self._write(operator, _join(standing, self._added.pop(operator, Standing())))
+
+    def keep_server(self, operator: str, server: ServerTable) -> None:
+        """Replace only the API server's table. A restart of the operator may take the samples behind it along."""
+        with self._lock:
+            standing = replace(self._read(operator), server=server)
+            self._write(operator, _join(standing, self._added.get(operator, Standing())))
 
     def add_past(self, operator: str, past: Standing) -> None:
         """Add the loads of a time that no analysis has seen; the next one recommends for them too."""
         with self._lock:
-            self._added[operator] = join_loads(self._added.get(operator, ()), past.loads)
-            self._write(operator, _add_loads(self._read(operator), past.loads))
+            self._added[operator] = _join(self._added.get(operator, Standing()), past)
+            self._write(operator, _join(self._read(operator), past))
 
     def list_days(self, operator: str, now: float) -> tuple[Day, ...]:
         """Return the days of the record, after those that an earlier release has left in its last report."""
@@ -59,16 +67,14 @@ class StandingStore:
     def _read(self, operator: str) -> Standing:
         if (unwritten := self._unwritten.get(operator)) is not None:
             return unwritten
-        try:
-            document = self._store.get_standing(operator)
-            return Standing() if document is None else _STANDING.decode(document)
-        except (StoreReadError, msgspec.MsgspecError, UnicodeDecodeError) as error:
-            _LOG.warning("%s: its hardest loads cannot be read, and are collected anew: %s", operator, error)
-            return Standing()
+        standing = _decode(self._store.get_standing, operator, Standing, "hardest loads")
+        server = _decode(self._store.get_server_rows, operator, ServerTable, "observations of the API server")
+        return replace(standing, server=server)
 
     def _write(self, operator: str, standing: Standing) -> None:
         try:
-            self._store.set_standing(operator, msgspec.json.encode(standing))
+            self._store.set_server_rows(operator, msgspec.json.encode(standing.server))
+            self._store.set_standing(operator, msgspec.json.encode(replace(standing, server=ServerTable())))
         except StoreWriteError as error:
             _LOG.debug("%s: its hardest loads were not stored: %s", operator, error)
             self._unwritten[operator] = standing
@@ -76,5 +82,19 @@ class StandingStore:
             self._unwritten.pop(operator, None)
 
 
-def _add_loads(standing: Standing, loads: tuple[KeptLoad, ...]) -> Standing:
-    return msgspec.structs.replace(standing, loads=join_loads(standing.loads, loads)) if loads else standing
+def _decode(read: Callable[[str], bytes | None], operator: str, kind: type[_Document], title: str) -> _Document:
+    try:
+        document = read(operator)
+        return kind() if document is None else msgspec.json.decode(document, type=kind)
+    except (StoreReadError, msgspec.MsgspecError, UnicodeDecodeError) as error:
+        _LOG.warning("%s: its %s cannot be read, and are collected anew: %s", operator, title, error)
+        return kind()
+
+
+def _join(standing: Standing, past: Standing) -> Standing:
+    """Return `standing` with the loads and the rows of a past time."""
+    if past.loads:
+        standing = replace(standing, loads=join_loads(standing.loads, past.loads))
+    if rows := past.server.rows:
+        standing = replace(standing, server=add_rows(standing.server, rows, rows[-1].until))
+    return standing

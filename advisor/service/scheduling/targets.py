@@ -229,8 +229,11 @@ class OperatorTarget:
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
             result = analyse_loaded(loaded, task)
         context.installations[self.name] = result.installation
-        if context.standings is not None and result.standing is not None and not context.is_quick:
-            context.standings.keep(self.name, result.standing)
+        if context.standings is not None and result.standing is not None:
+            if context.is_quick:
+                context.standings.keep_server(self.name, result.standing.server)
+            else:
+                context.standings.keep(self.name, result.standing)
         if context.snapshots is not None:
             try:
                 context.snapshots.set_whatif_snapshot(self.name, now, result.snapshot, result.missing)

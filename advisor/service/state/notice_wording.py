@@ -2,13 +2,13 @@
 
 from typing import NamedTuple
 
-from advisor.advice.action import is_going_back
 from advisor.analysis.owners import Problem
 from advisor.diagnosis.engine import rule_for
-from advisor.model.advice import Recommendation, Status
+from advisor.model.advice import Recommendation, RecommendationState, Status
 from advisor.model.formatting import capitalise
 from advisor.model.instructions import list_instructions
 from advisor.model.report import Report
+from advisor.model.results.comparison import Outcome
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_going_back
@@ -52,15 +52,15 @@ def describe_problem(report: Report, problem: Problem) -> NoticeText:
 
 
 def describe_verdict(report: Report, change: Change) -> NoticeText:
-    """Describe the verdict on a change of settings, and how to go back if it got worse."""
+    """Describe the verdict on a change of settings. What to do about a worse one is the recommendation's to say."""
     summary = f"{change.description}: {VERDICTS[change.outcome]}. {explain_verdict(change)}"
-    if change.measured is None or not change.measured.patches_back:
+    recommendation = report.recommendation
+    if change.outcome is not Outcome.WORSE or recommendation is None or recommendation.status is not Status.CHANGE:
         return NoticeText(summary)
-    standing = report.recommendation
-    if standing is not None and standing.status is Status.CHANGE and not is_going_back(report, change.changed):
-        return describe_recommendation(standing)._replace(summary=summary)
-    step = describe_going_back(report, change.changed)
-    return NoticeText(summary, next_step=step, patch=format_patches(change.measured.patches_back))
+    text = describe_recommendation(recommendation)._replace(summary=summary)
+    if recommendation.state is RecommendationState.GOING_BACK:
+        return text._replace(next_step=describe_going_back(report, change.changed))
+    return text
 
 
 def describe_recommendation(recommendation: Recommendation) -> NoticeText:

@@ -50,6 +50,7 @@ MIGRATIONS: Final[tuple[tuple[str, ...], ...]] = (_FIRST, _BASES, _TOLD)
 
 _ADDITIONS: Final = (
     "CREATE TABLE IF NOT EXISTS standing (operator TEXT PRIMARY KEY, data BLOB NOT NULL)",
+    "CREATE TABLE IF NOT EXISTS server_rows (operator TEXT PRIMARY KEY, data BLOB NOT NULL)",
     """CREATE TABLE IF NOT EXISTS load_parts (
         operator TEXT, seconds INTEGER, start INTEGER, data BLOB NOT NULL, PRIMARY KEY (operator, seconds, start)
     )""",

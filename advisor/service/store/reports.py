@@ -352,6 +352,7 @@ def prune(connection: sqlite3.Connection, now: float, retention: Retention) -> N
     connection.execute(f"DELETE FROM operators WHERE {empty}")  # noqa: S608 - constants
     connection.execute("DELETE FROM told WHERE operator_id NOT IN (SELECT id FROM operators)")
     connection.execute("DELETE FROM standing WHERE operator NOT IN (SELECT name FROM operators)")
+    connection.execute("DELETE FROM server_rows WHERE operator NOT IN (SELECT name FROM operators)")
 
 
 def _thin_reports(connection: sqlite3.Connection, since: float, until: float) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
-from typing import Self
+from typing import LiteralString, Self
 
 import msgspec
 
@@ -317,23 +317,38 @@ class Store:
 
     def set_standing(self, operator: str, document: bytes) -> None:
         """Replace the document with an operator's hardest loads."""
-        data = compression.pack(document)
-        # After a loss of power, the next analysis finds the last loads again. The report that follows is durable.
-        with self._connections.write(durable=False) as connection:
-            _operator_id(connection, operator)
-            connection.execute("INSERT OR REPLACE INTO standing (operator, data) VALUES (?, ?)", (operator, data))
+        self._set_document("standing", operator, document)
 
     def get_standing(self, operator: str) -> bytes | None:
         """Return the document of :meth:`set_standing`; None without one."""
+        return self._get_document("standing", operator, "the hardest loads")
+
+    def set_server_rows(self, operator: str, document: bytes) -> None:
+        """Replace the document with the observations of an operator's API server."""
+        self._set_document("server_rows", operator, document)
+
+    def get_server_rows(self, operator: str) -> bytes | None:
+        """Return the document of :meth:`set_server_rows`; None without one."""
+        return self._get_document("server_rows", operator, "the observations of the API server")
+
+    def _set_document(self, table: LiteralString, operator: str, document: bytes) -> None:
+        data = compression.pack(document)
+        # After a loss of power, the next analysis finds the same again. The report that follows is durable.
+        with self._connections.write(durable=False) as connection:
+            _operator_id(connection, operator)
+            statement = f"INSERT OR REPLACE INTO {table} (operator, data) VALUES (?, ?)"  # noqa: S608 - a literal
+            connection.execute(statement, (operator, data))
+
+    def _get_document(self, table: LiteralString, operator: str, title: str) -> bytes | None:
         with self._connections.read() as connection:
             # A read-only file of an earlier release lacks the table.
-            has_table = connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'standing'").fetchone()
-            query = "SELECT data FROM standing WHERE operator = ?"
+            has_table = connection.execute("SELECT 1 FROM sqlite_master WHERE name = ?", (table,)).fetchone()
+            query = f"SELECT data FROM {table} WHERE operator = ?"  # noqa: S608 - a literal
             row = connection.execute(query, (operator,)).fetchone() if has_table else None
         try:
             return None if row is None else compression.unpack(row[0])
         except (TypeError, zlib.error) as error:
-            raise StoreReadError(f"the hardest loads of {operator!r} are damaged") from error
+            raise StoreReadError(f"{title} of {operator!r} are damaged") from error
 
     def prune(self, now: float) -> None:
         """Thin and delete old data, and free disk space; call it every few minutes."""

@@ -55,6 +55,8 @@ _MIN_TIMEOUT_MEAN_SECONDS: Final = MIN_WEBHOOK_TIMEOUT_SECONDS / 3.0
 _MAX_RETRY_PAUSE_SECONDS: Final = 60.0
 _MIN_CREATIONS: Final = 20
 """Those of a few small clusters. Fewer may lack Pods, which admission makes the slowest."""
+_BUSY_TOLERANCE: Final = 1.15
+"""A request is counted when it ends, so some of its time can lie before the first scrape."""
 _POLLS_PER_POST: Final = 3.0
 """Polls that take as long to simulate as one POST request with all that follows it."""
 
@@ -144,8 +146,21 @@ class ActivitySeries:
             has_outage=refused >= max(_MIN_REFUSED, sum(failures) / 2.0),
             is_blurred=not is_inner,
         )
-        pods = self._client.list_pod_creations(times)
+        pods = self.list_pod_creations(times)
         return writes if pods is None else _add_pods(writes, pods)
+
+    def list_pod_creations(self, times: Sequence[float]) -> list[Calls] | None:
+        """Return the attempts to create a Pod between consecutive times; None unless their durations tell them apart.
+
+        Only the RayCluster controller's workers create Pods, one at a time. If the slow creations took more time than
+        those workers had, Events are among them, as behind a full webhook that judges every write.
+        """
+        slow = self._client.list_pod_creations(times)
+        main = self._controllers.get("raycluster")
+        if slow is None or main is None:
+            return None
+        busy_seconds = main.busy_seconds(Window(times[0], times[-1])) or math.inf
+        return slow if sum(calls.seconds for calls in slow) <= _BUSY_TOLERANCE * busy_seconds else None
 
     def list_outages(self, times: Sequence[float]) -> list[Window]:
         """Return the times in which the server refused the creation of Pods, whatever their number."""

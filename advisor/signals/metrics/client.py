@@ -109,11 +109,11 @@ class ClientSeries:
 
     def list_timed_creations(self, times: Sequence[float]) -> list[Calls]:
         """Return the POST requests in each interval between consecutive times, with their time at the API server."""
-        return self._list_calls("POST", times)
+        return self.list_calls("POST", times)
 
     def list_creation_seconds(self, times: Sequence[float]) -> list[float | None]:
         """Return the mean time of a POST request at the API server in each interval between consecutive times."""
-        return [divide(calls.seconds, calls.number) for calls in self._list_calls("POST", times)]
+        return [divide(calls.seconds, calls.number) for calls in self.list_calls("POST", times)]
 
     def list_pod_creations(self, times: Sequence[float]) -> list[Calls] | None:
         """Return the attempts to create a Pod in each interval between the times, with their time at the server.
@@ -122,17 +122,17 @@ class ClientSeries:
         API server has answered 429, because the client then pauses and tries again, which makes any request slow.
         """
         window = Window(times[0], times[-1])
-        (creations,) = self._list_calls("POST", (window.start, window.end))
-        (updates,) = self._list_calls("PUT", (window.start, window.end))
+        (creations,) = self.list_calls("POST", (window.start, window.end))
+        (updates,) = self.list_calls("PUT", (window.start, window.end))
         if not updates.number or self.requests(window, lambda code, _: code == "429"):
             return None
         bound = find_pod_bound(self._post_durations.count_buckets(window), creations, updates.mean_seconds)
         if bound is None:
             return None
-        rows = zip(self._list_calls("POST", times), self._post_durations.list_counts_above(bound, times), strict=True)
+        rows = zip(self.list_calls("POST", times), self._post_durations.list_counts_above(bound, times), strict=True)
         return [select_pods(calls, pod_count, updates.mean_seconds) for calls, pod_count in rows]
 
-    def _list_calls(self, verb: str, times: Sequence[float]) -> list[Calls]:
+    def list_calls(self, verb: str, times: Sequence[float]) -> list[Calls]:
         """Return the requests of one verb in each interval between consecutive times, with their time at the server."""
         series = (self._duration_sum, self._limiter_sum, self._duration_count)
         columns = (increases(curves.get(verb, ()), times) for curves in series)

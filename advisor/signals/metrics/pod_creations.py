@@ -10,14 +10,16 @@ Pods among its creations at any moment, so that mean can stay the same while eac
 
 import math
 from collections.abc import Sequence
-from itertools import pairwise
 from typing import Final
 
 from advisor.signals.metrics.server_parts import Calls
 
 _MIN_PODS: Final = 5
 _MAX_GAP_SHARE: Final = 0.1
-"""A bucket counts as empty if it has at most a tenth as many creations as all higher buckets together."""
+"""A range of durations counts as empty if it has at most this share of the creations that took longer."""
+_MIN_GAP_FACTOR: Final = 1.8
+"""The upper end of that range is at least this many times its lower end, as for each of the classic buckets. A bucket
+of a native histogram is so narrow that it is nearly empty anywhere."""
 _MIN_SLOWDOWN: Final = 3.0
 """The slow group must take three times as long as an update, which no webhook for Pods sees. Otherwise the API server
 is slow for every write, and the group may consist of any objects."""
@@ -39,7 +41,8 @@ def find_pod_bound(buckets: Sequence[tuple[float, float]], creations: Calls, upd
     if not buckets or not math.isclose(buckets[-1][1], creations.number, rel_tol=_MAX_MISSING_SHARE):
         return None
     total_count = buckets[-1][1]
-    for (_, quicker_count), (bound, quick_count) in pairwise(buckets):
+    for bound, quick_count in buckets[1:]:
+        quicker_count = max((count for lower, count in buckets if _MIN_GAP_FACTOR * lower <= bound), default=0.0)
         slow_count = total_count - quick_count
         is_gap = quick_count - quicker_count <= _MAX_GAP_SHARE * slow_count
         if slow_count < _MIN_PODS or bound < update_seconds or not is_gap:

@@ -9,12 +9,11 @@ from advisor.model.advice import DAY_SECONDS, LoadKind
 from advisor.model.incident import Category, Objective
 from advisor.model.signal import Window
 from tests.advice.built_loads import build_capacity, build_load
+from tests.advice.server_rows import tabulate_bursts
 from tests.analysis.rule_tables import table
 from tests.analysis.standing.scenes import (
     MODEL,
-    OPTIONS,
     make_hard,
-    make_loaded,
     make_occurrence,
     make_reader,
     make_writes,
@@ -168,42 +167,32 @@ def test_slow_writes_disturb_a_burst_only_beside_one_of_its_size(kept, new, flag
 
 
 @table(
-    "flags, failed_count, count, has_capacity",
+    "kept, has_capacity",
     {
-        "complete": ({}, 0, 2, True),
-        "ongoing": (ONGOING, 0, 2, False),
-        "ongoing with failures": (ONGOING, 40, 2, True),
-        "outage": ({"has_failed": True}, 0, 1, False),
-        "overload": ({"has_failed": True}, 40, 2, True),
+        "a burst with many workers": (keep(QUICK, again(workers=32)), True),
+        "a burst with one worker": (keep(again(workers=1)), False),
+        "steady work": (keep(again(workers=32), **STEADY), False),
     },
 )
-def test_burst_whose_writes_queued_gives_its_capacity_to_bursts(flags, failed_count, count, has_capacity):
-    crowded = again(3900, workers=32, writes=make_writes(32, 0.2, failed_count=failed_count))
-    picks = hardest.pick_hardest([keep(QUICK), keep(again(0, delay=1), **STEADY)], [sight(crowded, flags)])
-    assert [(pick.load.count, pick.load.capacity is not None) for pick in picks] == [(count, has_capacity), (1, False)]
+def test_only_a_burst_that_had_the_workers_to_meet_the_capacity_repeats_it(kept, has_capacity):
+    assert (hardest.add_capacity(kept, CAPACITY).load.capacity is not None) is has_capacity
 
 
-@table(
-    "load, per_second, has_risen",
-    {
-        "more writes": ({}, 160, True),
-        "as many writes": ({}, 30, False),
-        "two thirds of the size": ({"size": 400}, 160, True),
-        "only its tail": ({"size": 399}, 160, False),
-        "no burst": (STEADY, 160, False),
-    },
-)
-def test_quicker_burst_drops_the_capacity_and_the_trials_with_more_workers(load, per_second, has_risen):
-    kept = keep(again(0, workers=2), again(200, workers=4), again(400, workers=16), capacity=CAPACITY)
-    quick = again(workers=4, delay=1, writes=make_writes(4, 4 / per_second))
-    known = hardest.pick_hardest([kept], [sight(quick, **load)])[0].load
-    assert (known.capacity, known.capacity_rose_at) == ((None, 1000) if has_risen else (CAPACITY, None))
+@table("per_second, has_risen", {"more writes": (160, True), "as many writes": (30, False)})
+def test_refuted_capacity_drops_the_trials_with_more_workers(per_second, has_risen):
+    def write(since, workers, per_second, **fields):
+        return again(since, workers=workers, writes=make_writes(workers, workers / per_second), **fields)
+
+    earlier = (write(0, 2, 20), write(200, 4, 30), write(400, 16, 30))
+    quick = write(1000, 4, per_second, delay=1)
+    known = hardest.pick_hardest([keep(*earlier)], [sight(quick)], tabulate_bursts(*earlier, quick))[0].load
+    assert known.capacity_rose_at == (1000 if has_risen else None)
     assert [trial.since for trial in known.trials if trial.is_late] == ([0, 200] if has_risen else [0, 200, 400])
 
 
-def test_larger_load_inherits_the_capacity_but_not_the_trials():
-    (pick,) = hardest.pick_hardest([keep(capacity=CAPACITY, capacity_rose_at=5)], [sight(again(), size=2000)])
-    assert (pick.load.capacity, pick.load.capacity_rose_at, pick.load.occurrences) == (CAPACITY, 5, (again(),))
+def test_larger_load_inherits_when_the_capacity_rose_but_not_the_trials():
+    (pick,) = hardest.pick_hardest([keep(capacity_rose_at=5)], [sight(again(), size=2000)])
+    assert (pick.load.capacity_rose_at, pick.load.occurrences) == (5, (again(),))
 
 
 @table(
@@ -214,16 +203,11 @@ def test_larger_load_inherits_the_capacity_but_not_the_trials():
     },
 )
 def test_new_load_is_read_again_with_ten_minutes_around_it_and_keeps_its_count(last_workers, windows):
-    read = []
-
-    def read_closely(window):
-        read.append(window)
-        return make_loaded(scrapes=range(1000, 1400, 10), bursts=[(1090, 1180)])
-
     kept = [keep(again(0, delay=90), count=9, **STEADY)]
     coarse = [sight(again()), sight(again(3000, delay=1)), sight(again(5000, workers=last_workers, delay=1))]
-    picks = hardest.pick_at_full_resolution(kept, hardest.pick_hardest(kept, coarse), read_closely, OPTIONS)
-    assert read == [Window(*window) for window in windows]
+    coarse_picks = hardest.pick_hardest(kept, coarse)
+    assert hardest.list_close_windows(coarse_picks) == [Window(*window) for window in windows]
+    picks = hardest.restore_counts(hardest.pick_hardest(kept, [sight(again(1090))]), coarse_picks)
     assert [(pick.modelled.since, pick.load.count) for pick in picks] == [(0, 9), (1090, 3)]
 
 

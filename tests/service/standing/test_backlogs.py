@@ -1,6 +1,5 @@
 """A service that follows a simulated backlog until it is gone, while an engineer applies its advice."""
 
-from dataclasses import replace
 from random import Random
 
 import pytest
@@ -12,13 +11,12 @@ from advisor.model.finding import FindingCode
 from advisor.model.results.comparison import Outcome
 from advisor.service.state.notices import NoticeKind
 from advisor.simulator.queueing.types import to_ns
-from advisor.simulator.workload import Arrival, Restart
+from advisor.simulator.workload import Arrival
 from benchmarks.regret.admission import AdmissionQueue, Webhook
-from tests.service.standing.watching import NAME, ONE_WORKER, make_sweep, open_platform
+from tests.service.standing.watching import NAME, make_sweep, open_behind, set_workers
 from tests.service.web.running_service import World
 from tests.support import UNSIMULATED
 
-QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)
 POD_COUNT = 3
 SEED = 5
 
@@ -30,17 +28,6 @@ def make_stream(since, until, busy_workers, pod_seconds):
         arrivals.append(Arrival(seconds, f"team-c/stream-{len(arrivals)}", POD_COUNT - 1))
         seconds += POD_COUNT * pod_seconds / busy_workers(seconds)
     return tuple(arrivals)
-
-
-def open_behind(webhook, *, workers=1, **options):
-    settings = replace(ONE_WORKER, concurrency=workers)
-    return open_platform(settings=settings, rates=None, request_seconds=QUICK, admit=webhook.admit, **options)
-
-
-def set_workers(platform, workers, minutes):
-    """Roll out some workers now, and return the recommendation some minutes later."""
-    restart = Restart(platform.seconds + 1.0, 5.0, replace(ONE_WORKER, concurrency=round(workers)))
-    return platform.run(minutes, restarts=(restart,))
 
 
 def list_outcomes(platform):

@@ -8,9 +8,10 @@ from advisor.analysis.standing.collecting import Standing
 from advisor.analysis.standing.sightings import Seen
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.store.store import Store
+from tests.advice.server_rows import make_pods, make_table
 from tests.service.web.running_service import NOW, World
 
-STANDING = Standing(seen=Seen(incidents=NOW), stated={"qps": 5.0})
+STANDING = Standing(seen=Seen(incidents=NOW), stated={"qps": 5.0}, server=make_table(make_pods(1, 1.0)))
 
 
 def test_it_survives_a_restart_in_a_file_that_earlier_releases_accept(tmp_path: Path) -> None:
@@ -43,3 +44,10 @@ def test_memory_keeps_what_cannot_be_written() -> None:
     store.close()
     standings.keep("eu", STANDING)
     assert standings.get("eu") == STANDING
+
+
+def test_table_of_the_server_stays_when_an_earlier_release_rewrites_the_loads() -> None:
+    store = World().store
+    StandingStore(store).keep("eu", STANDING)
+    store.set_standing("eu", b"{}")
+    assert StandingStore(store).get("eu") == Standing(server=STANDING.server)

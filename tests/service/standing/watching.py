@@ -41,6 +41,7 @@ WORLD: Final = WorldParameters(
     reconcile_seconds=0.004,
     dashboard_seconds=0.008,
 )
+QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)
 LIGHT_LIFE: Final = Rates(jobs=60.0, jobs_on_new_nodes=0.0, scalings=10.0)
 
 
@@ -195,3 +196,14 @@ def list_recommended(notices: list[Notice]) -> list[Notice]:
 
 def roll_out(at_seconds: float, **settings: float) -> tuple[Restart, ...]:
     return (Restart(at_seconds, 5.0, replace(ONE_WORKER, **settings)),)
+
+
+def open_behind(webhook, *, workers=1, **options):
+    settings = replace(ONE_WORKER, concurrency=workers)
+    return open_platform(settings=settings, rates=None, request_seconds=QUICK, admit=webhook.admit, **options)
+
+
+def set_workers(platform, workers, minutes):
+    """Roll out some workers now, and return the recommendation some minutes later."""
+    restart = Restart(platform.seconds + 1.0, 5.0, replace(ONE_WORKER, concurrency=round(workers)))
+    return platform.run(minutes, restarts=(restart,))

@@ -1,13 +1,12 @@
 """Page of an operator's changes of settings: verdict, and predicted and measured effect."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
 from flask import url_for
 
-from advisor.advice.action import is_step_back
-from advisor.model.advice import Patch, Prediction
+from advisor.model.advice import Prediction, RecommendationState
 from advisor.model.formatting import UNKNOWN, describe_quantity, format_age
 from advisor.model.results.comparison import Outcome, PredictionResult
 from advisor.report.charts import Interval, draw_before_after
@@ -142,7 +141,7 @@ def _describe(service: Service, name: str, change: Change, now: float) -> Iterat
     if change.predicted is not None and change.predicted.reason:
         yield Paragraph(f"No forecast applies: {change.predicted.reason}.", is_note=True)
     if change.measured is not None and change.outcome is Outcome.WORSE and change.following is None:
-        yield from _describe_way_back(service, name, change.measured.patches_back)
+        yield from _describe_way_back(service, name)
     seen = Paragraph(("Seen at ", make_time_span(change.time), f", {format_age(now - change.time)} ago."), is_note=True)
     yield Fold("Other figures, and the load", [seen, _make_forecasts(change), *_list_details(change)])
 
@@ -152,13 +151,17 @@ def _get_interval(prediction: Prediction | None) -> Interval | None:
     return None if prediction is None or prediction.condition else Interval(prediction.low, prediction.high)
 
 
-def _describe_way_back(service: Service, name: str, patches_back: Sequence[Patch]) -> Iterator[Block]:
-    """Yield the patches that undo a change, unless a learnt capacity calls for values in between."""
-    if (latest := service.latest_report(name)) is not None and is_step_back(latest[1]):
-        advisory = Span("Advisory", href=url_for("pages.advisory", name=name))
-        yield Paragraph((f"To step back, {describe_changes(latest[1])}. ", advisory, " has the patch."))
+def _describe_way_back(service: Service, name: str) -> Iterator[Block]:
+    """Yield what the recommendation asks for after a change that did worse. The verdict itself asks for nothing."""
+    latest = service.latest_report(name)
+    if latest is None or (recommendation := latest[1].recommendation) is None:
         return
-    for patch in choose_patches(patches_back):
+    advisory = Span("Advisory", href=url_for("pages.advisory", name=name))
+    if recommendation.state is not RecommendationState.GOING_BACK:
+        if recommendation.advice.changes_settings:
+            yield Paragraph((f"The recommendation is to {describe_changes(latest[1])}. ", advisory, " has the patch."))
+        return
+    for patch in choose_patches(recommendation.advice.patches):
         yield Paragraph("To go back:" if patch.command else f"To go back ({patch.title}):")
         yield Code(patch.command, "sh") if patch.command else make_patch_code(patch)
 
