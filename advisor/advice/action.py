@@ -36,6 +36,7 @@ from advisor.advice.action_details import (
     is_beyond_settings,
     list_struck_bugs,
     must_explain_setting,
+    needs_remedy,
 )
 from advisor.advice.values import lowers_workers
 from advisor.diagnosis.engine import is_cause, rule_for
@@ -72,11 +73,15 @@ def _began_with_change(report: Report) -> bool:
 def _needs_only_to_end(report: Report) -> bool:
     """Whether the first finding's incident is recovering, and nothing has to be done against its return.
 
-    A load that has merely passed still needs its settings, and an operator that has crashed can crash again.
+    A load that has merely passed still needs its settings, and an operator that has crashed can crash again. A back-off
+    whose retries are all done needs nothing either, even before a recovery is certain: its failure has been fixed.
     """
     incident = get_lasting_incident(report)
-    if incident is None or not incident.is_recovering or incident.leading_phase.kind is PhaseKind.DOWN:
+    if incident is None or incident.leading_phase.kind is PhaseKind.DOWN:
         return False
+    if not incident.is_recovering:
+        reason = get_leading_reason(report)
+        return incident.leading_phase.kind is PhaseKind.BACK_OFF and reason is not None and not reason.is_ongoing
     return _has_just_rolled_out(report) or not _can_settings_help(report)
 
 
@@ -322,11 +327,6 @@ def _is_backlog_draining(report: Report) -> bool:
     return incident is not None and incident.outlook is not None and incident.outlook.trend is BacklogTrend.DRAINS
 
 
-def _does_incident_last(report: Report) -> bool:
-    """Whether the report's first finding is the cause of an incident that is not over."""
-    return get_lasting_incident(report) is not None
-
-
 def _do_settings_stay(report: Report) -> bool:
     """Whether the report can say why the setting for its first finding stays, or that no setting helps against it.
 
@@ -364,7 +364,7 @@ TABLE: Final = (
     Row(Situation.SETTINGS_FORBIDDEN, _are_settings_forbidden, ActionKind.FIX),
     Row(Situation.SERVER_IS_FULL, _is_server_full, ActionKind.FIX),
     Row(Situation.BACKLOG_DRAINS, _is_backlog_draining, ActionKind.WAIT),
-    Row(Situation.NO_KNOWN_FIX, _does_incident_last, ActionKind.FIND_OUT),
+    Row(Situation.NO_KNOWN_FIX, needs_remedy, ActionKind.FIND_OUT),
     # The last two rows are reached only if the first finding causes no incident that lasts.
     Row(Situation.SETTINGS_STAY, _do_settings_stay, ActionKind.NOTHING),
     Row(Situation.TOO_LITTLE_DATA, lambda _report: True, ActionKind.FIND_OUT),

@@ -58,6 +58,19 @@ def get_lasting_incident(report: Report) -> Incident | None:
     return incident
 
 
+def needs_remedy(report: Report) -> bool:
+    """Whether the first finding goes on, so that "do not change this setting" would be no answer to it.
+
+    That is so during its incident. It is also so for a warning that a setting can fix, while the data does not show
+    yet whether other values are needed, as in the first seconds of a new process.
+    """
+    if get_lasting_incident(report) is not None:
+        return True
+    first_finding = report.findings[0]
+    is_undecided = report.recommendation is not None and report.recommendation.status is Status.UNKNOWN
+    return is_undecided and first_finding.until is None and is_cause(first_finding) and bool(get_fixing_setting(report))
+
+
 def has_state(report: Report, state: RecommendationState) -> bool:
     """Whether the report has a recommendation, and the recommendation is in this state."""
     return report.recommendation is not None and report.recommendation.state is state
@@ -96,7 +109,7 @@ def must_explain_setting(report: Report) -> bool:
     The result is False if the first finding names no problem, or if no setting can fix it. Otherwise it is True, with
     two exceptions in which the explanation would mislead:
 
-    - An incident lasts, and its finding is about the CPU limit or QPS, or has no instruction of its own. The reason for
+    - The finding `needs_remedy`, and is about the CPU limit or QPS, or has no instruction of its own. The reason for
       keeping the value may come from an earlier load, and would then deny the present cause: "CPU is not the limit"
       beside "the CPU limit throttles the operator". The result is then True only if no value can be given at all.
     - The finding is over, and has an instruction of its own, which may be to raise that setting. Why the setting stays
@@ -106,7 +119,7 @@ def must_explain_setting(report: Report) -> bool:
     setting = get_fixing_setting(report)
     if not is_cause(first_finding) or not setting:
         return False
-    if get_lasting_incident(report) is not None:
+    if needs_remedy(report):
         may_deny_present_cause = setting in ("cpu_cores", "qps") or not has_own_instruction(report)
         if may_deny_present_cause:
             return getattr(report.advice, setting).direction is Direction.NO_NUMBER

@@ -13,12 +13,14 @@ from advisor.model.advice import RecommendationState as State
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Incident, Objective
 from advisor.model.instructions import AdvisedInstruction
-from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
+from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
+from advisor.model.reason import ReasonKind
 from advisor.model.signals import KeyLoad
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_action
 from advisor.service.web.pages.operator.advisory import summarise_recommendation
 from tests.analysis.report_examples import example
+from tests.diagnosis.incident_cases import stated
 from tests.support import ROOT
 
 KEPT = keep_settings({"concurrency": 2.0, "qps": 100.0, "cpu_cores": 0.015}, "the reason of a stored load")
@@ -145,3 +147,19 @@ def test_operator_that_stops_during_a_backlog_gets_more_workers_only_once_it_run
     while_down = decide_action(add_outlook(report, BacklogTrend.STOPPED))
     assert (while_down.instruction, while_down.changes_settings) == ("check its Pod", False)
     assert decide_action(add_outlook(report, BacklogTrend.GROWS)).changes_settings
+
+
+def test_ongoing_warning_is_not_answered_by_keeping_a_setting_that_cannot_be_judged_yet():
+    report = make_report(FindingCode.CLIENT_THROTTLED, AdvisedInstruction.RAISE_QPS, status=Status.UNKNOWN)
+    warning = replace(report.findings[0], severity=Severity.WARNING, incident_since=None)
+    action = decide_action(replace(report, findings=(warning,), incidents=()))
+    assert (action.kind, action.explains_setting) == (ActionKind.FIND_OUT, False)
+
+
+@pytest.mark.parametrize(("is_ongoing", "kind"), [(True, ActionKind.FIX), (False, ActionKind.WAIT)])
+def test_failure_needs_no_fix_once_its_back_off_is_over(is_ongoing, kind):
+    back_off = IncidentPhase(since=0.0, until=60.0, kind=PhaseKind.BACK_OFF)
+    report = change_incident(make_report(FindingCode.ERROR_RETRIES), phases=(back_off,))
+    reason = replace(stated(ReasonKind.WEBHOOK_UNREACHABLE), is_ongoing=is_ongoing)
+    report = replace(report, findings=(replace(report.findings[0], is_stated=True),), reasons=(reason,))
+    assert decide_action(report).kind is kind

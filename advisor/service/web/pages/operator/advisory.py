@@ -27,8 +27,8 @@ from advisor.service.web.request_args import get_status_or_empty
 _MAX_CHANGES: Final = 3
 _BADGES: Final = {
     Status.CHANGE: ("warning", "change"),
-    Status.SUFFICES: ("info", "keep"),
-    Status.NEAREST: ("warning", "keep"),
+    Status.SUFFICES: ("info", "no change"),
+    Status.NEAREST: ("warning", "no change"),
     Status.PENDING: ("unknown", "pending"),
     Status.UNKNOWN: ("", "no advice"),
 }
@@ -109,7 +109,7 @@ def _choose_badge(recommendation: Recommendation) -> tuple[str, str]:
     if recommendation_wording.is_offer(recommendation):
         return "", "optional"
     if recommendation.status is Status.UNKNOWN and recommendation.awaits_backlog:
-        return "", "keep"
+        return "", "no change"
     return _BADGES[recommendation.status]
 
 

@@ -17,6 +17,7 @@ from advisor.model.signal import Window
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.summary.entries import make_action_blocks
 from advisor.report.summary.incident_wording import (
+    RECOVERING,
     describe_account,
     describe_objective,
     format_share,
@@ -102,9 +103,9 @@ def make_view(service: Service, name: str) -> View:
     headline = _make_headline(service, status, report, outdated, span)
     if headline.text == CALM and history.delay is not None and not history.delay.is_met:
         headline = msgspec.structs.replace(headline, text=f"{CALM}, but was late earlier")
-    elif status.incident is not None and status.incident.incident.is_recovering:
+    elif headline.text == RECOVERING and status.incident is not None:
         verdict = _describe_verdict(status.incident.incident, changes)
-        headline = msgspec.structs.replace(headline, text=headline.text + verdict)
+        headline = msgspec.structs.replace(headline, text=RECOVERING + verdict)
     return View(title=name, headline=headline, sections=sections, data=data, operator=name)
 
 
