@@ -11,7 +11,15 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.server.rows import NEAR_SECONDS, SAME_FACTOR, Pressure, Row, has_more_failures, pool_pods
+from advisor.advice.server.rows import (
+    MIN_FAILURES,
+    NEAR_SECONDS,
+    SAME_FACTOR,
+    Pressure,
+    Row,
+    has_more_failures,
+    pool_pods,
+)
 from advisor.advice.server.table import ServerTable
 from advisor.analysis.options import Options
 from advisor.analysis.peak_rows import find_peak_row
@@ -58,10 +66,10 @@ class RowReader:
         since = max(scrapes[0], newest - NEAR_SECONDS)
         # A row whose beginning is no longer read stays as it is.
         cut_rows = [row for row in table.rows if row.since < since < row.until and row.pressure is not Pressure.PEAKS]
-        rows = self._list_rows(since)
+        rows = self.list_rows(since)
         return [row for row in rows if not any(_is_part_of(row, cut) for cut in cut_rows)]
 
-    def _list_rows(self, since: float) -> list[Row]:
+    def list_rows(self, since: float) -> list[Row]:
         """Return the rows from a Unix time on."""
         rows: list[Row] = []
         for lifetime in _list_working_times(self._observed):
@@ -72,9 +80,7 @@ class RowReader:
             for stretch in _split_into_stretches(spans):
                 rows += _make_rows(stretch, workers)
             rows += _list_peak_rows(spans, workers)
-        # A row that has only just begun is left to the next analysis: its timeouts are still to come.
-        now = self._observed.answered_scrapes[-1]
-        return [row for row in rows if row.pods.count >= _MIN_PODS and now - row.since >= _MIN_AGE_SECONDS]
+        return [row for row in rows if _is_measurable(row, self._observed.answered_scrapes[-1])]
 
     def measure_pods(self, window: Window) -> Writes | None:
         """Return the Pods of one process in a window; None if there were too few."""
@@ -184,6 +190,12 @@ def _list_peak_rows(spans: Sequence[PodSpan], workers: float) -> Iterator[Row]:
     for _, group in groupby(spans, lambda span: (spans[-1].window.end - span.window.end) // NEAR_SECONDS):
         if (row := find_peak_row(list(group), workers)) is not None:
             yield row
+
+
+def _is_measurable(row: Row, now: float) -> bool:
+    """Whether a row has enough Pods, and is not so young that its first timeouts may still be to come."""
+    has_shown_result = now - row.since >= _MIN_AGE_SECONDS or row.pods.failed_count >= MIN_FAILURES
+    return row.pods.count >= _MIN_PODS and has_shown_result
 
 
 def _is_part_of(row: Row, other: Row) -> bool:

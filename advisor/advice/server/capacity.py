@@ -42,6 +42,8 @@ and so could not show that the capacity has risen."""
 _NOTICED_SECONDS: Final = 1.0
 """Other clients notice a queue at the API server once their Pods take this long. The time is Kubernetes' own objective
 for writes (kubernetes/community, sig-scalability/slos/api_call_latency.md)."""
+_HANGING_SECONDS: Final = 10.0
+"""A call that hangs is assumed to take the default timeout of an admission webhook."""
 _SAFE_SHARE: Final = 0.75
 """After timeouts, the operator may send this share of the parallel Pods that still got an answer. The rest is left for
 other clients, which send Pods too."""
@@ -241,11 +243,11 @@ def seems_queued(pods: Writes, earlier: Writes) -> bool:
 def _has_queued(pods: Writes, unqueued: Writes) -> bool:
     """Whether some Pods were slower than a short queue allows, or slower for no gain.
 
-    The time of the Pods says nothing if it includes the operator's own limits, or calls that hang at any load.
+    The time of the Pods says nothing if it includes the operator's own limits. Calls that hang are no queue either.
     """
-    if pods.is_distorted or pods.is_blurred or pods.failed_share >= _MIN_LASTING_SHARE:
+    if pods.is_distorted or pods.is_blurred:
         return False
-    slowdown = pods.seconds / unqueued.seconds
+    slowdown = (pods.seconds - pods.failed_share * _HANGING_SECONDS) / unqueued.seconds
     if _gets_as_many_through(unqueued, pods):
         return slowdown >= SAME_FACTOR
     are_counted = pods.pod_share and unqueued.pod_share

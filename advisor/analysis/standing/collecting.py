@@ -23,6 +23,7 @@ from msgspec.structs import replace
 from advisor.advice.changes import get_new_values
 from advisor.advice.loads.kept import KeptLoad, is_minor
 from advisor.advice.results.choice import Choice
+from advisor.advice.server.rows import NEAR_SECONDS
 from advisor.advice.server.table import ServerTable, add_rows
 from advisor.advice.values import is_at_least
 from advisor.analysis.diagnosing import diagnose_input
@@ -58,7 +59,7 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True):
     # The values that the last analysis has chosen. They are used again if there are kept loads and the inputs are the
     # same, and in the two further cases of `earlier_choice.reuse_choice`.
     forecast: Choice | None = None
-    needed: dict[str, Knob] = {}  # a copy of the recommendation's needed values, which only earlier releases read
+    needed: dict[str, Knob] = {}  # a copy of the recommendation's needed values, in the form that earlier releases read
     # The observations of the API server. The history stores them apart, since earlier releases would drop this field.
     server: ServerTable = ServerTable()
 
@@ -78,13 +79,24 @@ def follow_changes(standing: Standing, loaded: LoadedInput, options: Options, ch
 
 
 def observe_server(standing: Standing, loaded: LoadedInput, options: Options) -> Standing:
-    """Return `standing` with the rows that an input adds to the API server's table."""
+    """Return `standing` with the rows that an input adds to the API server's table.
+
+    Of coarse samples only the last minutes count. `collect_loads` adds the loads that it reads again in full.
+    """
+    now = loaded.info.window.end
+    reader = _make_row_reader(standing, loaded, options)
+    is_coarse = loaded.read_closely is not None
+    rows = reader.list_rows(now - NEAR_SECONDS) if is_coarse else reader.list_new_rows(standing.server)
+    return replace(standing, server=add_rows(standing.server, rows, now))
+
+
+def _make_row_reader(standing: Standing, loaded: LoadedInput, options: Options) -> RowReader:
+    """Return a reader for which an unknown CPU limit may be the chart's, or the one that was recommended."""
     assert isinstance(loaded.observed, Observations)
     likely_cores = [CHART_CPU_LIMIT_CORES]
     if (advised := standing.needed.get("cpu_cores")) is not None and advised.value:
         likely_cores.append(advised.value)
-    rows = RowReader(loaded.observed, options, likely_cores).list_new_rows(standing.server)
-    return replace(standing, server=add_rows(standing.server, rows, loaded.info.window.end))
+    return RowReader(loaded.observed, options, likely_cores)
 
 
 def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options) -> Standing:
@@ -104,7 +116,8 @@ def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, o
     if loaded.read_closely is not None:  # the samples are coarse, but parts of them can be read again in full
         sightings = []
         for part in map(loaded.read_closely, hardest.list_close_windows(picks)):
-            standing = observe_server(standing, part, options)
+            rows = _make_row_reader(standing, part, options).list_rows(part.info.window.start)
+            standing = replace(standing, server=add_rows(standing.server, rows, whole.end))
             part_finder = LoadFinder(part, diagnose_input(part, options), options, is_last=True)
             sightings += part_finder.list_sightings(Seen())[0]
         sightings.sort(key=lambda sighting: sighting.window.start)

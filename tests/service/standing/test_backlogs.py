@@ -172,7 +172,7 @@ def test_rising_work_that_nearly_fills_the_workers_gets_values_before_it_is_late
     webhook = AdmissionQueue(Webhook(seats=64, seconds=2.5, timeout_seconds=10.0))
     with open_behind(webhook, workers=10, has_sidecar=True) as platform:
         platform.watcher.options = UNSIMULATED
-        made = platform.run(10.25, arrivals=make_stream(10.0, 700.0, busy_workers, 2.5))
+        made = platform.run(12.5, arrivals=make_stream(10.0, 760.0, busy_workers, 2.5))
         assert not platform.report.incidents
         assert bool(made.needed) is is_advised
         assert [notice.kind for notice in platform.watcher.notices] == [NoticeKind.RECOMMENDATION] * is_advised
