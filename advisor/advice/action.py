@@ -495,3 +495,10 @@ def is_going_back(report: Report, settings: Iterable[ChangedSetting]) -> bool:
         return True
     knobs = dict(report.advice.knobs())
     return all(knobs[changed.setting].value == changed.before for changed in settings if changed.setting in knobs)
+
+
+def asks_to_go_back(report: Report) -> bool:
+    """Whether the report's advice is to undo the last change. A service that keeps no loads stores no state for it."""
+    if report.recommendation is None:
+        return report.change is not None
+    return report.recommendation.state is RecommendationState.GOING_BACK

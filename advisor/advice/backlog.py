@@ -7,7 +7,7 @@ and CPU time that this work takes now. DS2 sizes stream operators in the same wa
 you need", OSDI 2018).
 
 One step goes only a bounded way (`step.py`). If that is too little, the rollout's trial shows it after two minutes
-(`trial.py`), and the same calculation gives the next step.
+(`server`), and the same calculation gives the next step.
 
 The workers from this calculation are rounded up, and QPS and CPU get room to spare. `size_for_backlog` has the details.
 """

@@ -147,7 +147,7 @@ def test_timeouts_without_a_lighter_row_halve_the_pods_that_get_an_answer():
         pytest.param([ONE, make_row(FULL, 16, Pressure.BUSY)], 6, id="a long burst that leaves workers free"),
         pytest.param([make_pods(10, 5.0, failed_count=10)], None, id="a webhook that hung for a moment"),
         pytest.param([make_pods(10, 50.0, failed_count=900)], None, id="failures that are too quick for timeouts"),
-        pytest.param([hanging(1), make_pods(1, 2.0), make_pods(1, 2.0), make_pods(10, 11.0, 55)], None, id="hangs"),
+        pytest.param([make_pods(1, 2.0, 8), make_pods(10, 11.0, 55)], None, id="a few hanging calls explain the time"),
         pytest.param([make_pods(1, 4.0), make_pods(1, 0.5, failed_count=30)], None, id="a single worker"),
     ],
 )

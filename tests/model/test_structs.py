@@ -99,6 +99,7 @@ from advisor.model.server_failures import LevelRejections, UncheckedCalls
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, EpisodeKind, Figures, Webhook
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
+from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
 from advisor.model.worker_time import PollLoad, TimeShare, WorkerTime
 from advisor.signals.operator_signals import OperatorSignals
 from tests.model import history_examples
@@ -223,6 +224,10 @@ COMPARISON: Final = Comparison(
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
     UncheckedCalls(webhook="policy", since=1.0, until=9.0, count=7, is_over=True, own_count=5),
+    MeasuredWebhook(
+        webhook=PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=True),
+        load=WebhookLoad(since=1.0, until=9.0, call_count=7.0, call_seconds=6.0, workers=1.0),
+    ),
     LevelRejections(level="low", since=1.0, until=9.0, count=7, own_count=5),
     Work(
         since=1.0,

@@ -182,6 +182,7 @@ class TestRecording:
         assert log.headers["Content-Type"] == "application/x-ndjson"
         assert [msgspec.json.decode(line, type=ObjectChange) for line in objects.text.splitlines()] == [CHANGE]
         assert json.loads(setup.text) == {
+            "manager": None,
             "unwatched": [],
             "version": "1.7.0",
             "args": ["--qps=5"],

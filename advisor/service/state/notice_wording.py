@@ -2,9 +2,10 @@
 
 from typing import NamedTuple
 
+from advisor.advice.action import asks_to_go_back
 from advisor.analysis.owners import Problem
 from advisor.diagnosis.engine import rule_for
-from advisor.model.advice import Recommendation, RecommendationState, Status
+from advisor.model.advice import Recommendation, Status
 from advisor.model.formatting import capitalise
 from advisor.model.instructions import list_instructions
 from advisor.model.report import Report
@@ -54,13 +55,14 @@ def describe_problem(report: Report, problem: Problem) -> NoticeText:
 def describe_verdict(report: Report, change: Change) -> NoticeText:
     """Describe the verdict on a change of settings. What to do about a worse one is the recommendation's to say."""
     summary = f"{change.description}: {VERDICTS[change.outcome]}. {explain_verdict(change)}"
-    recommendation = report.recommendation
-    if change.outcome is not Outcome.WORSE or recommendation is None or recommendation.status is not Status.CHANGE:
+    if change.outcome is not Outcome.WORSE or change.following is not None:
         return NoticeText(summary)
-    text = describe_recommendation(recommendation)._replace(summary=summary)
-    if recommendation.state is RecommendationState.GOING_BACK:
-        return text._replace(next_step=describe_going_back(report, change.changed))
-    return text
+    if asks_to_go_back(report):
+        step = describe_going_back(report, change.changed)
+        return NoticeText(summary, next_step=step, patch=format_patches(report.advice.patches))
+    if report.recommendation is not None and report.recommendation.status is Status.CHANGE:
+        return describe_recommendation(report.recommendation)._replace(summary=summary)
+    return NoticeText(summary)
 
 
 def describe_recommendation(recommendation: Recommendation) -> NoticeText:

@@ -343,7 +343,7 @@ class TestLearning:
         for workers, seconds in ((8.0, 15.0), (32.0, 40.0), (8.0, 15.0)):
             operator.then(running(BUSY, concurrency=workers, loads=[make_load(seconds)]))
         assert operator.verdicts == [Outcome.WORSE, Outcome.BETTER]
-        assert yaml.safe_load(operator.notices[-2].patch) == {"reconcileConcurrency": 8}
+        assert not operator.notices[-2].patch  # no recommendation has asked to go back, and a verdict does not
         return operator
 
     @pytest.mark.parametrize(("wanted", "expected"), [(32.0, 8.0), (24.0, 8.0), (64.0, 8.0), (12.0, 12.0)])

@@ -6,7 +6,8 @@ from typing import Final
 
 from flask import url_for
 
-from advisor.model.advice import Prediction, RecommendationState
+from advisor.advice.action import asks_to_go_back
+from advisor.model.advice import Prediction
 from advisor.model.formatting import UNKNOWN, describe_quantity, format_age
 from advisor.model.results.comparison import Outcome, PredictionResult
 from advisor.report.charts import Interval, draw_before_after
@@ -154,14 +155,15 @@ def _get_interval(prediction: Prediction | None) -> Interval | None:
 def _describe_way_back(service: Service, name: str) -> Iterator[Block]:
     """Yield what the recommendation asks for after a change that did worse. The verdict itself asks for nothing."""
     latest = service.latest_report(name)
-    if latest is None or (recommendation := latest[1].recommendation) is None:
+    if latest is None:
         return
-    advisory = Span("Advisory", href=url_for("pages.advisory", name=name))
-    if recommendation.state is not RecommendationState.GOING_BACK:
-        if recommendation.advice.changes_settings:
-            yield Paragraph((f"The recommendation is to {describe_changes(latest[1])}. ", advisory, " has the patch."))
+    _, report = latest
+    if not asks_to_go_back(report):
+        if report.advice.changes_settings:
+            advisory = Span("Advisory", href=url_for("pages.advisory", name=name))
+            yield Paragraph((f"The recommendation is to {describe_changes(report)}. ", advisory, " has the patch."))
         return
-    for patch in choose_patches(recommendation.advice.patches):
+    for patch in choose_patches(report.advice.patches):
         yield Paragraph("To go back:" if patch.command else f"To go back ({patch.title}):")
         yield Code(patch.command, "sh") if patch.command else make_patch_code(patch)
 
