@@ -282,7 +282,8 @@ def _conclude(report: Report, decision: Decision, loaded: LoadedInput, diagnosed
         recommendation=decision.recommendation,
     )
     report = replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
-    report = mark_recovery(report, diagnosed.measure)
+    if not isinstance(loaded.observed, FactsObservation):
+        report = mark_recovery(report, diagnosed.measure, loaded.observed.unwatched)
     return add_phase_actions(replace(report, verdict=make_headline(report)))
 
 

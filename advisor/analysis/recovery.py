@@ -7,6 +7,7 @@ pending. Ten workers that empty the queue while a webhook's calls fail open have
 Recovery changes only what is said. It neither ends an incident, nor waits for the verdict on a change.
 """
 
+from collections.abc import Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -19,14 +20,20 @@ from advisor.diagnosis.part_reasons import can_stop_requests
 from advisor.model.advice import RecommendationState
 from advisor.model.reason import Owner
 from advisor.model.report import Report
+from advisor.model.signal import Window
 from advisor.reasons.kinds import get_owner
 
+_BLIND_SECONDS: Final = 30.0
+"""After stale watches, a request that still waits needs this long to show as late again."""
 _UNCHECKED_SECONDS: Final = 60.0
 """How far back a skipped webhook counts. Only the API server's metrics show it, and they may be a minute old."""
 
 
-def mark_recovery(report: Report, measure: Measure | None) -> Report:
-    """Return the report with `Incident.is_recovering` judged anew. The report must have its recommendation."""
+def mark_recovery(report: Report, measure: Measure | None, unwatched: Sequence[Window]) -> Report:
+    """Return the report with `Incident.is_recovering` judged anew. The report must have its recommendation.
+
+    During the `unwatched` times the watcher's watches were stale, so that late requests may have gone unseen.
+    """
     ongoing = report.ongoing_incident
     if ongoing is None or measure is None:
         return report
@@ -34,7 +41,9 @@ def mark_recovery(report: Report, measure: Measure | None) -> Report:
         calls.can_be_own and measure.now - calls.until < _UNCHECKED_SECONDS for calls in report.unchecked_calls
     )
     does_harm_go_on = skips_webhook or _has_stated_failure(report) or _is_step_back_pending(report)
-    marked = replace(ongoing, is_recovering=is_calm(measure, ongoing) and not does_harm_go_on)
+    was_blind = any(measure.now - window.end < _BLIND_SECONDS for window in unwatched)
+    is_seen_calm = is_calm(measure, ongoing) and not was_blind
+    marked = replace(ongoing, is_recovering=is_seen_calm and not does_harm_go_on)
     return replace(report, incidents=tuple(marked if other is ongoing else other for other in report.incidents))
 
 

@@ -27,7 +27,7 @@ BACKLOG = [make_request((0, 100))] * 10
 SKIPPED = UncheckedCalls(webhook="policy", since=0, until=120, count=30, own_count=24, is_over=False)
 
 
-def judge(*others, now=130, downtimes=(), unchecked=(), state=RecommendationState.ADVISED):
+def judge(*others, now=130, downtimes=(), unchecked=(), unwatched=(), state=RecommendationState.ADVISED):
     """Return the report on a backlog that was served at 100 s, and that still calls for more workers."""
     measure = dataclasses.replace(measure_requests([*BACKLOG, *others], 0, now, Objective()), downtimes=downtimes)
     (incident,) = measure.find_incidents()
@@ -40,7 +40,7 @@ def judge(*others, now=130, downtimes=(), unchecked=(), state=RecommendationStat
             state=state, status=Status.CHANGE, advice=example().advice, since=0, why="", objective=Objective()
         ),
     )
-    return mark_recovery(report, measure)
+    return mark_recovery(report, measure, unwatched)
 
 
 def test_incident_recovers_but_stays_open_while_new_requests_are_in_time():
@@ -54,6 +54,7 @@ def test_incident_recovers_but_stays_open_while_new_requests_are_in_time():
         pytest.param([make_request(waiting_since=110)], {}, id="late request"),
         pytest.param([make_request(waiting_since=128, quote="timeout")], {}, id="failed write"),
         pytest.param([], {"downtimes": [Window(125, 130)]}, id="operator stops"),
+        pytest.param([], {"unwatched": [Window(100, 130)]}, id="watches are stale"),
         pytest.param([], {"unchecked": [SKIPPED]}, id="webhook is skipped"),
         pytest.param([], {"state": RecommendationState.GOING_BACK}, id="step back"),
     ],
