@@ -83,9 +83,12 @@ class RowReader:
         return [row for row in rows if _is_measurable(row, self._observed.answered_scrapes[-1])]
 
     def measure_pods(self, window: Window) -> Writes | None:
-        """Return the Pods of one process in a window; None if there were too few."""
+        """Return the Pods of one process in a window, at their mean rate; None if there were too few."""
         parts = [span.pods for span in self._list_spans(window)]
-        return pool_pods(parts) if sum(part.count for part in parts) >= _MIN_PODS else None
+        if sum(part.count for part in parts) < _MIN_PODS:
+            return None
+        pods = pool_pods(parts)
+        return replace(pods, parallel=pods.attempt_count * pods.seconds / window.seconds)
 
     def find_trial(self, known: RolloutTrial | None) -> RolloutTrial | None:
         """Return the Pods on both sides of the last rollout; None unless they show its result.
@@ -113,13 +116,13 @@ class RowReader:
         workers_before = observed.settings(old).concurrency.value or before.parallel
         workers = observed.settings(new).concurrency.value or after.parallel
 
-        # The busy spans end before the data does if they have lasted for the whole trial, or if the load is served.
-        is_complete = later[-1].window.end < observed.answered_scrapes[-1] or new.seconds >= TRIAL_SECONDS
-        has_begun_to_fail = new.seconds >= _MIN_AGE_SECONDS and has_more_failures(after, before)
+        has_ended = later[-1].window.end < observed.answered_scrapes[-1] or new.seconds >= TRIAL_SECONDS
+        is_served = later[-1].has_backlog and not _count_waiting(observed)
+        has_early_result = new.seconds >= _MIN_AGE_SECONDS and (is_served or has_more_failures(after, before))
         pause_seconds = (old.end - earlier[-1].window.end) + (later[0].window.start - new.start)
         is_one_backlog = earlier[-1].has_backlog and later[0].has_backlog and pause_seconds <= _MAX_PAUSE_SECONDS
         has_ended_failures = workers < workers_before and has_more_failures(before, after)
-        if not (is_complete or has_begun_to_fail) or not (is_one_backlog or has_ended_failures):
+        if not (has_ended or has_early_result) or not (is_one_backlog or has_ended_failures):
             return None
         return RolloutTrial(
             time=time,
@@ -196,6 +199,12 @@ def _is_measurable(row: Row, now: float) -> bool:
     """Whether a row has enough Pods, and is not so young that its first timeouts may still be to come."""
     has_shown_result = now - row.since >= _MIN_AGE_SECONDS or row.pods.failed_count >= MIN_FAILURES
     return row.pods.count >= _MIN_PODS and has_shown_result
+
+
+def _count_waiting(observed: Observations) -> float:
+    """Return the RayClusters that waited for a worker at the last scrape."""
+    controller = observed.select_series().pod_controller
+    return 0.0 if controller is None else controller.backlog.get(observed.answered_scrapes[-1]) or 0.0
 
 
 def _is_part_of(row: Row, other: Row) -> bool:

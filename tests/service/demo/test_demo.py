@@ -81,7 +81,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
             (["concurrency"], "better"),
         ]
         assert any(report["verdict"]["change"] for report in kept)
-        assert "During the backlog the operator created" in get(port, "/changes/kuberay")[1]
+        assert "Pods a minute before the change" in get(port, "/changes/kuberay")[1]
         names = ("kuberay", "kuberay-staging")
         applied, still_open = (json.loads(get(port, f"/api/v1/operators/{name}/recommendation")[1]) for name in names)
         assert applied["needed"]["concurrency"] >= changes[-1]["settings"][0]["after"]
