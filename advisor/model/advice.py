@@ -7,6 +7,7 @@ import msgspec
 
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Category, CategoryShare, Objective
+from advisor.model.readiness import Readiness
 from advisor.model.signals import KeyLoad, NamespaceLoad
 from advisor.model.webhooks import MeasuredWebhook
 
@@ -450,6 +451,10 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     awaits_backlog: bool = False  # whether the settings get time to show their effect on a backlog that they inherited
     trial: RolloutTrial | None = None  # of the last rollout, if that met a backlog or has ended failures
     capacity: Capacity | None = None  # of the API server; the bursts in ``loads`` that have met it repeat it
+    readiness: Readiness | None = None  # null for other operators than KubeRay, or if the workers were never seen
+    # Settings for the reference burst, with their patches; null if there is nothing to apply, or other advice goes
+    # first. For a burst that the user has stated, it is also the ``advice``.
+    preparation: Advice | None = None
 
     @property
     def met_capacity(self) -> Capacity | None:

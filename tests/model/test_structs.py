@@ -69,6 +69,7 @@ from advisor.model.inputs.source_data import (
 from advisor.model.inputs.work import HotPeriod, Key, Purpose, Work, WorkInterval, WorkRow
 from advisor.model.measurements import Measurements
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook
+from advisor.model.readiness import Capability, Costs, Readiness
 from advisor.model.reason import KnownBug, Loop, Owner, Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     Timeline,
@@ -224,6 +225,19 @@ COMPARISON: Final = Comparison(
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
     UncheckedCalls(webhook="policy", since=1.0, until=9.0, count=7, is_over=True, own_count=5),
+    Readiness(
+        costs=Costs(),
+        burst_count=100,
+        present=Capability(
+            settings={"concurrency": 1.0},
+            burst_count=20,
+            per_minute=80,
+            running_count=20,
+            limit="concurrency",
+            delay_seconds=25.0,
+            meets_objective=False,
+        ),
+    ),
     MeasuredWebhook(
         webhook=PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=True),
         load=WebhookLoad(since=1.0, until=9.0, call_count=7.0, call_seconds=6.0, workers=1.0),

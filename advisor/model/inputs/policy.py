@@ -11,6 +11,7 @@ Factor = Annotated[float, msgspec.Meta(ge=0.001, le=1000.0)]
 MIN_FULL_WRITES_PER_SECOND: Final = 20.0
 """An API server that fewer writes slow down is not full, but has a problem of its own: the lab's, on two shared cores,
 handles more than 150."""
+MAX_PLANNED_BURST: Final = 100_000
 
 
 class Policy(msgspec.Struct, frozen=True, kw_only=True):
@@ -40,6 +41,9 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     exempt_webhooks: tuple[str, ...] = ()
     """Names of admission webhooks that Pods may skip, so that their timeouts do not bound the workers. With `--set`,
     separate them by commas."""
+    planned_burst: Annotated[int, msgspec.Meta(ge=0, le=MAX_PLANNED_BURST)] | None = None
+    """How many of your usual RayJobs or RayClusters may arrive at the same time. Settings for them are then offered,
+    and `--write-patch` writes those. Unset, a preparation for 100 is only shown; 0 turns it off."""
     max_workers: float = 32.0
     """Most workers to advise for a burst, unless it is late with more than half as many. With 30 ms for a write they
     can send 1,000 requests a second."""
