@@ -253,7 +253,7 @@ week: .venv-test/.stamp ## watch a simulated healthy week; fails unless the plat
 	$(TEST)/python -m tests.service.demo.ordinary_week $(WEEK_ARGS)
 
 .PHONY: regret
-regret: .venv-test/.stamp ## follow the advice on drawn loads and write docs/validation/regret.md (the first run takes the longest)
+regret: .venv-test/.stamp ## follow the advice on drawn loads and write benchmarks/regret/README.md (the first run takes the longest)
 	$(TEST)/python -m benchmarks.regret
 	$(TEST)/python -m benchmarks.regret.changing
 	$(TEST)/python -m benchmarks.regret.closed_loop

@@ -14,7 +14,7 @@ Suppose that an incident begins because both reconcile workers are busy, and tha
 Each step of this example assumes that no earlier row holds. For example, if the finding has an instruction of its own,
 that instruction outranks the actions of steps 3 and 4. While the incident that the first finding causes lasts, one of
 the rows up to `NO_KNOWN_FIX` always holds. So "do not change this setting" is never the whole answer during such an
-incident. docs/incidents.md has the same table, and a test compares the two.
+incident.
 """
 
 from collections.abc import Callable, Iterable

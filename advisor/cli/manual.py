@@ -12,17 +12,18 @@ from advisor.errors import UnknownNameError, nearest
 _PACKAGE = Path(__file__).resolve().parent.parent
 _INDEX = "README"
 _VALIDATION = "validation/"
-_NOT_INSTALLED = (
-    "conformance",
-    "fidelity",
-    "installation",
-    "lab",
-    "public-reports",
-    "recurring-loads",
-    "regret",
-    "shifts",
-    "turns",
-)
+_NOT_INSTALLED = {
+    "conformance": "docs/validation/conformance.md",
+    "fidelity": "docs/validation/fidelity.md",
+    "installation": "tests/lab/installation.md",
+    "lab": "tests/lab/trials.md",
+    "public-reports": "benchmarks/diagnosis.md",
+    "recurring-loads": "tests/lab/shift/recurring-loads.md",
+    "regret": "benchmarks/regret/README.md",
+    "shifts": "tests/lab/shift/README.md",
+    "turns": "tests/lab/turns/README.md",
+}
+"""The pages on methods that only a checkout has, with their paths in it."""
 _OLD_NAMES = {
     "access": "analyze#authentication",
     "chart": "install#helm-chart",
@@ -45,6 +46,24 @@ _OLD_NAMES = {
     "workload-format": "formats#workload-file",
 }
 """Where the pages and folders are now that earlier builds name in messages and charts."""
+_OLD_SECTIONS = {
+    "incidents#where-the-time-went": "incidents#the-cause",
+    "incidents#which-phases-send-a-notice": "incidents#phases",
+    "lab#lab-results": "lab",
+    "recommendation#a-rollout-is-its-own-trial": "tasks/apply-and-verify#whether-it-helped",
+    "recommendation#a-webhook-that-is-full-only-at-the-peaks": "recommendation#the-api-servers-capacity",
+    "recommendation#a-webhook-that-loses-replicas": "recommendation#limits-of-a-measured-capacity",
+    "recommendation#trials": "recommendation#which-loads-count",
+    "recommendation#what-it-costs": "analyze#query-cost",
+    "recommendation#whether-to-restart-now": "tasks/jobs-are-late-now#whether-to-restart-now",
+    "recommendation#which-creations-are-pods": "recommendation#limits-of-a-measured-capacity",
+    "record#how-it-is-tested": "accuracy#incidents-and-notices",
+    "report#accuracy-of-the-diagnosis": "accuracy#diagnosis",
+    "report#missing-figures": "analyze#from-a-support-ticket",
+    "shifts#result": "accuracy#incidents-and-notices",
+    "shifts#result-of-sequences": "accuracy#incidents-and-notices",
+}
+"""Where the topics of earlier builds' sections are now."""
 
 
 def find_pages() -> dict[str, Path]:
@@ -80,11 +99,13 @@ def docs(page: str, section: str | None) -> None:
     """
     path, _, anchor = page.partition("#")
     pages, name, title = find_pages(), _to_page_name(path), section or anchor
-    if name in _NOT_INSTALLED and name not in pages:
-        click.echo(f"This page is not installed. It is docs/{_VALIDATION}{name}.md in the repository and the sdist.")
-        return
-    if moved := _OLD_NAMES.get(name.partition("/")[0]):
+    if moved := _OLD_SECTIONS.get(f"{name}#{to_anchor(title)}") or _OLD_NAMES.get(name.partition("/")[0]):
         name, _, title = moved.partition("#")
+    if path_in_checkout := _NOT_INSTALLED.get(name):
+        pages[name] = _PACKAGE.parent / path_in_checkout
+        if not pages[name].is_file():
+            click.echo(f"This page is not installed. It is {path_in_checkout} in the repository and the sdist.")
+            return
     if name not in pages and not title and (found := search_manual(page, pages)):
         show_markdown(found)
         return

@@ -2,6 +2,8 @@
 
 They narrow the ranges of all quantities until nothing changes. Quantities are never negative; the range of an unknown
 one is from zero to infinity.
+
+The laws are those of Denning and Buzen, "The Operational Analysis of Queueing Network Models", 1978.
 """
 
 import math

@@ -33,7 +33,7 @@ _RESIDUAL = {
 QUANTITIES = tuple(_RESIDUAL)
 # With enough workers, polled objects wait only while they are new, which the simulator models only roughly.
 _POLLED_RESIDUAL = {"queue_wait_seconds_mean": 2.0}
-# Metrics show neither the time of each arrival nor that of each Pod's start (docs/validation/regret.md).
+# Metrics show neither the time of each arrival nor that of each Pod's start (benchmarks/regret/README.md).
 _REBUILT_RESIDUAL = {"delay_seconds_mean": 2.0, "ready_seconds_mean": 1.05, "queue_wait_seconds_mean": 2.5}
 # Bound of the 80 % interval of a standard normal number.
 _Z80 = 1.2816

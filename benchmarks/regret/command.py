@@ -1,11 +1,11 @@
-"""What the commands of this benchmark share: their options, and their tables in the manual."""
+"""What the commands of this benchmark share: their options, and their tables in its README."""
 
 import argparse
 from pathlib import Path
 from typing import Final
 
 _ROOT: Final = Path(__file__).parents[2]
-_DOCUMENT: Final = _ROOT / "docs" / "validation" / "regret.md"
+_DOCUMENT: Final = _ROOT / "benchmarks" / "regret" / "README.md"
 
 
 def _parse_seeds(text: str) -> range:
@@ -29,7 +29,7 @@ def make_parser(module: str, description: str, earlier: str) -> argparse.Argumen
 
 
 def publish(name: str, tables: str) -> None:
-    """Replace the tables between the manual's marks of this name."""
+    """Replace the tables between the README's marks of this name."""
     begin, end = f"<!-- {name}: begin -->\n", f"<!-- {name}: end -->\n"
     text = _DOCUMENT.read_text(encoding="utf-8")
     _DOCUMENT.write_text(text.partition(begin)[0] + begin + tables + text[text.index(end) :], encoding="utf-8")

@@ -52,10 +52,13 @@ def add_outlook(report, trend):
     return change_incident(report, outlook=outlook)
 
 
-def test_manual_has_the_table():
+def test_manual_explains_each_kind_of_action():
     section = (ROOT / "docs" / "incidents.md").read_text(encoding="utf-8").split("\n## What to do\n")[1]
-    rows = re.findall(r"^\| ([a-z ]+) \| ([a-z ]+) \|", section.split("\n## ")[0], re.MULTILINE)
-    assert rows == [(row.situation.name.lower().replace("_", " "), row.kind.value) for row in TABLE]
+    rows = re.findall(r"^\| ([a-z ]+) \|", section.split("\n## ")[0], re.MULTILINE)
+    assert set(rows) == {row.kind.value for row in TABLE}
+
+
+def test_each_situation_has_one_row_in_order():
     assert [row.situation for row in TABLE] == list(Situation)
 
 

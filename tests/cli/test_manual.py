@@ -12,7 +12,7 @@ from advisor.cli.manual_search import split_sections
 from tests.support import ROOT, run
 
 Capture = pytest.CaptureFixture[str]
-VALIDATION_PAGES = sorted(page.stem for page in (ROOT / "docs" / "validation").glob("*.md"))
+VALIDATION_PAGES = manual._NOT_INSTALLED
 
 
 def test_every_page_is_there_outside_a_checkout(
@@ -31,7 +31,7 @@ def test_every_page_is_there_outside_a_checkout(
 def test_validation_page_is_shown_in_a_checkout(name, address, capsys, monkeypatch):
     monkeypatch.setattr(manual, "_PACKAGE", ROOT / "advisor")
     assert run("docs", address.format(name)) == 0
-    assert capsys.readouterr().out == (ROOT / "docs" / "validation" / f"{name}.md").read_text(encoding="utf-8")
+    assert capsys.readouterr().out == (ROOT / VALIDATION_PAGES[name]).read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("name", VALIDATION_PAGES)
@@ -40,13 +40,21 @@ def test_installed_package_points_to_validation_page(name, address, capsys, monk
     (tmp_path / "docs").mkdir()
     monkeypatch.setattr(manual, "_PACKAGE", tmp_path)
     assert run("docs", address.format(name)) == 0
-    assert f"docs/validation/{name}.md" in capsys.readouterr().out
+    assert VALIDATION_PAGES[name] in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("name", [*manual._OLD_NAMES, "docs/chart.md#an-old-section", "access/bearer-token"])
 def test_old_page_name_shows_its_new_place(name, capsys):
     assert run("docs", name) == 0
     assert capsys.readouterr().out.startswith("#")
+
+
+@pytest.mark.parametrize(("old", "new"), manual._OLD_SECTIONS.items())
+def test_old_section_shows_its_new_place(old, new, capsys):
+    assert run("docs", new) == 0
+    expected = capsys.readouterr().out
+    assert run("docs", *old.split("#")) == 0
+    assert capsys.readouterr().out == expected
 
 
 def test_the_index_lists_pages_by_the_names_that_the_command_takes(capsys: Capture) -> None:

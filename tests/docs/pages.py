@@ -6,7 +6,8 @@ from typing import Final
 from advisor.cli.manual import split_sections
 from tests.support import ROOT
 
-PAGES: Final = sorted([*ROOT.glob("*.md"), ROOT / "tests" / "lab" / "README.md", *(ROOT / "docs").rglob("*.md")])
+_PATTERNS: Final = ("*.md", "docs/**/*.md", "tests/lab/**/*.md", "benchmarks/diagnosis.md", "benchmarks/regret/*.md")
+PAGES: Final = sorted(page for pattern in _PATTERNS for page in ROOT.glob(pattern))
 TASKS: Final = sorted(page.stem for page in (ROOT / "docs" / "tasks").glob("*.md"))
 BLOCK: Final = re.compile(r"^(?:<!-- ([^\n]+) -->\n)?```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 """The comment before a code block, its language and its text."""

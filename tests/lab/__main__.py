@@ -30,7 +30,7 @@ from tests.support import shared_recordings
 
 _ROOT: Final = Path(__file__).resolve().parents[2]
 _OUT: Final = Path("lab-recordings")
-_DOCUMENT: Final = _ROOT / "docs" / "validation" / "lab.md"
+_DOCUMENT: Final = _ROOT / "tests" / "lab" / "trials.md"
 _NEEDED_FOR_RUNS: Final = ("helm", "kueue", "promtool", "prometheus")
 """Programs that no scenario needs."""
 _QUEUES: Final = {"classic": "1.6.1", "priority": "1.7.0"}

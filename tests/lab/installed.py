@@ -51,7 +51,7 @@ NOT_SHOWN: Final = (
 )
 """Prefixes of the commands that are skipped because they need a kubelet or a container engine.
 
-docs/validation/installation.md says where the last two are run."""
+tests/lab/installation.md says where the last two are run."""
 _NAMESPACE: Final = "namespace="
 """Prefix of the command that stores the operator's namespace for later commands."""
 _SIDECAR_VALUES: Final = "--reuse-values --set watcher.enabled=false,sidecar.enabled=true,sidecar.rbac.create=true"

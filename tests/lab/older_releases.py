@@ -26,7 +26,7 @@ from tests.lab.trials import Record, apply_advice, measure_once
 
 RELEASES: Final = ("1.2.2", "1.4.2", "1.5.1")
 SCENARIOS: Final = ("short-healthy", "short-saturated", "short-throttled", "short-refused")
-_DOCUMENT: Final = Path(__file__).resolve().parents[2] / "docs" / "validation" / "lab.md"
+_DOCUMENT: Final = Path(__file__).resolve().parents[2] / "tests" / "lab" / "trials.md"
 _REFUSAL: Final = "injected fault"
 _READY: Final = "ready_seconds_mean"
 
@@ -128,7 +128,7 @@ def format_results(trials: Sequence[Trial], failures: Sequence[str]) -> str:
 @click.argument("scenarios", nargs=-1)
 @click.option("--out", type=click.Path(path_type=Path), default=Path("lab-recordings/older"), show_default=True)
 def main(scenarios: tuple[str, ...], out: Path) -> None:
-    """Run some scenarios; or all, and then write docs/validation/lab.md after each."""
+    """Run some scenarios; or all, and then write tests/lab/trials.md after each."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     trials: list[Trial] = []
     failures: list[str] = []

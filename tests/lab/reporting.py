@@ -1,4 +1,4 @@
-"""The tables of ``docs/validation/lab.md``."""
+"""The tables of ``tests/lab/trials.md``."""
 
 import datetime as dt
 import json

@@ -71,7 +71,7 @@ def test_unknown_release_lists_the_known_ones(lab: Lab) -> None:
 
 
 def test_report_without_runs_fails_and_keeps_the_page(lab: Lab) -> None:
-    document = ROOT / "docs" / "validation" / "lab.md"
+    document = ROOT / "tests" / "lab" / "trials.md"
     before = document.read_bytes()
     done = lab("report", "--out", "missing")
     assert done.exit_code == 1

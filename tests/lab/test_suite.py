@@ -238,6 +238,6 @@ class TestReports:
 
     @pytest.mark.parametrize("section", ["one step", "older releases"])
     def test_page_has_each_mark_once_in_order(self, section: str) -> None:
-        text = (ROOT / "docs" / "validation" / "lab.md").read_text(encoding="utf-8")
+        text = (ROOT / "tests" / "lab" / "trials.md").read_text(encoding="utf-8")
         assert text.count(f"<!-- {section}: begin -->\n") == text.count(f"<!-- {section}: end -->\n") == 1
         assert text.index(f"<!-- {section}: begin -->") < text.index(f"<!-- {section}: end -->")

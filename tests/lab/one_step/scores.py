@@ -1,4 +1,4 @@
-"""Scores the advice by what the lab measured; docs/validation/lab.md defines the terms."""
+"""Scores the advice by what the lab measured; tests/lab/trials.md defines the terms."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

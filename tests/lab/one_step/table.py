@@ -1,4 +1,4 @@
-"""The trial's tables in docs/validation/lab.md."""
+"""The trial's tables in tests/lab/trials.md."""
 
 import statistics
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Command line of shifts: ``python -m tests.lab.shift``; docs/validation/shifts.md.
+"""Command line of shifts: ``python -m tests.lab.shift``; tests/lab/shift/README.md.
 
 The results of these seeds have been looked at, so they are not unseen:
 

@@ -1,4 +1,4 @@
-"""Command line of the trial of turns: ``python -m tests.lab.turns``; docs/validation/turns.md.
+"""Command line of the trial of turns: ``python -m tests.lab.turns``; tests/lab/turns/README.md.
 
 The results of the seeds 8479 and 16135 have been looked at, so they are not unseen.
 """

@@ -13,7 +13,7 @@ from tests.support import ROOT
 
 _FOLDER: Final = ROOT / "tests" / "data" / "turns"
 _KNOWN_MISSES: Final = {("interactive-job-gets-its-id", check) for check in (SEEN, CHARGED, STILL_CHARGED)}
-"""Only the Service of a running job is owed, a limit in docs/validation/turns.md. The misses must be exactly these."""
+"""Only the Service of a running job is owed, a limit in tests/lab/turns/README.md. The misses must be exactly these."""
 
 
 @pytest.mark.long
