@@ -205,7 +205,10 @@ def _do_other_values_fit_first_finding(report: Report) -> bool:
     They can if no episode (a period with one kind of load) of the report has a bottleneck. If one has, the values may
     be for that bottleneck instead. They then fit only if the first finding also leads the episode that the report's
     figures are about, and is not of a kind that leaves the choice of settings to a bottleneck in another episode.
+    Values for a stated burst answer no problem.
     """
+    if report.preparation is not None:
+        return not is_cause(report.findings[0])
     findings = (finding for episode in report.episodes for finding in episode.findings)
     has_bottleneck = any(is_cause(finding) and rule_for(finding.code).is_bottleneck for finding in findings)
     if not has_bottleneck:

@@ -8,6 +8,8 @@
    triggers, `states.py` finds the next `RecommendationState`.
 4. The state decides which values are needed from now on, and whether the user gets the chosen values or is told to go
    back. For programs, the released `Status` sums the state up.
+5. If no real load needs anything, `readiness/preparation.py` gives values for a burst that has not come yet. They stand
+   beside the advice. Only for a burst that the user has stated do they become the advice, as an offer.
 
 For example, a sweep is late with one worker, and ten workers are chosen. The recommendation now needs ten workers, and
 asks for them in every analysis until the operator has them, unless new data makes them needless or forbids them. If the
@@ -18,7 +20,9 @@ one worker, the recommendation asks for ten again.
 import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
 
 from advisor.advice.ceilings import list_forbidden, select_allowed
 from advisor.advice.changes import HarmfulChange, advise_going_back, get_old_values
@@ -26,7 +30,8 @@ from advisor.advice.choosing import choose_values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog
-from advisor.advice.loads.kept import is_late_with
+from advisor.advice.loads.kept import is_doubtful_with, is_late_with
+from advisor.advice.readiness.preparation import prepare
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice
 from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
 from advisor.advice.search import SETTINGS, Sizing
@@ -42,6 +47,9 @@ from advisor.advice.values import (
 )
 from advisor.advice.webhook_bound import limit_earlier_values
 from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
+
+_MAX_CALM_SHARE: Final = 0.5
+"""A delay is far within the objective if it is at most this share of what the objective allows."""
 
 
 class Decision(NamedTuple):
@@ -84,14 +92,22 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     advice = make_advice(choice, inputs)
     state = find_next_state(get_state(last), _find_triggers(choice, advice, last, inputs))
 
+    readiness, preparation = prepare(state, advice, last, inputs)
+    if preparation is not None and inputs.policy.planned_burst:
+        state = RecommendationState.OFFERED
+        advice = preparation = replace(preparation, actions=inputs.findings.actions)
+
     change = inputs.harmful
     if state is RecommendationState.GOING_BACK and change is not None:
         advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
-        recommendation = recommend_going_back(advice, change, inputs)
+        recommendation = replace(recommend_going_back(advice, change, inputs), readiness=readiness)
         return Decision(assign_revision(recommendation, last, inputs), (), {}, choice)
     needed = _list_next_needed(state, advice, inputs)
-    recommendation = make_recommendation(state, advice, choice, needed, inputs)
-    return Decision(assign_revision(recommendation, last, inputs), choice.predictions, choice.calibration, choice)
+    # The forecasts of the real loads are for the chosen values, not for those of a stated burst.
+    shown = replace(choice, predictions=(), delays={}, curve=None, calibration={}) if advice is preparation else choice
+    recommendation = make_recommendation(state, advice, shown, needed, inputs)
+    recommendation = replace(recommendation, readiness=readiness, preparation=preparation)
+    return Decision(assign_revision(recommendation, last, inputs), shown.predictions, shown.calibration, choice)
 
 
 def get_state(recommendation: Recommendation | None) -> RecommendationState:
@@ -155,7 +171,7 @@ def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
     """Return the present backlog if settings should be sized for it, and otherwise None.
 
     A backlog with late requests always counts. Work that only keeps the workers nearly full counts if it is rising: the
-    workers' busy time has grown by at least 15% over three periods of two minutes, and has not fallen in between. While
+    workers' busy time has grown by at least 15% over three periods of two minutes, and has not levelled off. While
     any needed value is not applied yet, such work also counts if it is not rising. Otherwise the recommendation would
     come and go with each analysis.
     """
@@ -171,14 +187,15 @@ def _find_triggers(choice: Choice, advice: Advice, last: Recommendation | None, 
     present = inputs.present
     is_in_time = inputs.is_in_time
     has_new_values = bool(list_moves(advice))
+    needs_new_values = has_new_values and not _rests_on_forecast(choice, inputs)
     is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
     is_found = {
         Trigger.OVERLOAD: choice.method is SizingMethod.CAPACITY and lowers_workers(advice),
         Trigger.HARM: _must_go_back(choice, advice, last, inputs),
         Trigger.BLIND: "concurrency" not in present,
         Trigger.FORBIDDEN: is_forbidden and not is_in_time and inputs.capacity is None,
-        Trigger.BACKLOG: has_new_values and choice.method is SizingMethod.FIRST_STEP,
-        Trigger.SHORTAGE: has_new_values and not is_in_time,
+        Trigger.BACKLOG: needs_new_values and choice.method is SizingMethod.FIRST_STEP,
+        Trigger.SHORTAGE: needs_new_values and not is_in_time,
         Trigger.GAIN: has_new_values,
         Trigger.FULL: inputs.capacity is not None and not is_in_time,
         Trigger.BEHIND: inputs.findings.is_behind and not inputs.is_measuring_rollout,
@@ -186,6 +203,22 @@ def _find_triggers(choice: Choice, advice: Advice, last: Recommendation | None, 
         Trigger.LATE: any(is_late_with(kept.load, present) for kept in inputs.loads),
     }
     return {trigger for trigger in Trigger if is_found[trigger]}
+
+
+def _rests_on_forecast(choice: Choice, inputs: AdviceInputs) -> bool:
+    """Whether only a forecast calls for the values, while the delay is far within the objective and no work rises.
+
+    Users would not notice a gain then, so the values are only offered. Values that are needed already stay needed.
+    """
+    delay_seconds = inputs.recent_delay_seconds
+    if delay_seconds is None or delay_seconds > _MAX_CALM_SHARE * inputs.objective.delay_seconds:
+        return False
+    if inputs.backlog is not None or inputs.unapplied or choice.method is SizingMethod.MEASURED:
+        return False
+    present = inputs.present
+    trials = (trial for kept in inputs.loads for trial in kept.load.trials)
+    was_late = any(trial.is_late and is_at_least(trial.settings, present) for trial in trials)
+    return not was_late and not any(is_doubtful_with(kept.load, present) for kept in inputs.loads)
 
 
 def _list_next_needed(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> dict[str, float]:

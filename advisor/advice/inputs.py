@@ -23,6 +23,7 @@ from advisor.model.advice import Capacity, Day, RolloutTrial
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.model.readiness import Costs
 from advisor.model.webhooks import MeasuredWebhook
 from advisor.signals.settings import get_known_values
 
@@ -78,6 +79,10 @@ class AdviceInputs:
     # The observations of the API server, and the capacity that they show (`advisor.advice.server`).
     server_rows: Sequence[Row] = ()
     capacity: Capacity | None = None
+    # What this observation shows of the platform's usual object; None if the operator is not KubeRay.
+    costs: Costs | None = None
+    # The longest operator delay of the last minutes; None if the delay was not measured.
+    recent_delay_seconds: float | None = None
     # Whether to skip all simulations and searches. They take seconds, which would hold up the report of an incident. A
     # backlog still gets its values, which come from a formula. Settings that have served a load, a step to the API
     # server's capacity and a try need no search either.

@@ -48,10 +48,11 @@ class Trigger(enum.StrEnum):
     search."""
     SHORTAGE = "shortage"
     """New values were chosen while the operator is not in time: there is a backlog, or a kept load is late or is not
-    proven to be in time with the present settings. A new memory limit alone does not count."""
+    proven to be in time with the present settings. A new memory limit alone does not count. Nor does a forecast alone,
+    here or for `BACKLOG`, while the measured delay is far within the objective (`decision._rests_on_forecast`)."""
     GAIN = "gain"
     """New values were chosen, which may also be fewer workers. A new memory limit alone does not count. Without
-    `SHORTAGE`, all loads are in time, and the values are only an offer, unless an earlier row of `TRANSITIONS` applies,
+    `SHORTAGE`, nothing was late, and the values are only an offer, unless an earlier row of `TRANSITIONS` applies,
     as for `OVERLOAD`."""
     FULL = "full"
     """The API server's capacity has been met, and there is a backlog or a kept load that is not proven to be in

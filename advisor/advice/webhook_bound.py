@@ -6,15 +6,13 @@ limit is not found by trying. Suppose that a backlog needs 12 workers, and the w
 """
 
 import dataclasses
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from advisor.advice.changes import get_old_values
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.webhook_rates import count_safe_workers, estimate_rate
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook
-
-_MIN_GROWTH_FACTOR: Final = 1.25
-"""The best measured rate creeps up by chance. A smaller gain is worth neither a restart nor a new recommendation."""
 
 
 class WebhookBound(NamedTuple):
@@ -43,7 +41,8 @@ def find_webhook_bound(inputs: AdviceInputs) -> WebhookBound | None:
     lowest = min(bounds, key=lambda bound: bound.workers)
     recommended_workers = min(lowest.workers, inputs.unapplied.get("concurrency", 0.0))
     standing_workers = max(inputs.current.concurrency, recommended_workers)
-    if lowest.workers < _MIN_GROWTH_FACTOR * standing_workers:
+    # The best measured rate creeps up by chance, which is worth neither a restart nor a new recommendation.
+    if lowest.workers < SAME_FACTOR * standing_workers:
         return lowest._replace(workers=standing_workers)
     return lowest
 

@@ -10,7 +10,8 @@ If these get 2.2 answers a second, 5 are allowed. If 5 get no more answers than 
 from collections.abc import Sequence
 from typing import Final
 
-from advisor.model.advice import KEPT_DAYS
+from advisor.advice.server.rows import CLEAR_FACTOR
+from advisor.model.advice import KEPT_SECONDS
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
 from advisor.signals.metrics.webhook_loads import MIN_CALLS
 
@@ -18,13 +19,10 @@ _TIMEOUT_SHARE: Final = 0.8
 """The share of the timeout that the mean call may take, since some calls take longer."""
 _SECOND_WORKER_SHARE: Final = 0.9
 """The same for a second worker. One worker can never show that the webhook answers several calls at the same time."""
-_SLOWER_FACTOR: Final = 1.5
-"""Calls that take this much longer than a known rate explains show that the webhook has lost that rate."""
 _MIN_OWN_RATIO: Final = 0.25
 _DEAD_RATIO: Final = 0.9
 _DEAD_SECONDS: Final = 600.0
 """A shorter outage, such as a rollout of the webhook, changes nothing that is known about it."""
-_KEPT_SECONDS: Final = KEPT_DAYS * 86_400.0
 
 
 def count_safe_workers(webhook: PodWebhook, calls_per_second: float) -> float:
@@ -69,7 +67,7 @@ def follow_webhook(
 def _find_kept_load(webhook: PodWebhook, earlier: Sequence[MeasuredWebhook], now: float) -> WebhookLoad | None:
     for known in earlier:
         is_same = (known.webhook.name, known.webhook.is_mutating) == (webhook.name, webhook.is_mutating)
-        if is_same and known.load is not None and now - known.load.until < _KEPT_SECONDS:
+        if is_same and known.load is not None and now - known.load.until < KEPT_SECONDS:
             return known.load
     return None
 
@@ -84,8 +82,8 @@ def _replaces(webhook: PodWebhook, load: WebhookLoad, best: WebhookLoad) -> bool
         return load.call_count >= best.call_count
     best_per_second = estimate_rate(webhook, best)
     queued_seconds = load.workers * webhook.calls_per_worker / best_per_second
-    if load.mean_seconds > _SLOWER_FACTOR * max(best.mean_seconds, queued_seconds):
-        return True
+    if load.mean_seconds > CLEAR_FACTOR * max(best.mean_seconds, queued_seconds):
+        return True  # the known rate does not explain such slow calls, so the webhook has lost it
     is_outage = _fails_without_load(load) and not best.failed_ratio
     return not is_outage and estimate_rate(webhook, load) > best_per_second
 

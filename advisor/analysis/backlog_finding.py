@@ -36,6 +36,8 @@ _YOUNG_SECONDS: Final = 60.0
 _RISE_PARTS: Final = 3
 _RISE_FACTOR: Final = 1.15
 """Work is rising if it has grown by this factor from the first to the last of three parts of two minutes."""
+_LAST_RISE_FACTOR: Final = 1.05
+"""Work that has grown by less in the last of these parts has levelled off."""
 _LASTING_SHARE: Final = 0.7
 """Work is lasting if each part has this share of the last one. A burst makes one part far busier than the others."""
 _WRITES_PER_POD: Final = 3.0
@@ -106,7 +108,8 @@ def _find_nearly_full(
         if not (is_nearly_full and is_lasting):
             continue
         if (backlog := _measure(parts[-1], observed, diagnosed, options, is_late=False)) is not None:
-            is_rising = busy_seconds == sorted(busy_seconds) and busy_seconds[-1] >= _RISE_FACTOR * busy_seconds[0]
+            has_risen = busy_seconds == sorted(busy_seconds) and busy_seconds[-1] >= _RISE_FACTOR * busy_seconds[0]
+            is_rising = has_risen and busy_seconds[-1] >= _LAST_RISE_FACTOR * busy_seconds[-2]
             return replace(backlog, since=bounds[0], is_rising=is_rising)
     return None
 

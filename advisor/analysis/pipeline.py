@@ -22,6 +22,7 @@ from advisor.analysis.recovery import mark_recovery
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.advice import Day
 from advisor.model.incident import LoadDelay
+from advisor.model.readiness import Costs
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
 from advisor.model.signals import Episode
 from advisor.report.figures import collect_figures
@@ -83,6 +84,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     inputs = _add_backlog(inputs, loaded.observed, diagnosed, options, past)
     report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)
     inputs = _add_webhooks(inputs, loaded.observed, past)
+    inputs = _add_usual_work(inputs, loaded.observed, diagnosed, report)
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
     standing = replace(standing, forecast=decision.choice, needed=list_needed(decision.recommendation))
@@ -129,6 +131,23 @@ def _add_webhooks(inputs: AdviceInputs, observed: "Observations", past: Past | N
     now = inputs.findings.window.end
     measured = (follow_webhook(webhook, observed.list_webhook_loads(webhook), earlier, now) for webhook in webhooks)
     return dataclasses.replace(inputs, webhooks=tuple(measured))
+
+
+def _add_usual_work(
+    inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed, report: Report
+) -> AdviceInputs:
+    """Add the recent delay, and the costs of the usual object. A time with failing writes shows no usual costs."""
+    from advisor.signals.costs import measure_costs  # facts load faster without
+    from advisor.signals.delay_timeline import find_recent_peak
+
+    if report.delay_timeline is not None:
+        inputs = dataclasses.replace(inputs, recent_delay_seconds=find_recent_peak(report.delay_timeline))
+    if not inputs.target.profile.is_kuberay:
+        return inputs
+    whole = diagnosed.decisive.case.whole
+    has_failures = any(whole.window.overlap(failing.start, failing.end) for failing in whole.failing_writes)
+    costs = Costs() if has_failures else measure_costs(whole, observed.requests, observed.unfinished_requests)
+    return dataclasses.replace(inputs, costs=costs)
 
 
 def _add_changes(

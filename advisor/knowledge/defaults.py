@@ -29,6 +29,8 @@ RAYCLUSTER_SETTLE_SECONDS: Final = 2.0
 """Timer of a RayCluster after a reconcile that wrote its status."""
 RAYJOB_POLL_SECONDS: Final = 3.0
 RAYSERVICE_POLL_SECONDS: Final = 2.0
+CALLS_PER_POLL: Final[Mapping[str, int]] = MappingProxyType({"RayJob": 1, "RayService": 2})
+"""The calls to a Ray head in one poll of a running object."""
 MTLS_CHECK_SECONDS: Final = 60.0
 MTLS_NOT_READY_SECONDS: Final = 30.0
 

@@ -158,6 +158,11 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
         return next((incident for incident in self.incidents if incident.until is None), None)
 
     @property
+    def preparation(self) -> Advice | None:
+        """The settings for a burst that has not come yet, if there are any to apply."""
+        return None if self.recommendation is None else self.recommendation.preparation
+
+    @property
     def data_until(self) -> float:
         """The Unix time at which the data ends; after the last sample if the operator is down."""
         return max((self.source.window.end, *(part.episode.window.end for part in self.episodes[-1:])))

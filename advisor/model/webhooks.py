@@ -25,7 +25,7 @@ class WebhookLoad(msgspec.Struct, frozen=True, kw_only=True):
     until: float
     call_count: float
     call_seconds: float  # of all those calls together
-    failed_ratio: float = 0.0  # the share of the calls that failed open
+    failed_ratio: float = 0.0  # the share of the calls that failed open, or whose timeout refused a Pod
     own_ratio: float = 1.0  # the share of the calls that can have been the operator's
     workers: float  # the most reconcile workers that the operator had; 0 if unknown
 

@@ -151,6 +151,8 @@ def summarise_advice(report: Report) -> str:
         return "No operator setting helps."
     if report.ask:
         return f"Before you change a setting, find out {report.ask[0].text or report.ask[0].figure}."
+    if report.preparation is not None:
+        return f"To prepare for a burst, set {format_setting_changes(report.preparation)}."
     if all(knob.direction is Direction.NO_NUMBER for _, knob in knobs):
         return "The data is not enough for advice on any setting."
     return "Keep all settings."

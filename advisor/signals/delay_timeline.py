@@ -14,6 +14,7 @@ from advisor.model.signal import Unit, Window
 from advisor.signals.samples.binned_series import round_value
 
 _INTERVALS: Final = 60
+_RECENT_SECONDS: Final = 300.0
 
 
 def chart_requests(requests: Iterable[Request], window: Window) -> Timeline:
@@ -40,6 +41,12 @@ def chart_ranges(ranges: Iterable[tuple[Window, tuple[float, float]]], window: W
             lows[index].append(low_seconds)
             highs[index].append(high_seconds)
     return Timeline(bounds=bounds, series=(_summarise("low", max, lows), _summarise("high", max, highs)))
+
+
+def find_recent_peak(timeline: Timeline) -> float:
+    """Return the longest delay of the last `_RECENT_SECONDS`; 0 if nothing waited."""
+    first = max(0, bisect_right(timeline.bounds, timeline.bounds[-1] - _RECENT_SECONDS) - 1)
+    return max((seconds or 0.0 for series in timeline.series for seconds in series.values[first:]), default=0.0)
 
 
 def _cut(window: Window) -> tuple[float, ...]:

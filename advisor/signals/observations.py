@@ -441,7 +441,8 @@ class Observations:
         slower = self._client.list_slower_creations(MIN_WEBHOOK_TIMEOUT_SECONDS, times) or counts
         rows = zip(slower, calls, strict=True)
         slow_counts = [min(count, timed.seconds / MIN_WEBHOOK_TIMEOUT_SECONDS) for count, timed in rows]
-        return OwnCreations(times, calls, slow_counts, [count or 0.0 for count in workers])
+        error_counts = self._client.list_creations(times, lambda code: code.startswith("5"))
+        return OwnCreations(times, calls, slow_counts, [count or 0.0 for count in workers], error_counts)
 
     def list_pod_webhooks(self) -> list[PodWebhook] | None:
         """Return the webhooks that can see Ray's Pods; None if they were not read, or for another operator."""

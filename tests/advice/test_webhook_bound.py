@@ -55,9 +55,11 @@ def measure(*minutes, webhook=POLICY, earlier=(), start=0.0):
     counters = store(
         count(f"{DURATION}_count", (number for number, _ in counts), operation="CREATE"),
         count(f"{DURATION}_sum", (number * minute.seconds for number, minute in counts), operation="CREATE"),
-        failures,
+        *([failures] if webhook.is_failing_open else []),
     )
-    creations = OwnCreations(failures.times, own, slow_counts=(), workers=[minute.workers for minute in minutes])
+    errors = [calls.number * minute.failed_ratio for calls, minute in zip(own, minutes, strict=True)]
+    workers = [minute.workers for minute in minutes]
+    creations = OwnCreations(failures.times, own, slow_counts=errors, workers=workers, error_counts=errors)
     return follow_webhook(webhook, list_webhook_loads(counters, webhook, creations), earlier, failures.times[-1])
 
 
@@ -103,6 +105,11 @@ REFUSED = Minute(2, 0.01, failed_ratio=1.0)
 )
 def test_workers_that_a_webhook_allows(minutes, workers):
     assert count_allowed(measure(*minutes)) == workers
+
+
+def test_timeouts_of_a_refusing_webhook_are_no_answers():
+    overloaded = Minute(20, 2.9, failed_ratio=0.7)
+    assert count_allowed(measure(TWO, overloaded, webhook=replace(POLICY, is_failing_open=False))) == 5
 
 
 def test_events_take_half_of_a_webhook():

@@ -123,5 +123,5 @@ def test_advice_line_names_settings_with_units(
 
 def test_the_timeline_is_compact_in_json(example: Report) -> None:
     assert example.timeline is not None
-    lines = [line for line in render_json(example).splitlines() if '"values":' in line]
+    lines = [line for line in render_json(example).splitlines() if '"values":[' in line]
     assert len(lines) == len(example.timeline.series) + len(example.delay_timeline.series)

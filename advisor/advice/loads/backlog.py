@@ -93,8 +93,8 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
     used_qps: float
     used_cores: float
     is_late: bool = True
-    # Whether the workers' busy time has grown by 15% or more over the last three periods of two minutes, and never fell
-    # from one period to the next. It is always false while requests are late.
+    # Whether the workers' busy time has grown by 15% or more over the last three periods of two minutes, and has
+    # neither fallen nor levelled off. It is always false while requests are late.
     is_rising: bool = False
     # Whether the present settings may not be the cause: the incident began before the operator's last restart, or
     # before an outage ended, or the last rollout is less than two minutes old. It is always false if nothing is late.

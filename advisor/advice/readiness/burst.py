@@ -18,7 +18,7 @@ from statistics import fmean
 from typing import Final, NamedTuple
 
 from advisor.advice.search import SETTINGS, Outcome, Sizing
-from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
+from advisor.knowledge.defaults import CALLS_PER_POLL, RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import MAX_PLANNED_BURST, Policy
 from advisor.model.readiness import Capability, Costs
@@ -26,7 +26,6 @@ from advisor.model.readiness import Capability, Costs
 _PLACES: Final = tuple((index + 0.5) / 10.0 for index in range(10))
 """The places in a burst, from 0 for its first object to 1 for its last, over which the mean delay is taken."""
 _PAUSE_SECONDS: Final = {"RayJob": RAYJOB_POLL_SECONDS, "RayService": RAYSERVICE_POLL_SECONDS}
-_CALLS_PER_POLL: Final = {"RayJob": 1, "RayService": 2}
 _MIN_FREE_SHARE: Final = 0.25
 """Polls that have to wait come less often, so they leave other work a part of the workers and of the CPU."""
 
@@ -78,12 +77,12 @@ def estimate_capability(
     timely_count = bisect_left(range(1, MAX_PLANNED_BURST + 1), True, key=is_late)
     limits = _time_limits(_list_rounds(costs).creating, costs, max(count, timely_count), settings)
     outcome = forecast_burst(costs, count, settings, objective)
-    round_count = _round_down(timely_count)
+    rounded_count = round_count(timely_count)
     return Capability(
         settings=dict(settings),
-        burst_count=max(round_count, count) if count <= timely_count else round_count,
-        per_minute=_round_down(60.0 * policy.target_utilisation / _time_steady_start(costs, settings)),
-        running_count=_round_down(policy.target_utilisation * _count_pollable(costs, settings)),
+        burst_count=max(rounded_count, count) if count <= timely_count else rounded_count,
+        per_minute=round_count(60.0 * policy.target_utilisation / _time_steady_start(costs, settings)),
+        running_count=round_count(policy.target_utilisation * _count_pollable(costs, settings)),
         limit=max(limits, key=lambda name: limits[name]),
         delay_seconds=float(f"{outcome.seconds:.3g}"),
         meets_objective=outcome.strain <= 1.0,
@@ -123,7 +122,7 @@ def _subtract_polls(available: float, for_polls: float) -> float:
 
 
 def _get_poll_cpu_seconds(costs: Costs) -> float:
-    return _CALLS_PER_POLL[costs.polled_kind] * costs.cpu_seconds
+    return CALLS_PER_POLL[costs.polled_kind] * costs.cpu_seconds
 
 
 def _wait_behind_polls(costs: Costs, started_count: float, workers: float) -> float:
@@ -150,8 +149,8 @@ def _count_pollable(costs: Costs, settings: Mapping[str, float]) -> float:
     return per_second * (_PAUSE_SECONDS[costs.polled_kind] + costs.poll_seconds)
 
 
-def _round_down(count: float) -> int:
-    """Return a figure that claims no precision: 7, 15, 20, 30, 150 and so on."""
+def round_count(count: float) -> int:
+    """Round down to a figure that claims no precision: 7, 15, 20, 30, 150 and so on."""
     unit: int = 10 ** (len(str(int(count))) - 1)
     if unit > 1 and count < 2 * unit:
         unit //= 2

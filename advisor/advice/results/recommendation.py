@@ -169,15 +169,15 @@ def _explain_revision(
     """Return the sentence that says why a recommendation has got a new revision.
 
     A changed objective is named first, and then the reason why values were withdrawn. Otherwise the new recommendation
-    keeps its own reason if it answers something that was measured: harm, too many workers, or a load that is late with
-    the present settings. If there is nothing of that kind, the sentence says that a forecast calls for the values.
+    keeps its own reason if it answers something that was measured: harm, too many workers, a backlog, or a load that is
+    late with the present settings. Otherwise the sentence says that a forecast calls for the values.
     """
     if new.objective != previous.objective:
         return "The objective has changed."
     if is_withdrawn:
         return _explain_withdrawal(previous, inputs)
     answers_harm = inputs.harmful is not None or lowers_workers(new.advice)
-    if answers_harm or any(is_late_with(load, inputs.present) for load in new.loads):
+    if answers_harm or inputs.backlog is not None or any(is_late_with(load, inputs.present) for load in new.loads):
         return new.why
     return _WOULD_MISS
 

@@ -7,9 +7,11 @@ from advisor.manifests.settings.checkout import SettingEdit
 from advisor.model.advice import Direction
 from advisor.model.formatting import format_setting, get_setting_name
 from advisor.model.instructions import list_instructions
+from advisor.model.readiness import REFERENCE_BURST
 from advisor.model.report import Report
 from advisor.report import report_wording as wording
 from advisor.report.rendering.markdown_text import code, escape_markdown, fence_code, markdown_table
+from advisor.report.summary import readiness_wording
 from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.entries import describe_risk
 from advisor.report.summary.recommendation_wording import describe_assumed, describe_status
@@ -40,6 +42,7 @@ def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]
         yield "\n".join(_describe(report, edit) for edit in edits)
     else:
         yield escape_markdown(describe_action(report).text)
+        yield from _mention_preparation(report)
     notes = dict.fromkeys(note for edit in edits for note in edit.note.splitlines())
     yield from (f"Note: {escape_markdown(note)}" for note in notes)
     if warning:
@@ -55,10 +58,30 @@ def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]
         yield f"Expected effect of the advice ({origin}){assumed}:"
         yield markdown_table(wording.PREDICTION_HEADS, map(wording.prediction_cells, report.predictions))
     else:
-        yield "There is no prediction for this change."
+        yield escape_markdown(_describe_stated_burst(report)) or "There is no prediction for this change."
     yield from map(escape_markdown, _list_caveats(report))
     yield "The change takes effect when the operator restarts. To check it after a similar load:"
     yield fence_code("\n".join(commands), "sh")
+
+
+def _mention_preparation(report: Report) -> Iterator[str]:
+    """Yield a preparation that was not written, since nobody has asked for it."""
+    if report.recommendation is not None and report.preparation not in (None, report.advice):
+        yield escape_markdown(readiness_wording.describe_preparation(report.recommendation))
+        yield f"To write these values, add {code(f'--set policy.planned_burst={REFERENCE_BURST}')}."
+
+
+def _describe_stated_burst(report: Report) -> str:
+    """Say what the values do for a stated burst; "" if they are for real loads."""
+    recommendation = report.recommendation
+    if recommendation is None or recommendation.preparation is None:
+        return ""
+    sentences = (
+        readiness_wording.describe_burst(recommendation),
+        readiness_wording.describe_prepared(recommendation),
+        readiness_wording.describe_assumptions(recommendation),
+    )
+    return " ".join(filter(None, sentences))
 
 
 def _warn_of_cpu_limit(report: Report) -> str:

@@ -13,7 +13,7 @@ from advisor.model.incident import Objective
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Chart, Code, Heading, Line, Paragraph, Row, Section, Span, Table, View
-from advisor.report.summary import recommendation_wording
+from advisor.report.summary import readiness_wording, recommendation_wording
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.entries import choose_patches, make_patch_code
 from advisor.report.summary.incident_wording import describe_objective, format_share, name_counted
@@ -41,9 +41,12 @@ def make_recommendation_blocks(recommendation: Recommendation, *, has_patch: boo
     """Yield all that a review needs to decide on the settings."""
     yield Paragraph(Span(recommendation_wording.describe_status(recommendation), "strong"))
     yield Paragraph(recommendation.advice.arithmetic if has_patch else "")
+    yield Paragraph(readiness_wording.describe_prepared(recommendation))
+    yield Paragraph(readiness_wording.describe_cost(recommendation))
     yield Paragraph(recommendation_wording.describe_headroom(recommendation))
+    yield Paragraph(readiness_wording.describe_assumptions(recommendation), is_note=True)
     yield Paragraph(recommendation_wording.describe_last_change(recommendation))
-    if has_patch or recommendation.status is not Status.CHANGE:  # a report shows its patch elsewhere
+    if has_patch or not _has_values(recommendation):  # a report shows its patch elsewhere
         yield from _make_settings(recommendation)
     yield from list_curve_blocks(recommendation)
     if recommendation.loads:
@@ -89,18 +92,23 @@ def list_patch_blocks(advice: Advice, views: View = View.ALL) -> Iterator[Block]
         yield replace(Code(patch.command, "sh") if patch.command else make_patch_code(patch), views=views)
 
 
+def _has_values(recommendation: Recommendation) -> bool:
+    return recommendation.status is Status.CHANGE or recommendation.preparation is not None
+
+
 def _make_settings(recommendation: Recommendation) -> Iterator[Block]:
-    if recommendation.status is not Status.CHANGE:
+    if not _has_values(recommendation):
         needed = naming.format_values(recommendation.needed)
         yield Paragraph(needed and f"The loads were found to need {needed}.")
         return
+    advice = recommendation.preparation or recommendation.advice
     rows = [
         (row.setting, row.now, Span(row.to_set or "keep", "strong" if row.to_set else ""), row.reason)
-        for row in wording.knob_rows(recommendation.advice)
+        for row in wording.knob_rows(advice)
     ]
     yield Table("Recommended settings", ("setting", "now", "recommended", "why"), rows, (1, 2))
     # A page has the patch in its summary.
-    yield from list_patch_blocks(recommendation.advice, ~View.HTML)
+    yield from list_patch_blocks(advice, ~View.HTML)
 
 
 def _make_load_row(load: HardLoad) -> Row:

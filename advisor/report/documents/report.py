@@ -87,12 +87,13 @@ def _make_reasons(report: Report) -> Iterator[Block]:
 
 
 def _make_advice(report: Report) -> Iterator[Block]:
+    advice = report.preparation or report.advice
     rows = [
         (row.setting, row.now, Span(row.to_set, "strong"), row.direction.value, row.reason)
-        for row in wording.knob_rows(report.advice)
+        for row in wording.knob_rows(advice)
     ]
     yield Table("Advice on each setting", ("setting", "now", "set", "do", "why"), rows, (1, 2))
-    yield Paragraph("" if rows else f"No number: {report.advice.concurrency.reason}")
+    yield Paragraph("" if rows else f"No number: {advice.concurrency.reason}")
     actions = list_instructions(list_other_actions(report, report.reasons[:_MAX_REASONS]))
     yield Bullets([Span(action, "command") if is_command(action) else action for action in actions])
     if report.predictions:
@@ -100,9 +101,9 @@ def _make_advice(report: Report) -> Iterator[Block]:
         yield model.Paragraph(f"({wording.prediction_origin(report.predictions)})", is_note=True)
         effects = list(map(wording.prediction_cells, report.predictions))
         yield Table("Expected effect", wording.PREDICTION_HEADS, effects, range(1, 5))
-    if report.advice.patches:
+    if advice.patches:
         yield model.Heading("Patches", views=View.HTML)
-    for patch in report.advice.patches:
+    for patch in advice.patches:
         yield model.Fold((Span("Patch: ", views=~View.HTML), patch.title), [make_patch_code(patch)])
 
 

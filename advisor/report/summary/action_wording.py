@@ -25,7 +25,7 @@ from advisor.advice.action import decide_action
 from advisor.advice.loads.naming import format_time, name_load
 from advisor.knowledge.defaults import FLAGS
 from advisor.model.action import Action, Holding, OtherSettings, Situation
-from advisor.model.advice import Direction, KnobAdvice
+from advisor.model.advice import Advice, Direction, KnobAdvice
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import capitalise, format_clock, format_instant, format_setting, uncapitalise
 from advisor.model.incident import Incident
@@ -44,7 +44,6 @@ _SETTING_NAMES: Final = {
 _FIXED_TEXTS: Final = {
     Situation.RECOVERING: "Change nothing. The incident ends by itself if requests stay in time.",
     Situation.JUST_ROLLED_OUT: "Change nothing for a minute: the new settings are being measured.",
-    Situation.NO_PROBLEM: "Nothing.",
     Situation.BACKLOG_DRAINS: "Wait as long as the backlog drains. Nothing shows that other settings would be quicker.",
     Situation.TOO_LITTLE_DATA: "Collect more data.",
 }
@@ -125,18 +124,20 @@ def _describe_situation(action: Action, report: Report) -> str:
         case Situation.FINDING_HAS_INSTRUCTION:
             text = _describe_instruction(action, report)
         case _:
-            text = _FIXED_TEXTS.get(action.situation) or _describe_lasting_incident(action, report)
+            text = _FIXED_TEXTS.get(action.situation) or _describe_without_fix(action, report)
     return text
 
 
-def _describe_lasting_incident(action: Action, report: Report) -> str:
-    """Return the main sentence for an ongoing incident for which neither new settings nor another fix is known.
+def _describe_without_fix(action: Action, report: Report) -> str:
+    """Return the main sentence if nothing needs a fix, or if no fix is known for an ongoing incident.
 
-    The sentence tells the reader to wait, to remove what stands in the way of higher settings, or to watch a metric.
+    In an incident, the reader is to wait, to remove what stands in the way of higher settings, or to watch a metric.
     Return "" if the action is about any other situation. That includes a backlog that drains, whose sentence is in
     `_FIXED_TEXTS`.
     """
     match action.situation:
+        case Situation.NO_PROBLEM:
+            return "Nothing." if report.preparation is None else "Nothing is urgent."
         case Situation.NO_LONGER_LATE if report.ongoing_incident is not None:
             clock = format_clock(format_instant(report.ongoing_incident.last_late), report.data_until)
             return f"Wait for the incident's end: the last late request was served at {clock}."
@@ -306,7 +307,11 @@ def name_setting(report: Report, name: str) -> str:
     The flags of other operators are not known, and CPU and memory limits have no flag. These settings are named in
     words, such as "reconcile workers" or "the operator's CPU limit".
     """
-    if report.settings.is_kuberay and name in FLAGS:
+    return _name_setting(name, is_kuberay=report.settings.is_kuberay)
+
+
+def _name_setting(name: str, *, is_kuberay: bool) -> str:
+    if is_kuberay and name in FLAGS:
         return FLAGS[name]
     return _SETTING_NAMES.get(name, name)
 
@@ -317,7 +322,7 @@ def describe_changes(report: Report) -> str:
     If the running KubeRay release lacks a setting that would help, the text begins with the upgrade that adds the
     setting. Return "" if no change is recommended.
     """
-    changes = _describe_setting_changes(report)
+    changes = describe_setting_changes(report.advice, is_kuberay=report.settings.is_kuberay)
     upgrade = report.advice.upgrade
     if upgrade is None:
         return changes
@@ -326,7 +331,7 @@ def describe_changes(report: Report) -> str:
     return f"{upgrade.summary}, and {changes}"
 
 
-def _describe_setting_changes(report: Report) -> str:
+def describe_setting_changes(advice: Advice, *, is_kuberay: bool) -> str:
     """Describe the settings to change, without a recommended upgrade of KubeRay; "" if there are none.
 
     The settings with a new value come first: "set --qps from 5 to 20". A setting that has to change, but for which no
@@ -335,37 +340,37 @@ def _describe_setting_changes(report: Report) -> str:
     The values are those that the recommended upgrade allows, if there is one. QPS and burst are left out with such an
     upgrade, because the newer release has the recommended values by default.
     """
-    advice = report.advice
     new_values = []
     changes_without_value = []
     for name, knob in advice.after_upgrade().knobs():
         if advice.upgrade is not None and name in ("qps", "burst"):
             continue  # The newer release has the recommended QPS and burst by default, so nobody has to set them.
+        title = _name_setting(name, is_kuberay=is_kuberay)
         if knob.moves:
-            new_values.append(_describe_new_value(report, name, knob))
+            new_values.append(f"{title} {_describe_new_value(advice, name, knob)}")
         elif knob.should_change:
-            changes_without_value.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
+            changes_without_value.append(f"{knob.direction.value} {title} ({knob.reason})")
     if not new_values:
-        return _join_with_and(changes_without_value)
+        return join_with_and(changes_without_value)
 
     # A report that an earlier release has stored may have the needed CPU limit only in `min_cpu_cores`, and not as
     # the new value of `cpu_cores`. The loop above has then not mentioned that limit.
     if advice.min_cpu_cores and not advice.cpu_cores.moves:
         limit = format_setting("cpu_cores", advice.min_cpu_cores)
         changes_without_value.append(f"make sure that {_SETTING_NAMES['cpu_cores']} is at least {limit}")
-    return _join_with_and([f"set {_join_with_and(new_values)}", *changes_without_value])
+    return join_with_and([f"set {join_with_and(new_values)}", *changes_without_value])
 
 
-def _describe_new_value(report: Report, name: str, knob: KnobAdvice) -> str:
-    """Describe the change of one setting: "--qps from 5 to 20", or "--qps to 20" if the present value is unknown.
+def _describe_new_value(advice: Advice, name: str, knob: KnobAdvice) -> str:
+    """Describe the change of one setting: "from 5 to 20", or "to 20" if the present value is unknown.
 
     An unknown CPU limit may already be higher than needed. The text then says "to at least 2 cores", so that the
     reader does not lower the limit.
     """
-    from_present = "" if knob.current is None else f" from {format_setting(name, knob.current)}"
-    is_minimum = name == "cpu_cores" and bool(report.advice.min_cpu_cores)
+    from_present = "" if knob.current is None else f"from {format_setting(name, knob.current)} "
+    is_minimum = name == "cpu_cores" and bool(advice.min_cpu_cores)
     at_least = "at least " if is_minimum else ""
-    return f"{name_setting(report, name)}{from_present} to {at_least}{format_setting(name, knob.value)}"
+    return f"{from_present}to {at_least}{format_setting(name, knob.value)}"
 
 
 def describe_going_back(report: Report, settings: Iterable[ChangedSetting]) -> str:
@@ -379,17 +384,17 @@ def describe_going_back(report: Report, settings: Iterable[ChangedSetting]) -> s
             earlier_value = format_setting(changed.setting, changed.before)
             earlier_values.append(f"{name_setting(report, changed.setting)} to {earlier_value}")
     if earlier_values:
-        reversals.append(f"set {_join_with_and(earlier_values)}")
-    return f"Go back: {_join_with_and(reversals)}."
+        reversals.append(f"set {join_with_and(earlier_values)}")
+    return f"Go back: {join_with_and(reversals)}."
 
 
 def describe_values(report: Report, values: Mapping[str, float]) -> str:
     """Describe values of settings, as in "--qps 5 and --burst 10"; "" without any."""
     described = [f"{name_setting(report, name)} {format_setting(name, value)}" for name, value in values.items()]
-    return _join_with_and(described)
+    return join_with_and(described)
 
 
-def _join_with_and(parts: list[str]) -> str:
+def join_with_and(parts: list[str]) -> str:
     """Join the parts as in "a, b and c". A single part is returned as it is, and no parts give ""."""
     if len(parts) <= 1:
         return "".join(parts)

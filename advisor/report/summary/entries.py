@@ -31,6 +31,7 @@ from advisor.model.report import Report
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Bullets, Code, Entry, Line, Paragraph, Span, View
+from advisor.report.summary import readiness_wording
 from advisor.report.summary.action_wording import (
     ActionText,
     describe_action,
@@ -81,7 +82,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     """Yield the entries of the short report in order: the problem, the action, other problems, and the input data."""
     action = describe_action(report)
     # The report may recommend settings although its action is something else, for example to raise a quota.
-    unmentioned_changes = "" if action.changes_settings else describe_changes(report)
+    unmentioned_changes = "" if action.changes_settings or report.preparation else describe_changes(report)
 
     yield from _make_problem(report)
     yield from make_failure_entries(report)
@@ -92,6 +93,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     is_held_back = bool(report.advice.limiting_webhook) and decide_action(report).situation is Situation.SERVER_IS_FULL
     if not action.changes_settings and not unmentioned_changes and not is_held_back:
         yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=USEFUL_RANK)
+    yield from _make_readiness(report)
     room = describe_room(report.poll_loads) if report.ongoing_incident is None else ""
     yield Entry("Room", [Paragraph(room)], rank=USEFUL_RANK)
     incident = get_leading_incident(report)
@@ -226,7 +228,8 @@ def _make_action(report: Report, action: ActionText) -> Iterator[Block]:
     """
     yield Entry("Do", make_action_blocks(action), views=~View.HTML)
     if action.changes_settings:
-        yield from _make_change(report)
+        if report.preparation is None:  # a stated burst has the entries of `_make_readiness`
+            yield from _make_change(report)
     elif question := get_question(report):
         yield Entry("Then", [_describe_next_analysis(question)])
 
@@ -267,6 +270,30 @@ def _make_change(report: Report) -> Iterator[Block]:
         # When an upgrade of KubeRay is recommended, the last of `advice.actions` says what that upgrade requires.
         yield Entry("Note", [Paragraph(make_sentence(text)) for text in advice.actions[-1:]], rank=IMPORTANT_RANK)
     yield Entry("Then", _make_further_instruction(report), rank=USEFUL_RANK)
+
+
+def _make_readiness(report: Report) -> Iterator[Block]:
+    """Yield what the operator can take, and its preparation.
+
+    Beside a problem or other values, they would distract from the action. Only a stated burst is shown then.
+    """
+    recommendation = report.recommendation
+    if recommendation is None or recommendation.readiness is None:
+        return
+    preparation = recommendation.preparation
+    is_calm = report.findings[0].severity is Severity.INFO and not describe_changes(report)
+    if not is_calm and preparation != report.advice:
+        return
+    yield Entry("Ready", [Paragraph(readiness_wording.describe_capability(recommendation))], rank=IMPORTANT_RANK)
+    if decide_action(report).changes_settings:
+        yield Entry("Why", [Paragraph(readiness_wording.describe_burst(recommendation))])
+    else:
+        yield Entry("Prepare", [Paragraph(readiness_wording.describe_preparation(recommendation))])
+    effects = (readiness_wording.describe_prepared(recommendation), readiness_wording.describe_cost(recommendation))
+    yield Entry("Expect", [Paragraph(" ".join(filter(None, effects)))], rank=IMPORTANT_RANK)
+    yield Entry("Assumed", [Paragraph(readiness_wording.describe_assumptions(recommendation))], rank=IMPORTANT_RANK)
+    if preparation is not None:
+        yield Entry("Patch", _make_patch_blocks(preparation.patches), rank=IMPORTANT_RANK)
 
 
 def _describe_gain(report: Report) -> str:
@@ -396,7 +423,7 @@ def _describe_recommendation(report: Report) -> str:
     last change, if it has ever changed.
     """
     recommendation = report.recommendation
-    if recommendation is None or not recommendation.loads:
+    if recommendation is None or not recommendation.loads or recommendation.preparation is not None:
         return ""
     first_finding = report.findings[0]
     is_all_well = first_finding.severity is Severity.INFO and not first_finding.refuses
@@ -404,7 +431,8 @@ def _describe_recommendation(report: Report) -> str:
     if not (is_all_well or has_late_load):
         return ""
     reason_for_last_change = recommendation.why if recommendation.revision else ""
-    sentences = (describe_status(recommendation), describe_headroom(recommendation), reason_for_last_change)
+    headroom = describe_headroom(recommendation) if recommendation.readiness is None else ""  # else under "Ready"
+    sentences = (describe_status(recommendation), headroom, reason_for_last_change)
     return " ".join(filter(None, sentences))
 
 

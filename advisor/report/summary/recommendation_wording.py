@@ -5,7 +5,6 @@ two weeks. A load is work that the operator had to serve, such as a burst of 60 
 its requests waited longer than the objective allows. Examples of the text:
 
     Set concurrency 1 -> 10. That meets the objective on the hardest load.
-    These settings can handle about 3 times these loads.
     Change nothing: the present settings suffice for the 3 hardest loads.
 """
 
@@ -18,6 +17,7 @@ from advisor.model.advice import Recommendation, RecommendationState, Status
 from advisor.model.formatting import capitalise, format_setting, format_value
 from advisor.model.signal import Unit
 from advisor.report.report_wording import format_setting_changes
+from advisor.report.summary.readiness_wording import describe_capability, describe_preparation
 
 _ASSUMED_SETTING_NAMES: Final = {"qps": "QPS", "cpu_cores": "the CPU limit"}
 
@@ -28,6 +28,8 @@ def describe_status(recommendation: Recommendation) -> str:
     An example is "Set concurrency 1 -> 10. That meets the objective on the hardest load." The text is never empty. It
     may end with a reminder to check a CPU limit that the data does not show (`_describe_unseen_cpu_limit`).
     """
+    if recommendation.preparation is not None:
+        return describe_preparation(recommendation)
     sentences = (_describe_what_to_set(recommendation), _describe_unseen_cpu_limit(recommendation))
     return " ".join(filter(None, sentences))
 
@@ -97,7 +99,9 @@ def _describe_change(recommendation: Recommendation) -> str:
         parts.append(f"set {setting_changes}")
     change = ", and ".join(parts) if parts else "go back to the earlier release"
     if is_offer(recommendation):
-        return f"No load has missed the objective. You may {change}."
+        was_late = any(load.worst.is_late for load in recommendation.loads)
+        since_when = " with the present settings" if was_late else ""
+        return f"No load has missed the objective{since_when}. You may {change}."
     return f"{capitalise(change)}. {_describe_effect(recommendation)}".strip()
 
 
@@ -221,14 +225,16 @@ def _describe_remaining_delay(recommendation: Recommendation) -> str:
 def is_offer(recommendation: Recommendation) -> bool:
     """Whether the recommended change is optional: it would save time, but no load has missed the objective.
 
-    A change is never optional if a load was found to need other values, or if the memory limit has to change. A
-    recommendation that changes nothing is no offer either. Any other change is optional in two cases: the recommended
-    settings are known to meet the objective, or there are loads and each has been proven to be in time with the present
-    settings.
+    That is so in the state `OFFERED`, unless the operator lacks memory. Earlier releases stored no state. Their change
+    is optional if no values are needed, and the recommended settings meet the objective or the present ones serve
+    every load.
     """
     if recommendation.status is not Status.CHANGE:
         return False
-    if recommendation.needed or recommendation.advice.memory_bytes.moves:
+    needs_memory = recommendation.advice.memory_bytes.moves and recommendation.preparation is None
+    if recommendation.state is RecommendationState.OFFERED and not needs_memory:
+        return True
+    if recommendation.needed or needs_memory:
         return False
     if recommendation.meets_objective:
         return True
@@ -254,13 +260,15 @@ def describe_assumed(recommendation: Recommendation | None) -> str:
 
 
 def describe_headroom(recommendation: Recommendation) -> str:
-    """Say how far the loads may grow with the recommended settings: "... can handle about 3 times these loads".
+    """Say what the operator can take. Other operators than KubeRay have no usual object, and get a factor instead.
 
-    The sentence begins with "These settings" if a change is recommended, and otherwise with "The present settings". It
+    Its sentence begins with "These settings" if a change is recommended, and otherwise with "The present settings". It
     ends with the unknown settings that are assumed to be high enough (`describe_assumed`). The factor is rounded to two
     significant digits. If that gives 1 or less, as 1.04 does, the sentence only warns that there may be no room. Return
     "" if the factor is unknown, or if the settings are not known to meet the objective.
     """
+    if recommendation.readiness is not None:
+        return describe_capability(recommendation)
     factor = recommendation.headroom
     if factor is None or not recommendation.meets_objective:
         return ""

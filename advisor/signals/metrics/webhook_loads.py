@@ -1,13 +1,13 @@
 """The webhooks that can see Ray's Pods, and the calls that the API server has counted for each."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from advisor.model.inputs.source_data import Series, SeriesStore, cut_label
 from advisor.model.signal import Window
 from advisor.model.webhooks import PodWebhook, WebhookLoad
-from advisor.signals.metrics.server_parts import CREATE, sum_calls
+from advisor.signals.metrics.server_parts import CREATE, Calls, sum_calls
 from advisor.signals.metrics.unchecked_calls import OwnCreations
 from advisor.signals.samples.curves import Curve, merge_times
 from advisor.signals.samples.instances import get_instance
@@ -73,17 +73,29 @@ def list_webhook_loads(store: SeriesStore, webhook: PodWebhook, own: OwnCreation
         call_count, call_seconds = counts[last] - counts[first], seconds[last] - seconds[first]
         creations = own.select(Window(times[first], times[last]))
         own_calls = sum_calls(creations.values())
+        if webhook.is_failing_open:
+            failed_ratio = (failures[last] - failures[first]) / (all_counts[last] - all_counts[first])
+        else:
+            failed_ratio = min(_count_slow_errors(own, creations), call_seconds / webhook.timeout_seconds) / call_count
         load = WebhookLoad(
             since=times[first],
             until=times[last],
             call_count=call_count,
             call_seconds=call_seconds,
-            failed_ratio=min(1.0, (failures[last] - failures[first]) / (all_counts[last] - all_counts[first])),
+            failed_ratio=min(1.0, failed_ratio),
             own_ratio=min(1.0, own_calls.number / call_count, own_calls.seconds / call_seconds),
             workers=max((own.workers[index] for index in creations), default=0.0),
         )
         loads.append(load)
     return loads
+
+
+def _count_slow_errors(own: OwnCreations, creations: Mapping[int, Calls]) -> float:
+    """Return how many of some creations a timeout can have refused. The operator gets status 500 for each."""
+    return sum(
+        min(own.error_counts[index], own.slow_counts[index]) * calls.number / own.calls[index].number
+        for index, calls in creations.items()
+    )
 
 
 def _find_first_read(times: Sequence[float], counts: Sequence[float], last: int) -> int:

@@ -43,6 +43,20 @@ def simulations(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return calls
 
 
+@pytest.mark.parametrize("has_sidecar", [False, True])
+def test_preparation_is_quiet_outlasts_a_restart_and_ends_when_it_is_applied(has_sidecar: bool) -> None:
+    with open_platform(has_sidecar=has_sidecar, rates=None, request_seconds={"POST": 0.05}) as platform:
+        first = platform.run(6, arrivals=make_sweep(60, 5, "RayCluster"))
+        assert first.readiness.is_final
+        assert 0.05 <= first.readiness.costs.pod_seconds <= 0.075  # the simulated server adds its own work
+        platform.watcher.restart()
+        assert platform.run(5).preparation == first.preparation
+        assert not platform.watcher.notices
+        applied = platform.run(5, restarts=roll_out(670, concurrency=round(first.preparation.concurrency.value)))
+        assert (applied.preparation, applied.readiness.values) == (None, first.readiness.values)
+        assert not list_recommended(platform.watcher.notices)
+
+
 def test_recurring_sweep_is_sized_once_and_stands_until_it_is_applied(simulations: list[str]) -> None:
     with open_platform() as platform:
         first = platform.run(11, arrivals=make_sweep(400))

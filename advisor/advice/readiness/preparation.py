@@ -1,0 +1,209 @@
+"""Prepares a quiet operator for a reference burst, which is one more load for the search (`advisor.advice.search`).
+
+Suppose that all is in time with one worker and 0.1 cores, but that 100 of the usual RayJobs would wait a minute. The
+preparation is then ten workers and half a core. Nobody is urged to apply it, so it may stand for weeks. Its values
+therefore hold once the costs are measured, and only a bound that falls lowers them. Once they are applied, real loads
+decide every further step.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from advisor.advice.changes import find_ceilings
+from advisor.advice.inputs import AdviceInputs
+from advisor.advice.loads.rulings import Effect
+from advisor.advice.patches import add_patches
+from advisor.advice.readiness.burst import estimate_capability, forecast_burst
+from advisor.advice.readiness.kept_costs import MIN_MEASURED_PODS, follow_costs
+from advisor.advice.readiness.safe_workers import find_safe_workers
+from advisor.advice.results.explanation import describe_risk
+from advisor.advice.results.knobs import make_memory_knob
+from advisor.advice.results.resources import advise_burst
+from advisor.advice.results.upgrade import find_qps_release
+from advisor.advice.search import (
+    SETTINGS,
+    Outcome,
+    Sizing,
+    get_highest,
+    is_noticed_gain,
+    list_values,
+    round_up,
+    search_settings,
+    size_burst,
+)
+from advisor.advice.server.rows import CLEAR_FACTOR
+from advisor.advice.values import get_values, keep_settings, list_moves, lowers_workers
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
+from advisor.knowledge.versions import latest
+from advisor.model.advice import Advice, Recommendation, RecommendationState, raise_setting
+from advisor.model.readiness import REFERENCE_BURST, Costs, Readiness
+
+_WORKERS: Final = (1.0, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0, 10.0, 12.0, 16.0, 24.0, 32.0, 48.0, 64.0, 96.0, 128.0)
+"""A bound is rounded down to one of these, so that it seldom falls by chance."""
+_MAX_WORKERS: Final = 16.0
+"""No load has shown how the API server takes parallel writes. Only a stated burst above the reference gets more."""
+
+
+class Prepared(NamedTuple):
+    """What the operator can take, and the preparation if there is one to apply."""
+
+    readiness: Readiness | None = None
+    advice: Advice | None = None
+
+
+def prepare(state: RecommendationState, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> Prepared:
+    """Return the readiness and the preparation, given the ``state`` and the ``advice`` for the real loads."""
+    earlier = None if last is None else last.readiness
+    if inputs.costs is None or inputs.current.concurrency == math.inf:
+        return Prepared(None if earlier is None else replace(earlier, prepared=None, bound=""))
+    readiness = _assess(follow_costs(None if earlier is None else earlier.costs, inputs.costs), inputs)
+    if inputs.policy.planned_burst == 0:
+        return Prepared(readiness)
+    if last is not None and earlier is not None and last.objective == inputs.objective:
+        readiness = _hold_values(readiness, earlier, inputs)
+    if not _is_quiet(state, advice, inputs):
+        return Prepared(readiness)
+
+    safe = find_safe_workers(readiness.costs, inputs)
+    values = _limit_workers(readiness.values, safe.value) or _search(readiness, safe.value, inputs)
+    is_measured = readiness.costs.measured_pods >= MIN_MEASURED_PODS
+    readiness = replace(readiness, values=values, is_final=readiness.is_final or (is_measured and bool(values)))
+    raised = _select_raised(values, inputs)
+    workers = raised.get("concurrency", inputs.current.concurrency)
+    if _needs_preparation(readiness, inputs) and workers >= _round_down(safe.value):
+        readiness = replace(readiness, bound=safe.reason)
+    if not raised or _is_forbidden(raised, inputs):
+        return Prepared(readiness)
+
+    for name, offered in get_values(list_moves(advice)).items():
+        raised[name] = max(offered, raised.get(name, offered))
+    preparation = _make_advice(raised, readiness, inputs)
+    settings = inputs.present | get_values(list_moves(preparation))
+    prepared = estimate_capability(readiness.costs, readiness.burst_count, settings, inputs.objective, inputs.policy)
+    return Prepared(replace(readiness, prepared=prepared), preparation)
+
+
+def _assess(costs: Costs, inputs: AdviceInputs) -> Readiness:
+    """Return what the present settings can take."""
+    capacity = inputs.capacity
+    pods_per_second = None if capacity is None else capacity.reached_per_second or capacity.after.per_second
+    costs = replace(costs, max_pods_per_second=pods_per_second)
+    count = inputs.policy.planned_burst or REFERENCE_BURST
+    present = estimate_capability(costs, count, inputs.present, inputs.objective, inputs.policy)
+    return Readiness(costs=costs, burst_count=count, is_stated=bool(inputs.policy.planned_burst), present=present)
+
+
+def _hold_values(readiness: Readiness, earlier: Readiness, inputs: AdviceInputs) -> Readiness:
+    """Add the earlier values if they are for the same burst, and rest on measured costs or have been applied."""
+    is_same_plan = (earlier.burst_count, earlier.is_stated) == (readiness.burst_count, readiness.is_stated)
+    is_applied = bool(earlier.values) and not _select_raised(earlier.values, inputs)
+    if is_same_plan and (earlier.is_final or is_applied):
+        return replace(readiness, values=earlier.values, is_final=True)
+    return readiness
+
+
+def _is_quiet(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> bool:
+    """Whether no advice for real loads goes first. A stated burst joins an offer, and may follow applied values."""
+    if inputs.backlog is not None or advice.upgrade is not None or advice.memory_bytes.should_change:
+        return False
+    if inputs.policy.planned_burst:
+        return state in (RecommendationState.STEADY, RecommendationState.OFFERED) and not lowers_workers(advice)
+    asks_for_change = any(knob.should_change for _, knob in advice.knobs())
+    return state is RecommendationState.STEADY and not asks_for_change and not inputs.applied
+
+
+def _round_down(workers: float) -> float:
+    return max((value for value in _WORKERS if value <= workers), default=1.0)
+
+
+def _limit_workers(values: Mapping[str, float], safe_workers: float) -> dict[str, float]:
+    if values.get("concurrency", 0.0) > safe_workers:
+        return {**values, "concurrency": _round_down(safe_workers)}
+    return dict(values)
+
+
+def _needs_preparation(readiness: Readiness, inputs: AdviceInputs) -> bool:
+    """Whether the burst would be late. After a first step, only a stated burst or a low QPS is worth a restart."""
+    if readiness.present.meets_objective:
+        return False
+    has_workers = inputs.current.concurrency >= inputs.policy.first_step_workers
+    has_taken_step = has_workers and inputs.current.cpu_cores > CHART_CPU_LIMIT_CORES
+    has_low_qps = readiness.present.limit == "qps" and inputs.current.qps < latest().default_qps
+    return readiness.is_stated or has_low_qps or not has_taken_step
+
+
+def _search(readiness: Readiness, safe_workers: float, inputs: AdviceInputs) -> dict[str, float]:
+    """Return the lowest values with which the burst is in time, or else comes nearest; none without a clear gain."""
+    current, policy = inputs.current, inputs.policy
+    if not _needs_preparation(readiness, inputs):
+        return {}
+
+    def predict(sizing: Sizing) -> Outcome:
+        settings = inputs.present | {name: sizing.get(name) for name in SETTINGS}
+        if sizing.qps != current.qps:
+            settings["burst"] = max(settings.get("burst", 0.0), size_burst(sizing.qps, 0.0, policy))
+        outcome = forecast_burst(readiness.costs, readiness.burst_count, settings, inputs.objective)
+        # A burst that may never come only has to be in time.
+        return Outcome(0.0, outcome.strain)
+
+    chosen = search_settings([predict], list_candidates(readiness.burst_count, safe_workers, inputs), policy)
+    if not is_noticed_gain(predict(current), predict(chosen), policy):
+        return {}
+    return {name: chosen.get(name) for name in SETTINGS if chosen.get(name) != current.get(name)}
+
+
+def list_candidates(burst_count: int, safe_workers: float, inputs: AdviceInputs) -> dict[str, tuple[float, ...]]:
+    """Return the values to try. As in a first step, they begin above what the burst may need."""
+    current, policy = inputs.current, inputs.policy
+    highest = {name: get_highest(name, current.get(name), policy, is_late=False) for name in SETTINGS}
+    most_workers = min(highest["concurrency"], _round_down(safe_workers))
+    if burst_count <= REFERENCE_BURST:
+        most_workers = min(most_workers, _MAX_WORKERS)
+    least_workers = min(policy.first_step_workers, most_workers)
+    steps = sorted({least_workers, *(value for value in _WORKERS if least_workers < value <= most_workers)})
+    workers = [value for value in steps if value >= CLEAR_FACTOR * current.concurrency]
+    if least_workers not in workers:
+        workers.insert(0, current.concurrency)
+
+    # The client limiter may be all that keeps too many workers from a webhook.
+    if current.concurrency > safe_workers or find_qps_release(inputs.target.settings) is not None:
+        highest["qps"] = current.qps
+    least_cores = min(round_up("cpu_cores", CHART_CPU_LIMIT_CORES), highest["cpu_cores"])
+    if current.cpu_cores == math.inf:
+        cores = list_values("cpu_cores", least_cores, policy.max_cpu_cores)
+    else:
+        cores = list_values("cpu_cores", max(least_cores, current.cpu_cores), highest["cpu_cores"])
+    return {"concurrency": tuple(workers), "qps": list_values("qps", current.qps, highest["qps"]), "cpu_cores": cores}
+
+
+def _select_raised(values: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:
+    """Return the values that are still worth a restart. A CPU limit that cannot be seen goes with the others."""
+    raised = {name: value for name, value in values.items() if value > inputs.current.get(name)}
+    if not any(value >= CLEAR_FACTOR * inputs.current.get(name) for name, value in raised.items()):
+        return {}
+    return raised | {name: value for name, value in values.items() if name not in inputs.present}
+
+
+def _is_forbidden(raised: Mapping[str, float], inputs: AdviceInputs) -> bool:
+    """Whether a finding says that one of the values would do harm, or such a change has done worse before."""
+    loads = (inputs.findings.episode, *(kept.model for kept in inputs.loads))
+    is_harmful = any(load.rulings.get(name).effect is Effect.HARMFUL for load in loads for name in raised)
+    return is_harmful or bool(find_ceilings(inputs.present, raised, inputs.valid_changes))
+
+
+def _make_advice(raised: Mapping[str, float], readiness: Readiness, inputs: AdviceInputs) -> Advice:
+    """Return the values as an advice, with the Burst and the memory that go with them, their risk and their patches."""
+    present = inputs.present
+    reason = f"for {readiness.burst_count:,} {readiness.costs.kind}s at the same time"
+    knobs = {name: raise_setting(present.get(name), value, reason) for name, value in raised.items()}
+    advice = replace(keep_settings(present, "the preparation needs no other value"), **knobs)
+    advice = replace(
+        advice,
+        burst=advise_burst(present.get("burst"), advice.qps, readiness.costs.pod_count, inputs.policy),
+        memory_bytes=make_memory_knob(advice, inputs),
+        min_cpu_cores=None if "cpu_cores" in present else raised.get("cpu_cores"),
+    )
+    return add_patches(replace(advice, risk=describe_risk(advice, inputs.findings.episode, ())), inputs.target)

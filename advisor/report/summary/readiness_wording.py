@@ -1,0 +1,144 @@
+"""Says what the operator can take and how to prepare it, the same for reports, pages and agents.
+
+Each public function returns whole sentences, or "" if there is nothing to say.
+"""
+
+from typing import Final
+
+from advisor.advice.readiness.burst import round_count
+from advisor.advice.readiness.safe_workers import ASSUMED_WEBHOOK
+from advisor.advice.server.rows import CLEAR_FACTOR
+from advisor.model.advice import Recommendation
+from advisor.model.formatting import format_setting, format_value
+from advisor.model.readiness import Costs, Readiness
+from advisor.model.signal import Unit
+from advisor.report.summary.action_wording import describe_setting_changes, join_with_and
+
+_LIMITS: Final = {
+    "concurrency": "the number of reconcile workers",
+    "cpu_cores": "the CPU limit",
+    "qps": "QPS",
+    "api_server": "the API server's capacity",
+}
+
+
+def describe_capability(recommendation: Recommendation) -> str:
+    """Say how many objects the present settings can take, and which limit comes first."""
+    readiness = recommendation.readiness
+    if readiness is None:
+        return ""
+    costs, present = readiness.costs, readiness.present
+    subject = "With assumed costs, the present settings" if readiness.is_assumed else "The present settings"
+    pods = _count(costs.pod_count, "Pod")
+    steady = (
+        f"{_format_estimate(present.per_minute, costs)} a minute, "
+        f"or the polls of {_format_estimate(present.running_count, costs)} running {costs.polled_kind}s"
+    )
+    if not present.burst_count:
+        return f"Even a single {costs.kind} of {pods} is expected to be late. {subject} can take {steady}."
+    burst = f"{_format_estimate(present.burst_count, costs)} {costs.kind}s of {pods} at the same time"
+    return f"{subject} can take {burst}, {steady}. A burst is first held up by {_LIMITS[present.limit]}."
+
+
+def describe_burst(recommendation: Recommendation) -> str:
+    """Say how long the reference burst would wait with the present settings."""
+    readiness = recommendation.readiness
+    if readiness is None:
+        return ""
+    opening = "With assumed costs, " if readiness.is_assumed else ""
+    delay = _format_delay(readiness.present.delay_seconds, readiness.costs)
+    return f"{opening}{_name_burst(readiness)} would wait {delay}."
+
+
+def describe_preparation(recommendation: Recommendation) -> str:
+    """Say how long the reference burst would wait, and what to set for it."""
+    if recommendation.preparation is None:
+        return ""
+    changes = describe_setting_changes(recommendation.preparation, is_kuberay=True)
+    return f"{describe_burst(recommendation)} To prepare, {changes} with your next upgrade."
+
+
+def describe_prepared(recommendation: Recommendation) -> str:
+    """Say how the burst goes after the preparation; without one, how a stated burst goes or what forbids workers."""
+    readiness = recommendation.readiness
+    if readiness is None:
+        return ""
+    if readiness.prepared is not None:
+        verdict = "They would be in time." if readiness.prepared.meets_objective else "The last would still be late."
+        delay = _format_delay(readiness.prepared.delay_seconds, readiness.costs)
+        text = f"With the new values, they would wait {delay} on average, if writes get no slower. {verdict}"
+    elif readiness.is_stated or readiness.bound:
+        verdict = "They would be in time." if readiness.present.meets_objective else "The last would be late."
+        text = f"{describe_burst(recommendation)} {verdict}"
+    else:
+        return ""
+    return f"{text} {readiness.bound}".strip()
+
+
+def describe_cost(recommendation: Recommendation) -> str:
+    """Say what the preparation costs. KubeRay's chart requests the whole CPU limit."""
+    if recommendation.preparation is None:
+        return ""
+    cpu = recommendation.preparation.cpu_cores
+    if not cpu.moves or cpu.value is None:
+        return "The change costs one restart of the operator."
+    cores = format_setting("cpu_cores", round(cpu.value - (cpu.current or 0.0), 3))
+    return f"The change costs one restart of the operator, and up to {cores} more on its node and in its quota."
+
+
+def describe_assumptions(recommendation: Recommendation) -> str:
+    """Name the costs and settings that were not measured, and the webhook that stands for unread configurations."""
+    readiness = recommendation.readiness
+    if readiness is None:
+        return ""
+    costs = readiness.costs
+    texts = {
+        "pod_count": f"{_count(costs.pod_count, 'Pod')} for each {costs.kind}",
+        "pod_seconds": f"{_format_seconds(costs.pod_seconds)} to create a Pod",
+        "write_seconds": f"{_format_seconds(costs.write_seconds)} for an update",
+        "pod_start_seconds": f"{_format_seconds(costs.pod_start_seconds)} until Pods run",
+        "poll_seconds": f"{_format_seconds(costs.poll_seconds)} for a poll",
+        "cpu_seconds": f"{_format_seconds(costs.cpu_seconds)} of CPU for an API request",
+    }
+    assumed = [text for name, text in texts.items() if name in costs.assumed]
+    limits = {"qps": "no QPS limit", "cpu_cores": "no CPU limit"}
+    assumed += [text for name, text in limits.items() if name not in readiness.present.settings]
+    sentences = [f"Not measured, so assumed: {join_with_and(assumed)}."] if assumed else []
+    if recommendation.webhooks is None and (recommendation.preparation is not None or readiness.bound):
+        sentences.append(
+            "The webhook configurations were not read, so a webhook is assumed that takes a Pod's whole time and "
+            f"fails open after {ASSUMED_WEBHOOK.timeout_seconds:g} s."
+        )
+    return " ".join(sentences)
+
+
+def _name_burst(readiness: Readiness) -> str:
+    return f"{_count(readiness.burst_count, readiness.costs.kind)} at the same time"
+
+
+def _count(number: int, noun: str) -> str:
+    return f"1 {noun}" if number == 1 else f"{number:,} {noun}s"
+
+
+def _is_rough(costs: Costs) -> bool:
+    """Whether no start was seen, as from metrics alone. Figures are then given as ranges."""
+    return "pod_count" in costs.assumed
+
+
+def _format_estimate(count: int, costs: Costs) -> str:
+    if not count:
+        return "less than 1"
+    if _is_rough(costs) and count > 1:
+        return f"{round_count(count / CLEAR_FACTOR):,} to {round_count(count * CLEAR_FACTOR):,}"
+    return f"about {count:,}"
+
+
+def _format_delay(seconds: float, costs: Costs) -> str:
+    if _is_rough(costs):
+        return f"{_format_seconds(seconds / CLEAR_FACTOR)} to {_format_seconds(seconds * CLEAR_FACTOR)}"
+    return f"about {_format_seconds(seconds)}"
+
+
+def _format_seconds(seconds: float) -> str:
+    rounded = round(seconds) if seconds >= 1.0 else seconds
+    return format_value(float(f"{rounded:.2g}"), Unit.SECONDS)

@@ -1,0 +1,194 @@
+"""A quiet operator gets settings for a burst: once, within all bounds, and without a word in the released keys."""
+
+from itertools import groupby
+from random import Random
+
+import msgspec
+import pytest
+from msgspec.structs import replace
+
+from advisor.advice.decision import Previous, advise
+from advisor.advice.patches import Target
+from advisor.advice.readiness.planning import recommend_for_costs
+from advisor.advice.values import get_values, list_moves
+from advisor.knowledge.profiles import KUBERAY
+from advisor.model.advice import Capacity, Recommendation, Status, Writes
+from advisor.model.advice import RecommendationState as State
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
+from advisor.model.readiness import Costs
+from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
+from advisor.report.summary import readiness_wording
+from advisor.report.summary.recommendation_wording import describe_status, is_offer
+from tests.advice.trials import keep, make_change, make_inputs, make_model, make_settings, occur
+
+QUICK = Costs(pod_seconds=0.05, assumed=(), measured_pods=50)
+SLOW = replace(QUICK, pod_seconds=0.6)
+FIRST_STEP = {"concurrency": 10, "cpu_cores": 0.5}
+
+
+def decide(costs=QUICK, workers=1, last=None, *, loads=(), cores=0.1, webhooks=(), **given):
+    """Return the recommendation as the history gives it to the next analysis."""
+    inputs = make_inputs(loads, workers, cores=cores, costs=costs, webhooks=webhooks, **given)
+    stored = msgspec.json.encode(advise(inputs, Previous(last)).recommendation)
+    return msgspec.json.decode(stored, type=Recommendation)
+
+
+def list_prepared(recommendation):
+    return {} if recommendation.preparation is None else get_values(list_moves(recommendation.preparation))
+
+
+def make_webhooks(*, is_failing_open, seen_seats=1):
+    """Return a webhook of 0.6 s with a timeout of 3 s, that has answered so many calls at the same time."""
+    webhook = PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=is_failing_open)
+    calls = 100.0 * seen_seats
+    load = WebhookLoad(since=0.0, until=60.0, call_count=calls, call_seconds=0.6 * calls, workers=seen_seats)
+    return (MeasuredWebhook(webhook=webhook, load=load if calls else None),)
+
+
+def test_preparation_leaves_the_released_keys_as_they_are():
+    prepared = decide()
+    assert list_prepared(prepared) == FIRST_STEP
+    assert "reconcileConcurrency: 10" in prepared.preparation.patches[0].text
+    assert (prepared.readiness.present.meets_objective, prepared.readiness.prepared.meets_objective) == (False, True)
+    assert replace(prepared, readiness=None, preparation=None) == decide(costs=None)
+
+
+WRITES = Writes(parallel=5.0, seconds=0.6, count=100)
+CAPACITY = Capacity(time=0.0, tried_workers=10.0, before=WRITES, after=WRITES, workers=5.0, is_harmful=True)
+
+
+@pytest.mark.parametrize(
+    ("given", "workers"),
+    [
+        pytest.param({}, 16, id="no webhook"),
+        pytest.param({"webhooks": None}, 4, id="unread configurations"),
+        pytest.param({"webhooks": make_webhooks(is_failing_open=True)}, 4, id="fails open"),
+        pytest.param({"webhooks": make_webhooks(is_failing_open=True, seen_seats=0)}, 4, id="no calls were read"),
+        pytest.param({"webhooks": make_webhooks(is_failing_open=False)}, 8, id="refuses"),
+        pytest.param({"webhooks": make_webhooks(is_failing_open=False, seen_seats=3)}, 12, id="more seats were seen"),
+        pytest.param(
+            {"webhooks": make_webhooks(is_failing_open=True), "policy": Policy(exempt_webhooks=("policy",))},
+            16,
+            id="exempt",
+        ),
+        pytest.param({"capacity": CAPACITY}, 5, id="known capacity"),
+        pytest.param({"policy": Policy(max_write_seconds=1.0)}, 3, id="limited time of a write"),
+        pytest.param({"policy": Policy(max_workers=6.0)}, 6, id="limited workers"),
+    ],
+)
+def test_workers_stay_within_each_bound_although_the_burst_stays_late(given, workers):
+    prepared = decide(SLOW, **given)
+    assert list_prepared(prepared) == {"concurrency": workers, "cpu_cores": 0.5}
+    assert "still be late" in readiness_wording.describe_prepared(prepared)
+
+
+def test_webhook_that_allows_no_more_workers_is_named():
+    held = decide(SLOW, 4, cores=1.0, webhooks=make_webhooks(is_failing_open=True))
+    assert held.preparation is None
+    assert "policy" in readiness_wording.describe_prepared(held)
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        pytest.param({"policy": Policy(planned_burst=0)}, id="turned off"),
+        pytest.param({"policy": Policy(planned_burst=5)}, id="the stated burst is in time"),
+        pytest.param({"costs": SLOW, "workers": 10, "cores": 0.5}, id="a first step was taken"),
+        pytest.param({"loads": keep(occur(1))}, id="a late load goes first"),
+        pytest.param({"is_behind": True}, id="requests are late"),
+        pytest.param({"changes": [make_change(("concurrency", 1.0, 10.0))]}, id="such a change did worse"),
+        pytest.param({"episode": make_model(1.0, too_many_requests_ratio=0.3)}, id="the API server sheds load"),
+    ],
+)
+def test_capability_is_given_without_a_preparation(given):
+    recommendation = decide(**given)
+    assert (recommendation.preparation, recommendation.readiness.prepared) == (None, None)
+    assert recommendation.readiness.present.burst_count > 0
+
+
+def test_ten_workers_do_not_stay_at_the_cpu_limit_of_the_chart():
+    assert list_prepared(decide(workers=10)) == {"cpu_cores": 0.5}
+
+
+def test_unknown_cpu_limit_gets_a_minimum_that_counts_as_applied_with_the_workers():
+    prepared = decide(cores=None)
+    assert prepared.preparation.min_cpu_cores == 0.5
+    assert decide(workers=10, last=prepared, cores=None).preparation is None
+
+
+@pytest.mark.parametrize(("version", "is_raised"), [("1.7.0", True), ("1.3.0", False)])
+def test_qps_is_raised_only_if_the_release_has_the_flag(version, is_raised):
+    target = Target(replace(make_settings(1, qps=20.0, cores=0.1), version=version), KUBERAY)
+    assert list_prepared(decide(target=target)).keys() - FIRST_STEP.keys() == ({"qps", "burst"} if is_raised else set())
+
+
+def test_stated_burst_is_an_offer_without_a_revision_until_it_is_applied():
+    policy = Policy(planned_burst=500)
+    offered = decide(last=decide(), policy=policy)
+    assert (offered.state, offered.status, offered.needed, offered.revision) == (State.OFFERED, Status.CHANGE, {}, 0)
+    assert offered.advice == offered.preparation
+    assert is_offer(offered)
+    values = list_prepared(offered)
+    assert values["concurrency"] > 10
+    applied = decide(QUICK, values["concurrency"], offered, cores=values["cpu_cores"], qps=values["qps"], policy=policy)
+    assert (applied.state, applied.preparation, applied.revision) == (State.STEADY, None, 0)
+
+
+def test_answer_without_observations_is_marked_and_gives_way_to_measured_costs():
+    assumed = recommend_for_costs(Costs(), Objective(), Policy())
+    assert list_prepared(assumed) == FIRST_STEP
+    assert "assumed" in describe_status(assumed)
+    assert "fails open after 3 s" in readiness_wording.describe_assumptions(assumed)
+    measured = decide(SLOW, last=assumed)
+    assert list_prepared(measured)["concurrency"] == 16
+    assert readiness_wording.describe_assumptions(measured) == ""
+
+
+def test_values_hold_until_a_bound_falls_and_do_not_rise_again():
+    slower = decide(SLOW, last=decide())
+    assert list_prepared(slower) == FIRST_STEP
+    bounded = decide(SLOW, last=slower, webhooks=make_webhooks(is_failing_open=True))
+    assert list_prepared(bounded)["concurrency"] == 4
+    assert list_prepared(decide(last=bounded)) == list_prepared(bounded)
+
+
+@pytest.mark.parametrize("measured_pods", [4, 50])
+def test_no_preparation_follows_an_applied_one(measured_pods):
+    bounded = decide(replace(SLOW, measured_pods=measured_pods), webhooks=None)
+    waiting_for_lease = decide(Costs(), None, bounded)
+    applied = decide(Costs(), 4, waiting_for_lease, cores=0.5, webhooks=None)
+    assert applied.readiness.costs == bounded.readiness.costs
+    assert decide(SLOW, 4, applied, cores=0.5).preparation is None
+
+
+@pytest.mark.parametrize("pod_seconds", [0.03, 0.24, 0.6])
+def test_healthy_week_has_no_revision_and_changes_the_preparation_at_most_once(pod_seconds):
+    random, last, hourly = Random(pod_seconds), None, []
+    for hour in range(7 * 24):
+        by_day = replace(
+            QUICK,
+            pod_count=random.randint(2, 7),
+            pod_seconds=pod_seconds * random.uniform(0.75, 1.25),
+            measured_pods=random.randint(2, 200),
+            running_count=random.randint(0, 15),
+        )
+        last = decide(by_day if hour % 24 < 12 else Costs(), last=last, webhooks=None, now=3600.0 * hour)
+        assert (last.state, last.revision) == (State.STEADY, 0)
+        hourly.append(list_prepared(last))
+    assert all(hourly)
+    assert len(list(groupby(hourly))) <= 2
+
+
+@pytest.mark.parametrize(
+    ("late_workers", "delay_seconds", "state"),
+    [
+        pytest.param(1, 0.5, State.OFFERED, id="far within the objective"),
+        pytest.param(1, 8.0, State.ADVISED, id="near the objective"),
+        pytest.param(2, 0.5, State.ADVISED, id="late with the present settings"),
+    ],
+)
+def test_forecast_alone_asks_for_no_restart(late_workers, delay_seconds, state):
+    recommendation = decide(workers=2, loads=keep(occur(late_workers)), cores=None, recent_delay_seconds=delay_seconds)
+    assert recommendation.advice.concurrency.moves
+    assert (recommendation.state, bool(recommendation.revision)) == (state, state is State.ADVISED)

@@ -1,0 +1,59 @@
+"""What `analyze` says about quiet minutes of a real operator. A minute later, 100 RayClusters waited 82 s there."""
+
+import shutil
+
+import pytest
+import yaml
+from msgspec.structs import replace
+
+from advisor.advice.readiness.burst import forecast_burst
+from advisor.analysis import analyse
+from advisor.model.incident import Objective
+from advisor.report.summary.readiness_wording import describe_capability
+from advisor.sources.recordings.recording import RecordingSource
+from tests.recorded_reports import report_on
+from tests.support import SHARED, UNSIMULATED, run
+
+QUIET = SHARED / "field" / "ready" / "quiet-at-the-defaults"
+REAL_DELAY_SECONDS = 82.0
+
+
+def test_quiet_minutes_predict_the_first_burst():
+    readiness = report_on(QUIET).recommendation.readiness
+    assert (readiness.costs.kind, readiness.costs.pod_count, readiness.costs.assumed) == ("RayJob", 4, ())
+    clusters = replace(readiness.costs, kind="RayCluster")
+    forecast = forecast_burst(clusters, 100, readiness.present.settings, Objective())
+    assert 1 / 1.5 < forecast.seconds / REAL_DELAY_SECONDS < 1.5
+
+
+def test_metrics_alone_give_ranges_for_clusters_of_four_pods(tmp_path):
+    for name in ("metrics.om.gz", "setup.json"):
+        shutil.copy(QUIET / name, tmp_path)
+    recommendation = analyse(RecordingSource(tmp_path), UNSIMULATED).recommendation
+    assert 1 / 1.5 < recommendation.readiness.present.delay_seconds / REAL_DELAY_SECONDS < 1.5
+    assert "pod_count" in recommendation.readiness.costs.assumed
+    assert "about" not in describe_capability(recommendation)
+
+
+def test_release_that_does_not_time_its_requests_has_about_the_same_costs():
+    reports = (report_on(SHARED / "recordings" / f"grid-{release}-c1-q100") for release in ("1.6.1", "1.7.0"))
+    untimed, timed = (report.recommendation.readiness for report in reports)
+    assert not untimed.is_assumed
+    assert 1 / 1.5 < untimed.costs.pod_seconds / timed.costs.pod_seconds < 1.5
+
+
+@pytest.mark.parametrize("flags", [(), ("--set=policy.planned_burst=100",)])
+def test_short_report_has_one_patch_and_does_not_say_to_keep_the_settings(flags, capsys):
+    assert run("analyze", "--recording", str(QUIET), *flags) == 0
+    text = capsys.readouterr().out
+    assert (text.count("reconcileConcurrency"), text.count("--reconcile-concurrency")) == (1, 1)
+    assert "Change nothing" not in text
+
+
+@pytest.mark.parametrize(("flags", "workers"), [((), 1), (("--set=policy.planned_burst=100",), 8)])
+def test_only_a_stated_burst_is_written(flags, workers, tmp_path, capsys):
+    values = tmp_path / "values.yaml"
+    values.write_text("reconcileConcurrency: 1\n")
+    assert run("analyze", "--recording", str(QUIET), "--write-patch", str(values), *flags) == 0
+    assert yaml.safe_load(values.read_text())["reconcileConcurrency"] == workers
+    assert "100 RayJobs" in capsys.readouterr().out
