@@ -12,7 +12,7 @@ from advisor.advice.loads.findings import read_findings, settle_findings
 from advisor.advice.loads.kept import keep_episode
 from advisor.advice.patches import Target
 from advisor.advice.server.capacity import find_capacity
-from advisor.advice.values import keep_settings, list_needed
+from advisor.advice.values import keep_settings, list_needed, select_unapplied
 from advisor.advice.webhook_rates import follow_webhook
 from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
@@ -189,7 +189,7 @@ def _add_loads(
     if past is not None and not standing.server.rows:
         standing = replace(standing, server=restore_table(past.changes.recommendation))
     standing = observe_server(standing, loaded, options)
-    if past is not None and past.whole.info.window != loaded.info.window and not is_quick:
+    if past is not None and past.whole.info.window != loaded.info.window and _needs_earlier_loads(inputs, past):
         loaded = apply_settings(past.whole, options)
         diagnosed = diagnose_input(loaded, _accept_recommended(options, past))
     finder = LoadFinder(loaded, diagnosed, options, is_last=past is None or kept is None or past.is_last)
@@ -203,6 +203,20 @@ def _add_loads(
     if not days and diagnosed.measure is not None:
         days = list_days(diagnosed.measure, loaded.info.window.start)
     return standing, dataclasses.replace(inputs, loads=loads, days=days, is_quick=is_quick)
+
+
+def _needs_earlier_loads(inputs: AdviceInputs, past: Past) -> bool:
+    """Whether loads have to be looked for in the time before the last rollout too.
+
+    A quick analysis usually saves that time. But the values for a backlog rest on a load that is not kept yet. If that
+    backlog has ended with a rollout of other values, they would be withdrawn until the next full analysis.
+    """
+    if not past.is_quick:
+        return True
+    last = past.changes.recommendation
+    if last is None or not last.is_provisional or inputs.findings.is_behind:
+        return False
+    return bool(select_unapplied(list_needed(last), inputs.present))
 
 
 def _add_capacity(inputs: AdviceInputs, standing: "Standing") -> AdviceInputs:
