@@ -91,7 +91,7 @@ def _count_pods(signals: OperatorSignals, served: Sequence[Request]) -> int:
     """Return the Pods that were created. From metrics alone, all creations are taken to be for default clusters."""
     counted = signals.demand.pods_created.value
     if counted is not None or served:
-        return round(counted or sum(request.pod_count for request in served))
+        return max(round(counted or 0.0), sum(request.pod_count for request in served))
     creation_count = signals.client.post_requests_per_second.or_else(0.0) * signals.window.seconds
     creations_per_cluster = CREATIONS_PER_POD * (_DEFAULTS.pod_count + 1)  # with its Service
     return round(creation_count / creations_per_cluster) * _DEFAULTS.pod_count

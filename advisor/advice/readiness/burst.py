@@ -25,7 +25,6 @@ from advisor.model.readiness import Capability, Costs
 
 _PLACES: Final = tuple((index + 0.5) / 10.0 for index in range(10))
 """The places in a burst, from 0 for its first object to 1 for its last, over which the mean delay is taken."""
-_PAUSE_SECONDS: Final = {"RayJob": RAYJOB_POLL_SECONDS, "RayService": RAYSERVICE_POLL_SECONDS}
 _MIN_FREE_SHARE: Final = 0.25
 """Polls that have to wait come less often, so they leave other work a part of the workers and of the CPU."""
 
@@ -99,7 +98,7 @@ def _list_rounds(costs: Costs) -> _Rounds:
 def _time_limits(work: _Work, costs: Costs, count: int, settings: Mapping[str, float]) -> dict[str, float]:
     """Return for each limit the seconds that it alone would need for the work of ``count`` objects."""
     sizing = Sizing.from_values(*map(settings.get, SETTINGS))
-    polls_per_second = costs.running_count / (_PAUSE_SECONDS[costs.polled_kind] + costs.poll_seconds)
+    polls_per_second = costs.running_count / (_get_pause_seconds(costs) + costs.poll_seconds)
     polling_workers = polls_per_second * costs.poll_seconds if costs.polled_kind == costs.kind else 0.0
     owner_workers = _subtract_polls(sizing.concurrency, polling_workers)
     cores = _subtract_polls(sizing.cpu_cores, polls_per_second * _get_poll_cpu_seconds(costs))
@@ -121,8 +120,12 @@ def _subtract_polls(available: float, for_polls: float) -> float:
     return max(available - for_polls, _MIN_FREE_SHARE * available)
 
 
+def _get_pause_seconds(costs: Costs) -> float:
+    return RAYSERVICE_POLL_SECONDS if costs.polled_kind == "RayService" else RAYJOB_POLL_SECONDS
+
+
 def _get_poll_cpu_seconds(costs: Costs) -> float:
-    return CALLS_PER_POLL[costs.polled_kind] * costs.cpu_seconds
+    return CALLS_PER_POLL.get(costs.polled_kind, 1) * costs.cpu_seconds
 
 
 def _wait_behind_polls(costs: Costs, started_count: float, workers: float) -> float:
@@ -130,7 +133,7 @@ def _wait_behind_polls(costs: Costs, started_count: float, workers: float) -> fl
     if costs.kind != costs.polled_kind:
         return 0.0
     round_seconds = (costs.running_count + started_count) * costs.poll_seconds / workers
-    return max(0.0, round_seconds - _PAUSE_SECONDS[costs.kind])
+    return max(0.0, round_seconds - _get_pause_seconds(costs))
 
 
 def _time_steady_start(costs: Costs, settings: Mapping[str, float]) -> float:
@@ -146,7 +149,7 @@ def _count_pollable(costs: Costs, settings: Mapping[str, float]) -> float:
     """Return the running objects whose polls fill the workers or the CPU quota."""
     sizing = Sizing.from_values(*map(settings.get, SETTINGS))
     per_second = min(sizing.concurrency / costs.poll_seconds, sizing.cpu_cores / _get_poll_cpu_seconds(costs))
-    return per_second * (_PAUSE_SECONDS[costs.polled_kind] + costs.poll_seconds)
+    return per_second * (_get_pause_seconds(costs) + costs.poll_seconds)
 
 
 def round_count(count: float) -> int:

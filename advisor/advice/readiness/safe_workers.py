@@ -5,12 +5,12 @@ allows 4 workers (`webhook_rates.py`). If it refuses the Pod instead, a timeout 
 answer two calls at the same time, and allows 8.
 """
 
-import math
 from collections.abc import Iterator
 from typing import Final
 
 from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.search import get_highest
 from advisor.advice.server.capacity import MIN_SERVED_WRITES
 from advisor.advice.webhook_rates import count_safe_workers, estimate_rate
 from advisor.model.readiness import Costs
@@ -21,11 +21,13 @@ ASSUMED_WEBHOOK: Final = PodWebhook(name="", is_mutating=False, timeout_seconds=
 
 
 def find_safe_workers(costs: Costs, inputs: AdviceInputs) -> Ceiling:
-    """Return the lowest bound with a sentence on its reason; an infinite one if nothing bounds the workers."""
-    return min(_list_bounds(costs, inputs), default=Ceiling(math.inf, ""))
+    """Return the lowest bound with a sentence on its reason."""
+    return min(_list_bounds(costs, inputs))
 
 
 def _list_bounds(costs: Costs, inputs: AdviceInputs) -> Iterator[Ceiling]:
+    most_workers = get_highest("concurrency", inputs.current.concurrency, inputs.policy, is_late=False)
+    yield Ceiling(most_workers, "The advisor's policy allows no more workers.")
     if inputs.capacity is not None:
         yield Ceiling(inputs.capacity.workers, "More workers would exceed the API server's measured capacity.")
     if (max_seconds := inputs.policy.max_write_seconds) is not None:

@@ -37,7 +37,8 @@ def describe_capability(recommendation: Recommendation) -> str:
     if not present.burst_count:
         return f"Even a single {costs.kind} of {pods} is expected to be late. {subject} can take {steady}."
     burst = f"{_format_estimate(present.burst_count, costs)} {costs.kind}s of {pods} at the same time"
-    return f"{subject} can take {burst}, {steady}. A burst is first held up by {_LIMITS[present.limit]}."
+    limit = _LIMITS.get(present.limit, present.limit)
+    return f"{subject} can take {burst}, {steady}. A burst is first held up by {limit}."
 
 
 def describe_burst(recommendation: Recommendation) -> str:
@@ -109,6 +110,8 @@ def describe_assumptions(recommendation: Recommendation) -> str:
             "The webhook configurations were not read, so a webhook is assumed that takes a Pod's whole time and "
             f"fails open after {ASSUMED_WEBHOOK.timeout_seconds:g} s."
         )
+    if readiness.is_assumed and recommendation.preparation is not None:
+        sentences.append("Slower Pods may allow fewer workers, so let a few clusters start before you apply this.")
     return " ".join(sentences)
 
 

@@ -48,7 +48,7 @@ def test_preparation_is_quiet_outlasts_a_restart_and_ends_when_it_is_applied(has
     with open_platform(has_sidecar=has_sidecar, rates=None, request_seconds={"POST": 0.05}) as platform:
         first = platform.run(6, arrivals=make_sweep(60, 5, "RayCluster"))
         assert first.readiness.is_final
-        assert 0.05 <= first.readiness.costs.pod_seconds <= 0.075  # the simulated server adds its own work
+        assert 0.05 <= first.readiness.costs.pod_seconds <= 0.075
         platform.watcher.restart()
         assert platform.run(5).preparation == first.preparation
         assert not platform.watcher.notices
