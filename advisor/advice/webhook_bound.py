@@ -11,7 +11,7 @@ from typing import NamedTuple
 from advisor.advice.changes import get_old_values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.server.rows import SAME_FACTOR
-from advisor.advice.webhook_rates import count_safe_workers, estimate_rate
+from advisor.advice.webhook_rates import count_allowed_workers, estimate_rate
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook
 
 
@@ -35,7 +35,7 @@ def find_webhook_bound(inputs: AdviceInputs) -> WebhookBound | None:
     for known in list_failing_open(inputs):
         if known.load is not None:
             rate = estimate_rate(known.webhook, known.load)
-            bounds.append(WebhookBound(count_safe_workers(known.webhook, rate), known.webhook, rate))
+            bounds.append(WebhookBound(count_allowed_workers(known.webhook, known.load), known.webhook, rate))
     if not bounds:
         return None
     lowest = min(bounds, key=lambda bound: bound.workers)

@@ -10,7 +10,7 @@ If these get 2.2 answers a second, 5 are allowed. If 5 get no more answers than 
 from collections.abc import Sequence
 from typing import Final
 
-from advisor.advice.server.rows import CLEAR_FACTOR
+from advisor.advice.server.rows import CLEAR_FACTOR, FAR_FACTOR
 from advisor.model.advice import KEPT_SECONDS
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
 from advisor.signals.metrics.webhook_loads import MIN_CALLS
@@ -31,6 +31,16 @@ def count_safe_workers(webhook: PodWebhook, calls_per_second: float) -> float:
     least_workers = 2.0 if _SECOND_WORKER_SHARE * workers_at_timeout >= 2.0 else 1.0
     workers = round(_TIMEOUT_SHARE * workers_at_timeout, 6)  # so that 79.99999999 is not cut to 79
     return max(least_workers, workers // 1.0)
+
+
+def count_allowed_workers(webhook: PodWebhook, load: WebhookLoad) -> float:
+    """Return the workers that a load shows a webhook to bear; no more than it had if their calls queued until timeouts.
+
+    The rate alone misses that, since other controllers can add calls that no worker for RayClusters has sent.
+    """
+    workers = count_safe_workers(webhook, estimate_rate(webhook, load))
+    has_queued = load.workers > 1.0 and FAR_FACTOR * load.mean_seconds >= webhook.timeout_seconds
+    return min(workers, load.workers) if has_queued and load.failed_ratio else workers
 
 
 def estimate_rate(webhook: PodWebhook, load: WebhookLoad) -> float:

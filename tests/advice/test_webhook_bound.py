@@ -7,7 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.changes import HarmfulChange
-from advisor.advice.webhook_rates import count_safe_workers, estimate_rate, follow_webhook
+from advisor.advice.webhook_rates import count_allowed_workers, follow_webhook
 from advisor.analysis import Options, override
 from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.inputs.source_opening import open_source
@@ -64,7 +64,7 @@ def measure(*minutes, webhook=POLICY, earlier=(), start=0.0):
 
 
 def count_allowed(known):
-    return known.load and count_safe_workers(known.webhook, estimate_rate(known.webhook, known.load))
+    return known.load and count_allowed_workers(known.webhook, known.load)
 
 
 def allow(workers):
@@ -86,6 +86,7 @@ REFUSED = Minute(2, 0.01, failed_ratio=1.0)
         pytest.param([ONE], 2, id="one call in its mean time"),
         pytest.param([ONE, TWO], 5, id="the rate has grown"),
         pytest.param([ONE, TWO, Minute(5, 2.25)], 5, id="two seats are full"),
+        pytest.param([Minute(4, 1.6, failed_ratio=0.1)], 4, id="the slowest calls time out already"),
         pytest.param([Minute(1, 0.03)], 80, id="a quick webhook"),
         pytest.param([Minute(1, 1.3)], 2, id="a second call just fits"),
         pytest.param([Minute(1, 1.5)], 1, id="a second call could time out"),
