@@ -10,6 +10,7 @@ from advisor.model.advice import Patch
 from advisor.model.finding import FindingCode, Severity
 from advisor.report.summary import make_summary
 from advisor.report.summary.entries import make_patch_code
+from advisor.report.summary.headline import describe_past
 from advisor.report.summary.incident_wording import name_late_requests
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.incident_notices import describe_turn
@@ -94,3 +95,7 @@ def test_more_late_requests_are_counted_only_if_an_object_is_not_named(names, re
 def test_patch_of_resources_is_marked_as_yaml():
     patch = Patch(kind="deployment-resources", title="kubectl patch", text="kind: Deployment\n")
     assert make_patch_code(patch).language == "yaml"
+
+
+def test_problem_of_a_single_moment_has_a_time_and_no_length():
+    assert describe_past(60.0, 60.0, now=600.0) == "At 00:01:00 UTC"

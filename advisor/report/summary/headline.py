@@ -162,7 +162,8 @@ def describe_past(start: float, end: float, now: float) -> str:
 
     All arguments are Unix times. The text includes the date if ``start`` is on another day than ``now``.
     """
-    return f"At {format_clock(format_instant(start), now)}, for {format_age(end - start)}"
+    begin = f"At {format_clock(format_instant(start), now)}"
+    return begin if end == start else f"{begin}, for {format_age(end - start)}"
 
 
 def describe_cause(finding: Finding) -> str:
