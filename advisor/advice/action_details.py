@@ -199,9 +199,11 @@ def find_earlier_late_load(report: Report) -> HardLoad | None:
     """Return the hardest kept load that was late, so that a report without a problem can say what its settings are for.
 
     The result is None if the first finding is a warning or critical, since the settings are then for that finding. It
-    is also None if no kept load was late.
+    is also None if no kept load was late, or if the values are only offered.
     """
     if report.recommendation is None or report.findings[0].severity is not Severity.INFO:
+        return None
+    if has_state(report, RecommendationState.OFFERED):
         return None
     return next((load for load in report.recommendation.loads if load.worst.is_late), None)
 

@@ -62,6 +62,7 @@ WITNESSES = {
     "policy.most_simulated_pods=10000": "grid-1.7.0-c1-q100",
     "policy.noticed_gain_ratio=20": "c075",
     "policy.noticed_gain_seconds=100": "c075",
+    "policy.planned_burst=500": "healthy-steady",
     "policy.qps_headroom=130": "c005",
     "policy.refused_ratio=1": "c077",
     "policy.smallest_gain_ratio=5": "c039",
