@@ -60,7 +60,7 @@ def _take_of_demo(names: Sequence[str]) -> None:
         log = Path(folder) / "told"
         with log.open("w") as file, subprocess.Popen(_DEMO, stderr=file, cwd=folder) as process:
             try:
-                until(lambda: "from now on two simulated operators are live" in log.read_text(), 120.0)
+                until(lambda: "simulated operators are live" in log.read_text(), 120.0)
                 _take(names, f"http://127.0.0.1:{read_port(log)}")
             finally:
                 process.terminate()

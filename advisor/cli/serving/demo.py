@@ -127,13 +127,14 @@ def _free_port() -> int:
 
 
 def _introduce(live: "LiveDemo", *, opens: bool) -> None:
-    from advisor.cli.serving.live_demo import MAIN, QUIET
+    from advisor.cli.serving.live_demo import MAIN, NEW, QUIET
 
     overview = f"{live.address}operators/{MAIN}"
     click.echo(
-        f"the last {live.seconds / 60:.0f} minutes are replayed; from now on two simulated operators are live\n"
+        f"the last {live.seconds / 60:.0f} minutes are replayed; from now on three simulated operators are live\n"
         f"  {overview}  start here: past incidents, changes that helped or did harm, and a hot object\n"
         f"  {live.address}advisory/{QUIET}  a recommendation that is still to be applied\n"
+        f"  {live.address}advisory/{NEW}  a first day: what a quiet operator can take, and how to prepare it\n"
         f"  {live.address}mcp  the tools for an agent: `kuberay-advisor docs agents`",
         err=True,
     )

@@ -17,6 +17,7 @@ from advisor.service.configuration.settings import Config, load_config
 from advisor.service.demo.demo_operator import (
     DemoOperator,
     WatchIntervals,
+    make_new_operator,
     make_quiet_operator,
     make_story_operator,
     replay_history,
@@ -35,8 +36,8 @@ from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.specs import ScrapeSpec, SidecarSpec
 
-MAIN, QUIET = "kuberay", "kuberay-staging"
-"""Names of the operator with faults, and of the one whose burst is over."""
+MAIN, QUIET, NEW = "kuberay", "kuberay-staging", "kuberay-new"
+"""Names of the operator with faults, of the one whose burst is over, and of the one on its first day."""
 _TIMEOUT_SECONDS = 60.0
 _PAST_OPTIONS = Options(policy=Policy(most_simulated_pods=0))
 """Simulated advice would take most of the time needed to replay the past."""
@@ -178,7 +179,7 @@ def make_main_operator(story: Story, start: float, store: Store, intervals: Watc
 
 
 class LiveDemo:
-    """The service with two simulated operators, on loopback and in memory; `flags` are further settings of it."""
+    """The service with three simulated operators, on loopback and in memory; `flags` are further settings of it."""
 
     def __init__(
         self, port: int, story: Story, intervals: WatchIntervals, flags: Mapping[str, object] | None = None
@@ -197,7 +198,7 @@ class LiveDemo:
             DemoOperator(QUIET, make_quiet_operator(now - _QUIET_SECONDS)): now - _QUIET_SECONDS,
         }
         self._operators = tuple(self._starts)
-        self._scraped = now
+        self._scraped_at: dict[str, float] = {}
         self._applied_specs: tuple[OperatorSpec, ...] = ()
 
     @property
@@ -262,9 +263,18 @@ class LiveDemo:
         for operator, start in self._starts.items():
             operator.play(time.time() - start)
             operator.go_live()
+        self._add_new_operator()
         self._clock.replayed_time = None
         self.tick()
         self._advisor.start_watching()
+
+    def _add_new_operator(self) -> None:
+        """Add an operator without a past, so that a visitor sees the first minutes of an installation."""
+        operator = DemoOperator(NEW, make_new_operator(time.time()))
+        operator.sidecar = DemoSidecar(operator, self._intervals)
+        self._operators += (operator,)
+        operator.serve()
+        operator.go_live()
 
     def _is_due(self, operator: DemoOperator) -> bool:
         """Whether to analyse at this time of the past; with all analyses the start would take twice as long."""
@@ -288,8 +298,8 @@ class LiveDemo:
         if operator.sidecar is None:
             return
         now, exposition = time.time(), None
-        if now - self._scraped >= self._intervals.scrape_seconds:
-            self._scraped, exposition = now, operator.answer(SELECTION)
+        if now - self._scraped_at.get(operator.name, 0.0) >= self._intervals.scrape_seconds:
+            self._scraped_at[operator.name], exposition = now, operator.answer(SELECTION)
         operator.sidecar.read(now, exposition)
 
     def end(self) -> None:

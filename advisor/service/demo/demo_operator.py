@@ -46,6 +46,8 @@ _WORLD: Final = WorldParameters(
     faults=Faults(pod_refused_ratio=1.0, pod_refused_namespace=FULL_NAMESPACE),
 )
 _QUIET_CLUSTERS: Final = 20
+_WEBHOOK_FACTOR: Final = 2.0
+_FIRST_DAY_RATES: Final = Rates(jobs_on_new_nodes=0.0, scalings=0.0)
 _HOT_KEY: Final = "team-a/standing-0"
 """The RayCluster that another client writes to."""
 _DOWN_SECONDS: Final = 2.0
@@ -233,6 +235,14 @@ def make_quiet_operator(start: float) -> SimulatedOperator:
     """Make an operator with little load, apart from one short burst."""
     operator = _operator(_list_standing(_QUIET_CLUSTERS), START, start)
     _StoryWorkload(Story(PAST_BURST), operator.simulation, lambda: None)
+    return operator
+
+
+def make_new_operator(start: float) -> SimulatedOperator:
+    """Make an operator with KubeRay's one worker behind an admission webhook, which has never met a burst."""
+    operator = _operator(EXISTING, START, start, keeps_lines=True)
+    operator.simulation.plan(Workload(slowdowns=(Slowdown(_WEBHOOK_FACTOR, 0.0, _FOREVER_SECONDS),)))
+    OrdinaryLife(operator, _FIRST_DAY_RATES, _SEED)
     return operator
 
 
