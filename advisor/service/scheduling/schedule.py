@@ -3,6 +3,7 @@
 Times are seconds of a monotonic clock. Call ``take`` and ``overrun`` again at ``next_deadline``.
 """
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
@@ -13,6 +14,9 @@ from advisor.sources.net.backoff import double_pause
 _FIRST_SPREAD_SECONDS: Final = 60.0
 _FIRST_SPREAD_RATIO: Final = 0.1
 """First analyses are spread over this part of the interval, but at most `_FIRST_SPREAD_SECONDS`."""
+MAX_COLLECTING_SECONDS: Final = 360.0
+"""Enough for a Prometheus to find a new target, and to scrape it four times at its default interval of a minute."""
+_COLLECTING_PAUSE_SECONDS: Final = 30.0
 
 
 @dataclass(slots=True)
@@ -32,6 +36,7 @@ class TargetState:
     is_leaving: bool = False
     retry_seconds: float | None = None
     is_hurried: bool = False  # its next analysis starts as soon as the running one has ended
+    new_until: float = -math.inf  # until then, its source may only need more time for a first diagnosis
 
 
 class Schedule:
@@ -56,7 +61,12 @@ class Schedule:
         if len(self._targets) < self.rules.at_a_time:
             # There is a free slot for each of the first operators, so they start without delay.
             spread = 0.0
-        self._targets[name] = TargetState(now + spread * self._random(), limit_seconds, retry_seconds=retry_seconds)
+        self._targets[name] = TargetState(
+            now + spread * self._random(),
+            limit_seconds,
+            retry_seconds=retry_seconds,
+            new_until=now + MAX_COLLECTING_SECONDS,
+        )
 
     def remove(self, name: str) -> None:
         """Remove an operator; its running analysis is forgotten when it ends."""
@@ -83,12 +93,22 @@ class Schedule:
             target.running_since, target.is_held = now, True
         return chosen
 
-    def ended(self, name: str, now: float, *, is_ok: bool) -> bool:
-        """Record the end of an analysis; False if its result must be dropped."""
+    def ended(self, name: str, now: float, *, is_ok: bool, lacks_samples: bool = False) -> bool:
+        """Record the end of an analysis; False if its result must be dropped.
+
+        A new operator that ``lacks_samples`` is analysed again soon. These further attempts count as one failure, so
+        that they neither lengthen later pauses nor raise an alert.
+        """
         target = self._targets.get(name)
         if target is None or target.running_since is None:
             return False
         self._end(target, now, is_ok=is_ok)
+        soon = now + _COLLECTING_PAUSE_SECONDS
+        has_own_retry = not is_ok and target.retry_seconds is not None
+        if is_ok and not lacks_samples:
+            target.new_until = -math.inf
+        elif lacks_samples and not has_own_retry and now < target.new_until and soon < target.due:
+            target.due, target.failures = soon, min(1, target.failures)
         return not target.is_leaving
 
     def overrun(self, now: float) -> tuple[str, ...]:

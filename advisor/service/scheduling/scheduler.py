@@ -7,13 +7,14 @@ from dataclasses import dataclass, field
 from typing import Final, Protocol
 
 from advisor.analysis.engines.base import TaskTimeoutError
-from advisor.analysis.fleet import describe_failure
+from advisor.analysis.fleet import describe_failure, summarise_report
 from advisor.errors import AdvisorError
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure
 from advisor.report.rendering.markup import printable
 from advisor.service.configuration.settings import ScheduleSettings
 from advisor.service.scheduling.schedule import Schedule
+from advisor.service.state.collecting import lacks_samples
 from advisor.service.state.service_state import RunState
 from advisor.sources.metrics.scraping import Clock
 
@@ -184,6 +185,7 @@ class Scheduler:
                         failures_total=tally.failures_total,
                         last_failure=tally.last_failure,
                         last_success=tally.last_success,
+                        is_new=self._clock.monotonic() < state.new_until,
                     )
                 )
             return tuple(states)
@@ -265,8 +267,10 @@ class Scheduler:
         """Record the result of an analysis and pass it on, unless it is late."""
         name = job.target.name
         failure = outcome if isinstance(outcome, FleetFailure) else None
+        result = summarise_report(outcome) if isinstance(outcome, Report) else failure
+        is_early = result is not None and lacks_samples(result)
         with self._lock:
-            if not self._schedule.ended(name, self._clock.monotonic(), is_ok=failure is None):
+            if not self._schedule.ended(name, self._clock.monotonic(), is_ok=failure is None, lacks_samples=is_early):
                 return
             if failure is not None:
                 self._count_failure(name, failure)

@@ -1,5 +1,6 @@
 """State of the service that pages and API read."""
 
+import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
@@ -50,6 +51,7 @@ class RunState:
     failures_total: int
     last_failure: FleetFailure | None
     last_success: float | None
+    is_new: bool = False  # it was added in the last minutes, and has had no diagnosis since
 
 
 _DOWN_FAILURES: Final = 3
@@ -153,8 +155,17 @@ class Service:
         object.__setattr__(self, "loads", LoadHistory(self.store, self.clock))
 
     def list_watched(self) -> list[OperatorStatus]:
-        """Return the stored state of the operators that are still watched; only they have a present state."""
-        return [status for status in self.store.statuses() if self.is_watched(status.operator)]
+        """Return the stored state of the operators that are still watched; only they have a present state.
+
+        A search for operators stores only its failures, so it is left out once it has succeeded again.
+        """
+        watched = {status.operator: status for status in self.store.statuses() if self.is_watched(status.operator)}
+        failed_at = {name: status.failure.time for name, status in watched.items() if status.failure is not None}
+        for target in self.targets() if failed_at else ():
+            has_recovered = failed_at.get(target.name, math.inf) < (target.last_success or 0.0)
+            if has_recovered and watched[target.name].report is None:
+                del watched[target.name]
+        return list(watched.values())
 
     def report(self, row: ReportRow) -> Report | None:
         """Load the whole report of a row; None if it is gone. A damaged one raises a StoreReadError."""

@@ -21,6 +21,8 @@ from advisor.service.web.navigation import render_choice, render_link
 from advisor.service.web.page_layout import make_time_span
 from advisor.service.web.request_args import TIME_RANGES, TimeRange
 
+COLLECTING_BADGE: Final = Span("collecting", "badge", Health.UNKNOWN.value)
+
 
 def make_health_badge(health: Health) -> Span:
     """Return an operator's state as a badge."""
@@ -42,10 +44,14 @@ def make_finding_link(code: FindingCode) -> Span:
     return Span(code.value, href=url_for("pages.finding", code=code.value))
 
 
-def describe_failure(row: FailureRow) -> Iterator[Block]:
-    """Explain why the last analysis failed, and what to do."""
+def describe_failure(row: FailureRow, *, is_collecting: bool = False) -> Iterator[Block]:
+    """Explain why the last analysis failed, and what to do. While the service is collecting, that is expected."""
     failure = row.failure
     what = f": {failure.error}{f' ({failure.where})' if failure.where else ''}"
+    if is_collecting:
+        hint = failure.hint and f" If that lasts: {failure.hint}"
+        yield Paragraph(f"The source has no data yet{what}.{hint}", is_note=True)
+        return
     yield Paragraph(("The last analysis failed at ", make_time_span(row.time), what), style="stale")
     yield Paragraph(failure.hint, is_note=True)
 

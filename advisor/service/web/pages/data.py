@@ -23,6 +23,7 @@ from advisor.report.document_model import (
 )
 from advisor.report.documents.checks import make_outcome_span
 from advisor.report.report_wording import group_missing_figures
+from advisor.service.state.collecting import is_collecting
 from advisor.service.state.service_state import RunState, Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.page_layout import View, make_time_span
@@ -150,7 +151,7 @@ def _freshness(service: Service, status: OperatorStatus) -> list[Block]:
                     Paragraph("The data are out of date: check the last error and the data source.", style="stale")
                 )
     if status.failure is not None:
-        parts += describe_failure(status.failure)
+        parts += describe_failure(status.failure, is_collecting=is_collecting(service, status))
     return parts
 
 

@@ -27,6 +27,7 @@ from advisor.report.summary.phase_wording import describe_outlook
 from advisor.report.summary.server_failures import make_failure_entries
 from advisor.service.record.values import DelayHistory, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
+from advisor.service.state.collecting import COLLECTING, is_collecting
 from advisor.service.state.freshness import Health, Outdated, explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
@@ -34,6 +35,7 @@ from advisor.service.web.json_values import make_incident_values, make_status_va
 from advisor.service.web.page_layout import View, make_minute_span, make_time_span
 from advisor.service.web.pages.changes import summarise_change
 from advisor.service.web.pages.components import (
+    COLLECTING_BADGE,
     format_seconds,
     layout_charts,
     link_team,
@@ -124,7 +126,9 @@ def _make_headline(
 ) -> Headline:
     state = describe_present(status, lambda: report, is_outdated=outdated is not None)
     badge, blocks = make_health_badge(state.health), [make_range_choice(span), *list_doubts(service, status, outdated)]
-    if status.report is not None and report is None:
+    if is_collecting(service, status):
+        badge, state = COLLECTING_BADGE, state._replace(headline=COLLECTING)
+    elif status.report is not None and report is None:
         blocks.append(Paragraph(UNREADABLE, style="empty"))
     elif report is not None and outdated is None and state.health is Health.UNKNOWN:
         blocks.append(Paragraph(report.verdict))

@@ -17,11 +17,13 @@ from advisor.report.rendering.html_renderer import render_line
 from advisor.report.rendering.markup import Markup, element
 from advisor.report.report_wording import format_setting_changes
 from advisor.report.summary.incident_wording import format_share
+from advisor.service.state.collecting import COLLECTING, find_collecting
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus, RecentVerdict, ReportRow
 from advisor.service.web.page_layout import is_export
 from advisor.service.web.pages.components import (
+    COLLECTING_BADGE,
     format_seconds,
     make_finding_link,
     make_health_badge,
@@ -38,6 +40,7 @@ _INVISIBLE_SHARE: Final = 0.01
 """About one pixel of a row's timeline."""
 _WIDTH: Final = 100.0
 _HEIGHT: Final = 20.0
+_NO_FIGURES: Final = (UNKNOWN, "", UNKNOWN, "", UNKNOWN)
 
 
 def draw_sparkline(values: Sequence[float | None]) -> Markup:
@@ -114,7 +117,11 @@ class FleetRows:
     def render(self, statuses: Sequence[OperatorStatus], outdated: Mapping[str, Outdated]) -> list[Row]:
         """Return the cells of each operator."""
         trends, now, rows = self.get_trends(statuses), self._service.clock(), list[Row]()
+        collecting = find_collecting(self._service, statuses)
         for status in statuses:
+            if status.operator in collecting:
+                rows.append(_render_collecting(status.operator))
+                continue
             if status.report is None:
                 rows.append(_render_without_report(status))
                 continue
@@ -194,17 +201,12 @@ def _render_without_report(status: OperatorStatus) -> Row:
     why = "not analysed yet" if status.failure is None else status.failure.failure.error
     state = describe_present(status, lambda: None, is_outdated=False)
     why = why if status.incident is None else state.headline
-    return [
-        name,
-        make_health_badge(state.health),
-        why,
-        _link_source(status.operator),
-        UNKNOWN,
-        "",
-        UNKNOWN,
-        "",
-        UNKNOWN,
-    ]
+    return [name, make_health_badge(state.health), why, _link_source(status.operator), *_NO_FIGURES]
+
+
+def _render_collecting(name: str) -> Row:
+    answer = Span("see a first answer", href=url_for("pages.advisory", name=name))
+    return [_link_operator(name), COLLECTING_BADGE, COLLECTING, answer, *_NO_FIGURES]
 
 
 def _format_share(delay: Delay | None) -> Line:

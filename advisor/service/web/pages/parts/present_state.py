@@ -16,6 +16,7 @@ from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import ActionText, describe_action
 from advisor.report.summary.incident_wording import RECOVERING, describe_cause, describe_impact
 from advisor.service.record.values import RecordedIncident
+from advisor.service.state.collecting import is_collecting
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_platform_health
 from advisor.service.state.notice_wording import describe_problem
 from advisor.service.state.service_state import Service
@@ -24,6 +25,7 @@ from advisor.service.web.pages.components import describe_failure
 
 CALM: Final = "The operator keeps up now"
 NO_REPORT: Final = "It has not been analysed yet. The first report takes about a minute."
+_FIRST_MINUTES: Final = "A diagnosis needs a few scrapes of the operator, which usually takes a minute or two."
 UNREADABLE: Final = "Its last report cannot be read; the next analysis replaces it."
 
 
@@ -84,13 +86,16 @@ def list_doubts(service: Service, status: OperatorStatus, outdated: Outdated | N
     if outdated is not None:
         age = format_age(get_data_age_seconds(status, service.clock()) or 0.0)
         yield Paragraph(f"The data of the last report are {age} old: {outdated}.", style="notice", role="alert")
+    is_new = is_collecting(service, status)
+    if is_new:
+        yield Paragraph(_FIRST_MINUTES)
     if status.failure is not None:
-        yield from describe_failure(status.failure)
-    elif status.report is None:
+        yield from describe_failure(status.failure, is_collecting=is_new)
+    elif status.report is None and not is_new:
         yield Paragraph(NO_REPORT, style="empty")
     for check in service.sidecar_checks(status.operator):
         if check.outcome is Outcome.FAILED and check.link in (Link.OPERATOR, Link.WATCHER):
             yield Paragraph(f"{check.text} {check.fix}", style="notice", role="alert")
     for issue in service.health_issues():
         if issue.operator == status.operator:
-            yield Paragraph(f"{issue.text}.", style="stale")
+            yield Paragraph(f"{issue.text}.", style="" if is_new else "stale", is_note=is_new)
