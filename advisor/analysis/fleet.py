@@ -20,7 +20,7 @@ from advisor.analysis.owners import count_blocked, get_platform_problem
 from advisor.analysis.pipeline import make_report
 from advisor.analysis.recent_state import get_ongoing_severity, get_recent_wait_seconds, list_periods
 from advisor.errors import AdvisorError, InputFormatError, OutputError
-from advisor.model.advice import KnobAdvice
+from advisor.model.advice import KnobAdvice, Recommendation
 from advisor.model.finding import Severity, get_highest_severity
 from advisor.model.report import Report
 from advisor.model.results.fleet import (
@@ -30,6 +30,7 @@ from advisor.model.results.fleet import (
     FleetForecast,
     FleetKnob,
     FleetOperator,
+    FleetReadiness,
     FleetVerdict,
 )
 from advisor.report.atomic_write import write_whole
@@ -139,6 +140,21 @@ def summarise_report(report: Report) -> FleetVerdict:
         blocked=count_blocked(report),
         delay=report.delay,
         incidents=report.incidents,
+        readiness=_summarise_readiness(report.recommendation),
+    )
+
+
+def _summarise_readiness(recommendation: Recommendation | None) -> FleetReadiness | None:
+    if recommendation is None or (readiness := recommendation.readiness) is None:
+        return None
+    knobs = () if recommendation.preparation is None else recommendation.preparation.knobs()
+    return FleetReadiness(
+        kind=readiness.costs.kind,
+        burst_count=readiness.present.burst_count,
+        per_minute=readiness.present.per_minute,
+        running_count=readiness.present.running_count,
+        is_assumed=readiness.is_assumed,
+        preparation=tuple((name, knob.value) for name, knob in knobs if knob.moves and knob.value is not None),
     )
 
 

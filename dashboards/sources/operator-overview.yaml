@@ -151,7 +151,7 @@
                 height: 9
                 description: >-
                   The settings that the service recommends to change, with their new values. The panel Recommended settings
-                  has all of them.
+                  has all of them. Values "to prepare" are optional: they are for a burst that has not come yet.
                 worry: It shows a setting. The service's page Advisory has the reason and the patch.
                 page: overview
                 unit: none
@@ -167,6 +167,7 @@
                         and kuberay_advisor_recommended_direction{{{adv}}} != 0), "setting", "memory in MiB", "", "")
                         or max by (operator, setting) (kuberay_advisor_recommended{{{adv}, setting!="memory_bytes"}}
                         and kuberay_advisor_recommended_direction{{{adv}}} != 0)
+                        or on (operator) label_replace(max by (operator, setting) (kuberay_advisor_prepared{{{adv}}}), "setting", "$1, to prepare", "setting", "(.*)")
                         or on (operator) 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 2
                       legendFormat: '{{{{operator}}}} {{{{setting}}}}'
             - table-panel:
@@ -703,7 +704,7 @@
                   Direction:
                     mappings:
                       - type: value
-                        options: {'-1': {text: lower, color: blue}, '0': {text: keep, color: green}, '1': {text: raise, color: orange}}
+                        options: {'-1': {text: lower, color: blue}, '0': {text: keep, color: green}, '1': {text: raise, color: orange}, '2': {text: prepare, color: blue}}
                 targets:
                   - prometheus-target:
                       expr: >-
@@ -714,13 +715,41 @@
                   - prometheus-target:
                       expr: >-
                         label_replace(2 ^ (-20) * max by (operator, setting) (kuberay_advisor_recommended{{{adv}, setting="memory_bytes"}}), "setting", "memory in MiB", "", "")
+                        or max by (operator, setting) (kuberay_advisor_prepared{{{adv}}})
                         or max by (operator, setting) (kuberay_advisor_recommended{{{adv}, setting!="memory_bytes"}})
                       format: table
                       instant: true
                   - prometheus-target:
                       expr: >-
                         label_replace(max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}, setting="memory_bytes"}}), "setting", "memory in MiB", "", "")
+                        or 0 * max by (operator, setting) (kuberay_advisor_prepared{{{adv}}}) + 2
                         or max by (operator, setting) (kuberay_advisor_recommended_direction{{{adv}, setting!="memory_bytes"}})
+                      format: table
+                      instant: true
+            - table-panel:
+                title: What the operator can take
+                height: 7
+                description: >-
+                  How many of your usual RayJobs or RayClusters the present settings serve in time, and how many running jobs
+                  or services they can poll. Each figure holds on its own. The costs are assumed until a start was measured.
+                worry: You expect more than that. The service's page Advisory has the settings that prepare for a burst.
+                page: overview
+                unit: none
+                no_data: '{needs_service}'
+                none: {if: 'kuberay_advisor_operator_state{{{adv}}}', as: costs}
+                sort: Operator
+                columns: {operator: Operator, costs: Costs, 'Value #A': At the same time, 'Value #B': Each minute, 'Value #C': Running}
+                targets:
+                  - prometheus-target:
+                      expr: max by (operator, costs) (kuberay_advisor_capability_objects{{{adv}, load="burst"}})
+                      format: table
+                      instant: true
+                  - prometheus-target:
+                      expr: max by (operator, costs) (kuberay_advisor_capability_objects{{{adv}, load="per_minute"}})
+                      format: table
+                      instant: true
+                  - prometheus-target:
+                      expr: max by (operator, costs) (kuberay_advisor_capability_objects{{{adv}, load="running"}})
                       format: table
                       instant: true
             - timeseries:
@@ -739,7 +768,6 @@
                       legendFormat: '{{{{operator}}}} {{{{object_namespace}}}} {{{{reason}}}}'
             - table-panel:
                 title: Findings
-                span: 12
                 height: 7
                 description: >-
                   Findings of the last analysis, whether each is ongoing or over, and the share of the lost time that it

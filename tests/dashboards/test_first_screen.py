@@ -30,6 +30,12 @@ GAUGES = {
     'kuberay_advisor_recommended{operator="one",setting="memory_bytes"}': 2**30,
     'kuberay_advisor_recommended_direction{operator="one",setting="concurrency"}': 0,
     'kuberay_advisor_recommended_direction{operator="one",setting="memory_bytes"}': 1,
+    'kuberay_advisor_recommended{operator="new",setting="concurrency"}': 1,
+    'kuberay_advisor_recommended_direction{operator="new",setting="concurrency"}': 0,
+    'kuberay_advisor_prepared{operator="new",setting="concurrency"}': 10,
+    'kuberay_advisor_capability_objects{operator="new",load="burst",costs="measured"}': 8,
+    'kuberay_advisor_capability_objects{operator="new",load="per_minute",costs="measured"}': 30,
+    'kuberay_advisor_capability_objects{operator="new",load="running",costs="measured"}': 90,
     f"kuberay_advisor_loop_steps_per_second{{{LOOP}}}": 3,
     f"kuberay_advisor_loop_api_requests_per_second{{{LOOP}}}": 6,
     f'leader_election_master_status{{{OPERATOR},pod="standby"}}': 0,
@@ -94,6 +100,7 @@ def list_queries(title):
         ("Operator delay", "alone", [40, 20]),
         ("Platform state", "watched", [3]),
         ("State with workloads", "watched", [3]),
+        ("What the operator can take", "watched", [8, 30, 90]),
         ("Loops", "watched", [3, 0.8, 0.5]),
         ("Longest wait in the queue", "watched", [2]),
     ],
@@ -112,12 +119,23 @@ def test_each_incident_is_one_row_with_the_cause_of_its_last_phase(client):
     assert sorted(rows) == [(EARLIER_BEGIN, "hot-key"), (LATER_BEGIN, "api-server-slow")]
 
 
-def test_memory_is_shown_in_mebibytes(client):
-    def get_by_setting(expr):
-        return {labels["setting"]: value for labels, value in list_series(client, expr)}
+def read_settings(client, title, operator):
+    """Return an operator's values by setting, for each query of a panel."""
+    return [
+        {labels["setting"]: value for labels, value in list_series(client, expr) if labels["operator"] == operator}
+        for expr in list_queries(title)
+    ]
 
-    assert list(map(get_by_setting, list_queries("Recommendation"))) == [{"memory in MiB": 1024}]
-    present, recommended, direction = map(get_by_setting, list_queries("Recommended settings"))
+
+def test_preparation_takes_the_place_of_the_value_to_keep(client):
+    assert read_settings(client, "Recommendation", "new") == [{"concurrency, to prepare": 10}]
+    _, recommended, direction = read_settings(client, "Recommended settings", "new")
+    assert (recommended, direction) == ({"concurrency": 10}, {"concurrency": 2})
+
+
+def test_memory_is_shown_in_mebibytes(client):
+    assert read_settings(client, "Recommendation", "one") == [{"memory in MiB": 1024}]
+    present, recommended, direction = read_settings(client, "Recommended settings", "one")
     assert present == {"concurrency": 1, "memory in MiB": 512}
     assert recommended == {"concurrency": 1, "memory in MiB": 1024}
     assert direction == {"concurrency": 0, "memory in MiB": 1}

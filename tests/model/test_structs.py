@@ -92,7 +92,7 @@ from advisor.model.results.comparison import (
     Side,
     Trend,
 )
-from advisor.model.results.fleet import BlockedObjects, FleetFinding, FleetForecast, FleetPeriod
+from advisor.model.results.fleet import BlockedObjects, FleetFinding, FleetForecast, FleetPeriod, FleetReadiness
 from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
 from advisor.model.results.load_history import Buckets
 from advisor.model.results.whatif import Advised
@@ -407,6 +407,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     fleet_examples.example(),
     FleetFinding(code=FindingCode.HOT_KEY, severity=Severity.WARNING, lost_ratio=0.5),
     FleetPeriod(code=FindingCode.HOT_KEY, severity=Severity.WARNING, since=1.0, until=None),
+    FleetReadiness(kind="RayJob", burst_count=8, per_minute=30, running_count=90, is_assumed=False),
     FleetForecast(then=1.0, low=0.5, high=2.0, simulated=True),
     ChangePrediction(report=7, time=10.0, predictions=(PREDICTION,), reason=""),
     ChangeBasis(report=7, time=10.0, predictions=(), reason="it advised nothing", before=REPORT),

@@ -54,6 +54,17 @@ class FleetForecast(msgspec.Struct, frozen=True, kw_only=True):
     simulated: bool
 
 
+class FleetReadiness(msgspec.Struct, frozen=True, kw_only=True):
+    """What the present settings can take, as in `advisor.model.readiness.Readiness`."""
+
+    kind: str
+    burst_count: int
+    per_minute: int
+    running_count: int
+    is_assumed: bool
+    preparation: tuple[tuple[str, float], ...] = ()  # each setting that it changes, with its new value
+
+
 class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
     """Summary of one operator's report.
 
@@ -89,6 +100,7 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
     blocked: tuple[BlockedObjects, ...] = ()  # at the end of the data, the largest first; at most 200
     delay: Delay | None = None  # the operator delay in the report's data
     incidents: tuple[Incident, ...] = ()  # in order of time; only the last can be ongoing
+    readiness: FleetReadiness | None = None
 
     @property
     def is_over(self) -> bool:

@@ -30,10 +30,10 @@ _MIN_LABEL_DISTANCE_PERCENT: Final = 8.0
 Of two such labels, the more important one stays (`_draw_setting_axis`)."""
 
 
-class _Scales(NamedTuple):
+class Scales(NamedTuple):
     """Turns values into percentages of the picture's size, counted from its left and its top edge."""
 
-    x: LogScale  # takes a value of the setting
+    x: LogScale  # takes a value of the setting, or the size of a burst
     y: LogScale  # takes a delay in seconds
 
 
@@ -54,15 +54,15 @@ def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) ->
     ticks = log_ticks([curve.allowed_seconds, *interval_ends, *(measured.seconds for measured in measurements)])
     lowest_tick_seconds, _ = ticks[0]
     highest_tick_seconds, _ = ticks[-1]
-    scales = _Scales(
+    scales = Scales(
         x=LogScale(min(setting_values) / _MARGIN_FACTOR, max(setting_values) * _MARGIN_FACTOR, 0.0, 100.0),
         y=LogScale(lowest_tick_seconds, highest_tick_seconds, 100.0, 0.0),
     )
 
     paths = _draw_prediction(points, scales)
-    objective_y = _format_percent(scales.y(curve.allowed_seconds))
+    objective_y = format_percent(scales.y(curve.allowed_seconds))
     parts = [
-        *_draw_delay_axis(ticks, scales),
+        *draw_delay_axis(ticks, scales),
         *_draw_setting_axis(curve, scales),
         element("svg", *paths, viewBox="0 0 100 100", preserveAspectRatio="none", aria_hidden="true"),
         element("line", class_="line limit", x2="100%", y1=objective_y, y2=objective_y),
@@ -73,7 +73,7 @@ def draw_delay_curve(curve: DelayCurve, title: str, *, is_from_metrics: bool) ->
     return element("figure", _draw_legend(curve, points, title), element("div", picture, class_="curve"))
 
 
-def _draw_prediction(points: Sequence[CurvePoint], scales: _Scales) -> Iterator[Markup]:
+def _draw_prediction(points: Sequence[CurvePoint], scales: Scales) -> Iterator[Markup]:
     """Yield the SVG paths of the prediction: the band of its interval, its proven line and its unproven line.
 
     The band covers only the proven points, and needs at least two of them. The unproven line begins at the last proven
@@ -82,8 +82,8 @@ def _draw_prediction(points: Sequence[CurvePoint], scales: _Scales) -> Iterator[
     """
     proven = [point for point in points if not point.is_unproven]
     if len(proven) > 1:
-        upper_edge = _trace(((point.value, point.high_seconds) for point in proven), scales)
-        lower_edge = _trace(((point.value, point.low_seconds) for point in reversed(proven)), scales)
+        upper_edge = trace(((point.value, point.high_seconds) for point in proven), scales)
+        lower_edge = trace(((point.value, point.low_seconds) for point in reversed(proven)), scales)
         yield element("path", class_="area first", d=f"M{upper_edge}L{lower_edge}Z")
     if proven:
         yield _draw_line(proven, "first", scales)
@@ -92,13 +92,13 @@ def _draw_prediction(points: Sequence[CurvePoint], scales: _Scales) -> Iterator[
         yield _draw_line(points[last_proven_index:], "first unproven", scales)
 
 
-def _draw_line(points: Iterable[CurvePoint], style: str, scales: _Scales) -> Markup:
-    path = _trace(((point.value, point.seconds) for point in points), scales)
+def _draw_line(points: Iterable[CurvePoint], style: str, scales: Scales) -> Markup:
+    path = trace(((point.value, point.seconds) for point in points), scales)
     return element("path", class_=f"line {style}", d=f"M{path}")
 
 
-def _trace(pairs: Iterable[tuple[float, float]], scales: _Scales) -> str:
-    """Turn pairs of a setting's value and a delay into the coordinates of an SVG path, such as "4 20L96 75"."""
+def trace(pairs: Iterable[tuple[float, float]], scales: Scales) -> str:
+    """Turn pairs of a value and a delay into the coordinates of an SVG path, such as "4 20L96 75"."""
     return "L".join(f"{number(scales.x(value))} {number(scales.y(seconds))}" for value, seconds in pairs)
 
 
@@ -117,15 +117,15 @@ def _draw_legend(curve: DelayCurve, points: Sequence[CurvePoint], title: str) ->
     )
 
 
-def _draw_delay_axis(ticks: Iterable[tuple[float, str]], scales: _Scales) -> Iterator[Markup]:
+def draw_delay_axis(ticks: Iterable[tuple[float, str]], scales: Scales) -> Iterator[Markup]:
     """Yield a horizontal grid line and a label for each tick, which is a delay in seconds with its text."""
     for seconds, label in ticks:
-        y = _format_percent(scales.y(seconds))
+        y = format_percent(scales.y(seconds))
         yield element("line", class_="grid", x2="100%", y1=y, y2=y)
         yield element("text", label, class_="tick value", x=-8, y=y, dy=4)
 
 
-def _draw_setting_axis(curve: DelayCurve, scales: _Scales) -> Iterator[Markup]:
+def _draw_setting_axis(curve: DelayCurve, scales: Scales) -> Iterator[Markup]:
     """Yield the labels of the horizontal axis, and below them the name of the setting.
 
     Where two labels would overlap, the more important value keeps its label. The recommended value is the most
@@ -145,12 +145,12 @@ def _draw_setting_axis(curve: DelayCurve, scales: _Scales) -> Iterator[Markup]:
         has_room = all(abs(x - labelled) >= _MIN_LABEL_DISTANCE_PERCENT for labelled in labelled_positions)
         if has_room:
             labelled_positions.append(x)
-            yield element("text", f"{value:g}", class_="tick time", x=_format_percent(x), y="100%", dy=18)
+            yield element("text", f"{value:g}", class_="tick time", x=format_percent(x), y="100%", dy=18)
     yield element("text", get_setting_name(curve.setting), class_="tick time", x="50%", y="100%", dy=36)
 
 
 def _draw_points(
-    curve: DelayCurve, measurements: Sequence[MeasuredDelay], scales: _Scales, *, is_from_metrics: bool
+    curve: DelayCurve, measurements: Sequence[MeasuredDelay], scales: Scales, *, is_from_metrics: bool
 ) -> Iterator[Markup]:
     """Yield a point for the prediction at the recommended value, and a point for each measured delay.
 
@@ -172,7 +172,7 @@ def _draw_points(
         is_below_prediction = (
             predicted is not None and predicted.value == measured.value and measured.seconds < predicted.seconds
         )
-        yield _draw_point(
+        yield draw_point(
             scales.x(measured.value),
             scales.y(measured.seconds),
             style="late" if measured.is_late else "timely",
@@ -196,7 +196,7 @@ def _find_recommended_point(curve: DelayCurve, latest_by_value: Mapping[float, M
 
 
 def _draw_recommended_point(
-    curve: DelayCurve, point: CurvePoint, measured: MeasuredDelay | None, scales: _Scales
+    curve: DelayCurve, point: CurvePoint, measured: MeasuredDelay | None, scales: Scales
 ) -> Markup:
     """Draw the point "recommended: 2.4 s", which says "predicted" if the operator already runs with that value.
 
@@ -206,7 +206,7 @@ def _draw_recommended_point(
     word = "predicted" if curve.recommended == curve.current else "recommended"
     at_best = " at best" if point.is_unproven else ""
     label = f"{word}: {_format_seconds(point.seconds)}{at_best}"
-    return _draw_point(
+    return draw_point(
         scales.x(point.value),
         scales.y(point.seconds),
         style="chosen",
@@ -216,12 +216,12 @@ def _draw_recommended_point(
     )
 
 
-def _draw_point(
+def draw_point(
     x_percent: float, y_percent: float, *, style: str, label: str, tooltip: str, is_label_below: bool
 ) -> Markup:
     """Draw a circle with its label. The label extends towards the middle of the picture, so that it is not cut off."""
-    x = _format_percent(x_percent)
-    y = _format_percent(y_percent)
+    x = format_percent(x_percent)
+    y = format_percent(y_percent)
     anchor = "start" if x_percent < _MIDDLE_PERCENT else "end"
     text = element("text", label, x=x, y=y, dy=22 if is_label_below else -12, text_anchor=anchor)
     return element("g", element("title", tooltip), element("circle", cx=x, cy=y, r=6), text, class_=f"point {style}")
@@ -239,5 +239,6 @@ def _format_seconds(seconds: float) -> str:
     return format_value(seconds, Unit.SECONDS)
 
 
-def _format_percent(value: float) -> str:
+def format_percent(value: float) -> str:
+    """Format a position for an attribute of an SVG element."""
     return f"{number(value)}%"

@@ -1,6 +1,6 @@
 """Says what the operator can take and how to prepare it, the same for reports, pages and agents.
 
-Each public function returns whole sentences, or "" if there is nothing to say.
+Each function `describe_...` returns whole sentences, or "" if there is nothing to say.
 """
 
 from typing import Final
@@ -31,12 +31,12 @@ def describe_capability(recommendation: Recommendation) -> str:
     subject = "With assumed costs, the present settings" if readiness.is_assumed else "The present settings"
     pods = _count(costs.pod_count, "Pod")
     steady = (
-        f"{_format_estimate(present.per_minute, costs)} a minute, "
-        f"or the polls of {_format_estimate(present.running_count, costs)} running {costs.polled_kind}s"
+        f"{format_estimate(present.per_minute, costs)} a minute, "
+        f"or the polls of {format_estimate(present.running_count, costs)} running {costs.polled_kind}s"
     )
     if not present.burst_count:
         return f"Even a single {costs.kind} of {pods} is expected to be late. {subject} can take {steady}."
-    burst = f"{_format_estimate(present.burst_count, costs)} {costs.kind}s of {pods} at the same time"
+    burst = f"{format_estimate(present.burst_count, costs)} {costs.kind}s of {pods} at the same time"
     limit = _LIMITS.get(present.limit, present.limit)
     return f"{subject} can take {burst}, {steady}. A burst is first held up by {limit}."
 
@@ -47,7 +47,7 @@ def describe_burst(recommendation: Recommendation) -> str:
     if readiness is None:
         return ""
     opening = "With assumed costs, " if readiness.is_assumed else ""
-    delay = _format_delay(readiness.present.delay_seconds, readiness.costs)
+    delay = format_delay(readiness.present.delay_seconds, readiness.costs)
     return f"{opening}{_name_burst(readiness)} would wait {delay}."
 
 
@@ -66,7 +66,7 @@ def describe_prepared(recommendation: Recommendation) -> str:
         return ""
     if readiness.prepared is not None:
         verdict = "They would be in time." if readiness.prepared.meets_objective else "The last would still be late."
-        delay = _format_delay(readiness.prepared.delay_seconds, readiness.costs)
+        delay = format_delay(readiness.prepared.delay_seconds, readiness.costs)
         text = f"With the new values, they would wait {delay} on average, if writes get no slower. {verdict}"
     elif readiness.is_stated or readiness.bound:
         verdict = "They would be in time." if readiness.present.meets_objective else "The last would be late."
@@ -128,7 +128,8 @@ def _is_rough(costs: Costs) -> bool:
     return "pod_count" in costs.assumed
 
 
-def _format_estimate(count: int, costs: Costs) -> str:
+def format_estimate(count: int, costs: Costs) -> str:
+    """Format a number of objects, as a range if the costs are rough."""
     if not count:
         return "less than 1"
     if _is_rough(costs) and count > 1:
@@ -136,7 +137,8 @@ def _format_estimate(count: int, costs: Costs) -> str:
     return f"about {count:,}"
 
 
-def _format_delay(seconds: float, costs: Costs) -> str:
+def format_delay(seconds: float, costs: Costs) -> str:
+    """Format a predicted delay, as a range if the costs are rough."""
     if _is_rough(costs):
         return f"{_format_seconds(seconds / CLEAR_FACTOR)} to {_format_seconds(seconds * CLEAR_FACTOR)}"
     return f"about {_format_seconds(seconds)}"

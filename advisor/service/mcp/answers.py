@@ -5,10 +5,11 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
+from advisor.advice.loads.naming import format_values
 from advisor.analysis.whatif import wording as whatif_wording
 from advisor.diagnosis.leading import get_leading_incident
 from advisor.diagnosis.time_wording import describe_room
-from advisor.model.advice import Patch
+from advisor.model.advice import Patch, Recommendation
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import describe_quantity, format_instant, format_value
 from advisor.model.instructions import is_command, list_instructions
@@ -21,7 +22,7 @@ from advisor.model.signal import Unit
 from advisor.model.start import OPERATOR_PHASES, START_PHASES, ClusterStart, StartPhase
 from advisor.report import reason_wording, report_wording
 from advisor.report.documents import comparison_wording
-from advisor.report.summary import make_summary
+from advisor.report.summary import make_summary, readiness_wording
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.report.summary.recommendation_wording import describe_headroom, describe_last_change, describe_status
 from advisor.report.summary.server_failures import describe_own_failures
@@ -50,7 +51,9 @@ def describe_operators(states: Sequence[OperatorState], total: int) -> Iterator[
         yield [f"{unseen}name_contains selects others."]
     for state in shown:
         parts = ["no report"] if state.verdict is None else list(_describe_verdict(state.verdict))
-        if state.problem and state.verdict is None:
+        if state.is_collecting:
+            parts = ["collecting its first data", "diagnose has a first answer"]
+        elif state.problem and state.verdict is None:
             parts.append(f"reason: {quote(state.problem)}")
         elif state.problem:
             parts = [f"UNKNOWN, OUT OF DATE: {quote(state.problem)}", f"last known: {parts[0]}"]
@@ -74,7 +77,10 @@ def _describe_verdict(verdict: FleetVerdict) -> Iterator[str]:
         yield f"mean queue wait {format_value(verdict.queue_wait_seconds_now, Unit.SECONDS)}"
     moved = report_wording.format_setting_changes(verdict)
     purpose = " for the next such load" if moved and verdict.is_over else ""
-    yield f"advised{purpose}: {moved or 'no change of settings'}"
+    if verdict.readiness is not None and verdict.readiness.preparation:
+        yield f"optional, to prepare for a burst: {format_values(dict(verdict.readiness.preparation))}"
+    else:
+        yield f"advised{purpose}: {moved or 'no change of settings'}"
 
 
 def _rank_state(state: OperatorState) -> tuple[int, float, str]:
@@ -97,6 +103,13 @@ def _describe_source(latest: LatestReport, mark: Marker) -> Paragraph:
 def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragraph]:
     """Say what holds the operator back, what to set, and what that will do."""
     report, mark = latest.report, Marker(latest.report)
+    standing, advice = report.recommendation, report.preparation or report.advice
+    if latest.is_collecting:
+        yield ["State: collecting its first data. Repeat this call in a minute for a diagnosis."]
+        yield () if standing is None else map(mark, _describe_standing(standing))
+        yield _describe_patch(advice.patches, patch_kind, mark)
+        yield _describe_capability(standing)
+        return
     first, *others = report.findings
     summary, incident = make_summary(report), get_leading_incident(report)
     answer = {
@@ -114,12 +127,12 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     yield _describe_source(latest, mark)
     settings = (
         f"{row.setting}: {row.direction}, {row.now}{row.to_set and ' -> '}{row.to_set} ({mark(row.reason)})"
-        for row in report_wording.knob_rows(report.advice)
+        for row in report_wording.knob_rows(advice)
+        if row.to_set or report.preparation is None
     )
     yield make_list("Settings", settings)
-    if (standing := report.recommendation) is not None:
-        sentences = (describe_status(standing), describe_headroom(standing), describe_last_change(standing))
-        yield [f"Standing recommendation: {mark(' '.join(filter(None, sentences)))}"]
+    if standing is not None:
+        yield map(mark, _describe_standing(standing))
     if report.ongoing_incident is None and (room := describe_room(report.poll_loads)):
         yield [f"Room: {mark(room)}"]
     yield from _describe_open_questions(report, mark)
@@ -139,7 +152,8 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         f"Expected effect ({report_wording.prediction_origin(report.predictions)})",
         (f"{name}: {now} -> {then} (low {low}, high {high})" for name, now, then, low, high in effects),
     )
-    yield _describe_patch(report.advice.patches, patch_kind, mark)
+    yield _describe_patch(advice.patches, patch_kind, mark)
+    yield _describe_capability(standing)
     also = (f"{_name_finding(other, report.findings)}: {mark(other.summary)}" for other in others[:_MAX_ITEMS])
     yield make_list("Also found", also)
     notes = report.source.notes
@@ -148,6 +162,21 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         (quote(f"{note.where}: {note.message}", MESSAGE_BYTES) for note in notes[:_MAX_NOTES]),
     )
     yield make_list("Checks", (mark(report_wording.check_line(check)) for check in first.checks))
+
+
+def _describe_standing(standing: Recommendation) -> Paragraph:
+    yield f"Standing recommendation: {describe_status(standing)}"
+    sentences = (
+        describe_last_change(standing) if standing.preparation is None else "",
+        readiness_wording.describe_prepared(standing),
+        readiness_wording.describe_cost(standing),
+    )
+    yield from filter(None, sentences)
+
+
+def _describe_capability(standing: Recommendation | None) -> Paragraph:
+    if standing is not None:
+        yield from filter(None, (describe_headroom(standing), readiness_wording.describe_assumptions(standing)))
 
 
 def _describe_reason(report: Report, reason: Reason) -> Paragraph:

@@ -36,6 +36,7 @@ class OperatorState:
     verdict: FleetVerdict | None
     problem: str = ""
     incident: Incident | None = None  # that lasts by the service's record, which may know more than the verdict
+    is_collecting: bool = False  # whether the source is too new for a diagnosis
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +46,7 @@ class LatestReport:
     report: Report
     age_seconds: float
     problem: str = ""
+    is_collecting: bool = False
 
 
 @dataclass(frozen=True, slots=True)

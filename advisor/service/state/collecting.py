@@ -8,13 +8,19 @@ The service is then *collecting*: it analyses often, and its pages say so. That 
 from collections.abc import Iterable
 from typing import Final
 
+from msgspec.structs import replace
+
+from advisor.advice.readiness.planning import recommend_for_costs
 from advisor.errors import InputError, NothingToAnalyseError
+from advisor.model.advice import Recommendation
+from advisor.model.readiness import Costs
 from advisor.model.results.fleet import FleetFailure, FleetVerdict
 from advisor.service.state.freshness import explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 
 COLLECTING: Final = "The advisor is collecting its first data"
+ASSUMED_SETTINGS: Final = "Until the operator's settings are read, the defaults of KubeRay's chart are assumed."
 
 
 def lacks_samples(result: FleetVerdict | FleetFailure) -> bool:
@@ -36,6 +42,15 @@ def find_collecting(service: Service, statuses: Iterable[OperatorStatus]) -> set
 def is_collecting(service: Service, status: OperatorStatus) -> bool:
     """Whether `find_collecting` finds one operator."""
     return bool(find_collecting(service, (status,)))
+
+
+def assume_recommendation(service: Service) -> Recommendation:
+    """Return a first answer for an operator whose settings are not known yet: that for the defaults of its chart.
+
+    It has no preparation, whose values might be lower than those that the operator has.
+    """
+    options = service.options()
+    return recommend_for_costs(Costs(), options.objective, replace(options.policy, planned_burst=0))
 
 
 def _may_be_new(service: Service, status: OperatorStatus) -> bool:

@@ -13,6 +13,7 @@ from advisor.analysis.whatif.runner import BusyError, WhatIfRun
 from advisor.errors import InputError, NothingToAnalyseError, make_install_hint
 from advisor.model.results.whatif import WhatIf
 from advisor.report.report_wording import format_utc
+from advisor.report.summary.readiness_wording import describe_capability
 from advisor.service.mcp.operators import (
     WAIT_SECONDS,
     LastChange,
@@ -23,6 +24,13 @@ from advisor.service.mcp.operators import (
 )
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.change_wording import explain_verdict
+from advisor.service.state.collecting import (
+    ASSUMED_SETTINGS,
+    COLLECTING,
+    assume_recommendation,
+    find_collecting,
+    is_collecting,
+)
 from advisor.service.state.freshness import Outdated, explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
@@ -70,12 +78,14 @@ class StoredOperators:
         wanted = set(names)
         statuses = [status for status in self._service.store.statuses() if status.operator in wanted]
         outdated = explain_outdated(self._service, statuses)
+        collecting = find_collecting(self._service, statuses)
         return [
             OperatorState(
                 status.operator,
                 status.report.verdict if status.report else None,
                 _describe_problem(status, outdated),
                 status.incident.incident if status.incident else None,
+                is_collecting=status.operator in collecting,
             )
             for status in statuses
         ]
@@ -83,10 +93,14 @@ class StoredOperators:
     def get_report(self, name: str, *, refresh: bool = False) -> LatestReport:
         """Return the last stored report; only the schedule makes new ones."""
         status = self._get_status(name)
+        is_new = is_collecting(self._service, status)
+        if is_new and status.report is None:
+            capability = describe_capability(assume_recommendation(self._service))
+            raise ToolCallError(f"{COLLECTING}. {ASSUMED_SETTINGS} {capability}", hint="repeat this call in a minute")
         problem = _describe_problem(status, explain_outdated(self._service, [status]))
         if status.report is None or (report := self._service.report(status.report)) is None:
             raise InputError(problem or "no report is stored")
-        return LatestReport(report, self._service.clock() - status.report.time, problem)
+        return LatestReport(report, self._service.clock() - status.report.time, problem, is_new)
 
     def forecast(self, name: str, settings: Mapping[str, str]) -> WhatIf:
         """Run a what-if in the job queue, within the limits of pages and API."""

@@ -171,6 +171,7 @@ def _collect_statuses(statuses: Sequence[OperatorStatus], *, is_outdated: bool =
     verdicts = [(row.operator, row.verdict) for row in rows]
     yield from _collect_states(statuses, is_outdated=is_outdated)
     yield from _advice(verdicts)
+    yield from _collect_readiness(verdicts)
     yield from _findings([] if is_outdated else verdicts)
     yield _count_blocked([] if is_outdated else verdicts)
     yield _forecasts(verdicts)
@@ -198,6 +199,23 @@ def _advice(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
             if knob.direction in _DIRECTIONS:
                 direction.add_metric((operator, setting), _DIRECTIONS[knob.direction])
     return iter((current, advised, direction))
+
+
+def _collect_readiness(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
+    """Yield the preparation apart from the recommended values, on which alerts fire."""
+    about = "Objects that the present settings can take: in a burst, each minute, or running."
+    capability = _gauge("kuberay_advisor_capability_objects", about, "load", "costs")
+    prepared = _gauge("kuberay_advisor_prepared", "Value of the setting that prepares for a burst.", "setting")
+    for operator, verdict in verdicts:
+        if (readiness := verdict.readiness) is None:
+            continue
+        costs = "assumed" if readiness.is_assumed else "measured"
+        capability.add_metric((operator, "burst", costs), readiness.burst_count)
+        capability.add_metric((operator, "per_minute", costs), readiness.per_minute)
+        capability.add_metric((operator, "running", costs), readiness.running_count)
+        for setting, value in readiness.preparation:
+            prepared.add_metric((operator, setting), value)
+    yield from (capability, prepared)
 
 
 def _findings(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:

@@ -98,6 +98,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         last = kept[0]["id"]
         until(lambda: json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"][0]["id"] > last)
         assert "Slowest starts" in get(port, "/keys/kuberay")[1]
+        until(lambda: "reconcileConcurrency" in get(port, "/advisory/kuberay-new")[1])
         process.send_signal(signal.SIGINT)
         assert process.wait(HANG_SECONDS) == 0
     assert list_files(tmp_path / "home") == []

@@ -210,11 +210,12 @@ def test_recommended_values(moments: list[Moment]) -> None:
     for moment in moments:
         advice, summary = moment.api["recommendation"]["advice"], moment.get_figure("overview", "advice")
         assert summary in moment.read("advisory").text
+        shown = moment.api["recommendation"]["preparation"] or advice
         new, known = moment.notices[known:], len(moment.notices)
         steps = " ".join((moment.read("overview").text, *(notice["next_step"] for notice in new)))
         for name, title in _TITLES.items():
-            value = format_setting(name, advice[name]["value"])
-            is_changed = advice[name]["value"] not in (None, advice[name]["current"])
+            value = format_setting(name, shown[name]["value"])
+            is_changed = shown[name]["value"] not in (None, shown[name]["current"])
             assert (f"{title} to {value}" in summary) == is_changed
             assert moment.get_series("recommended", "setting").get(name) == advice[name]["value"]
             assert set(re.findall(rf"{_FLAGS[name]}(?: from \d+)? to (\d+)", steps)) <= {value}

@@ -3,11 +3,12 @@
 from itertools import pairwise
 from random import Random
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.service.configuration.settings import ScheduleSettings
-from advisor.service.scheduling.schedule import Schedule
+from advisor.service.scheduling.schedule import MAX_COLLECTING_SECONDS, Schedule
 
 RULES = ScheduleSettings(interval_seconds=60.0, jitter_ratio=0.0, at_a_time=2, longest_pause_seconds=300.0)
 
@@ -220,3 +221,28 @@ def test_first_analyses_are_spread_out(seed: int) -> None:
     assert dues[:4] == [0.0] * 4
     assert 1.0 < max(dues) <= 30.0
     assert len(set(dues)) > 100
+
+
+def end_without_samples(schedule: Schedule, *, is_ok: bool) -> float:
+    """Run the next analysis of "a", and return the pause after it."""
+    now = get_due_time(schedule, "a")
+    schedule.take(now)
+    schedule.ended("a", now, is_ok=is_ok, lacks_samples=True)
+    schedule.released("a")
+    return get_due_time(schedule, "a") - now
+
+
+@pytest.mark.parametrize(("is_ok", "later_pauses"), [(True, [60.0, 60.0]), (False, [120.0, 240.0])])
+def test_new_source_without_samples_is_analysed_often_for_some_minutes(is_ok: bool, later_pauses: list[float]) -> None:
+    schedule = make_schedule("a")
+    while get_due_time(schedule, "a") < MAX_COLLECTING_SECONDS:
+        assert end_without_samples(schedule, is_ok=is_ok) == 30.0
+    assert [end_without_samples(schedule, is_ok=is_ok) for _ in later_pauses] == later_pauses
+
+
+def test_first_diagnosis_ends_the_frequent_analyses() -> None:
+    schedule = make_schedule("a")
+    schedule.take(0.0)
+    schedule.ended("a", 0.0, is_ok=True)
+    schedule.released("a")
+    assert end_without_samples(schedule, is_ok=True) == RULES.interval_seconds

@@ -13,7 +13,7 @@ from advisor.model.formatting import UNKNOWN, format_value
 from advisor.model.signal import Unit
 from advisor.report import document_model as model
 from advisor.report.charts import Chart, Line
-from advisor.report.document_model import Block, Html, Paragraph, Section, Span
+from advisor.report.document_model import Block, Fold, Html, Paragraph, Section, Span
 from advisor.report.timeline_charts import draw_charts
 from advisor.service.state.freshness import Health
 from advisor.service.store.records import FailureRow, ReportRow
@@ -49,8 +49,8 @@ def describe_failure(row: FailureRow, *, is_collecting: bool = False) -> Iterato
     failure = row.failure
     what = f": {failure.error}{f' ({failure.where})' if failure.where else ''}"
     if is_collecting:
-        hint = failure.hint and f" If that lasts: {failure.hint}"
-        yield Paragraph(f"The source has no data yet{what}.{hint}", is_note=True)
+        details = [Paragraph(f"The source has no data yet{what}"), Paragraph(failure.hint, is_note=True)]
+        yield Fold("If it takes longer", details)
         return
     yield Paragraph(("The last analysis failed at ", make_time_span(row.time), what), style="stale")
     yield Paragraph(failure.hint, is_note=True)

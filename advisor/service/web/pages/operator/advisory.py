@@ -7,24 +7,34 @@ from flask import url_for
 
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.values import get_present_values
-from advisor.model.advice import KEPT_SECONDS, Advice, Day, Knob, Recommendation, RecommendationState, Status
+from advisor.model.advice import KEPT_SECONDS, Advice, Day, HardLoad, Knob, Recommendation, RecommendationState, Status
 from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_instant, format_setting, get_setting_name
+from advisor.model.incident import LoadDelay
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import recommendation_wording
 from advisor.report.summary.incident_wording import describe_objective
+from advisor.report.summary.readiness_wording import describe_assumptions
 from advisor.report.summary.server_failures import describe_own_failures
 from advisor.service.state.change_log import list_changes
+from advisor.service.state.collecting import ASSUMED_SETTINGS, COLLECTING, assume_recommendation, is_collecting
 from advisor.service.state.freshness import explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.web.page_layout import View, make_export_menu, make_minute_span
 from advisor.service.web.pages.changes import summarise_change
-from advisor.service.web.pages.components import format_seconds, make_tile, use_arrows
+from advisor.service.web.pages.components import COLLECTING_BADGE, format_seconds, make_tile, use_arrows
 from advisor.service.web.pages.parts.present_state import list_doubts
+from advisor.service.web.pages.parts.readiness import (
+    explain_readiness,
+    get_quiet_readiness,
+    list_readiness_tiles,
+    summarise_readiness,
+)
 from advisor.service.web.request_args import get_status_or_empty
 
 _MAX_CHANGES: Final = 3
+_NO_COST: Final = ("None", "nothing to change")
 _BADGES: Final = {
     Status.CHANGE: ("warning", "change"),
     Status.SUFFICES: ("info", "no change"),
@@ -44,6 +54,10 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     """Say in one line what to set."""
     if recommendation is None:
         return "None yet"
+    if recommendation.preparation is not None:
+        return f"To prepare for a burst, {_describe_step(recommendation.preparation)}"
+    if recommendation.status is Status.UNKNOWN and get_quiet_readiness(recommendation) is not None:
+        return "Nothing to change"
     if recommendation.state is RecommendationState.HELD and recommendation.status is not Status.CHANGE:
         return "Keep the settings for now: a finding forbids the needed values"
     if recommendation.awaits_backlog and recommendation.status is not Status.CHANGE:
@@ -52,7 +66,31 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
         return "Keep the settings until the next such load has shown their effect"
     if recommendation.status is not Status.CHANGE:
         return _SUMMARIES[recommendation.status]
-    advice = recommendation.advice
+    step = _describe_step(recommendation.advice)
+    return f"You may {step}" if recommendation_wording.is_offer(recommendation) else capitalise(step)
+
+
+def summarise_gain(recommendation: Recommendation) -> str:
+    """Say what the recommended values gain, or else what the operator can take; "" if neither is known."""
+    if recommendation.status is Status.CHANGE and recommendation.preparation is None:
+        load = _get_charted_load(recommendation)
+        if load is None or load.now_seconds is None or load.then_seconds is None:
+            return ""
+        figure, _ = _describe_effect(recommendation)
+        is_best_case = load.meets_objective is None or bool(recommendation.condition)
+        return f"Predicted delay of the hardest load: {figure}{' at best' if is_best_case else ''}."
+    readiness = recommendation.readiness
+    is_calm = recommendation.status is Status.SUFFICES or get_quiet_readiness(recommendation) is not None
+    return summarise_readiness(readiness) if readiness is not None and is_calm else ""
+
+
+def _get_charted_load(recommendation: Recommendation) -> HardLoad | None:
+    if not recommendation.loads:
+        return None
+    return recommendation.loads[0 if recommendation.curve is None else recommendation.curve.load]
+
+
+def _describe_step(advice: Advice) -> str:
     values = [
         f"{get_setting_name(name)} to {_format_advised(advice, name, knob)}"
         for name, knob in advice.knobs()
@@ -60,8 +98,7 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     ]
     steps = [] if advice.upgrade is None else [f"upgrade to KubeRay {advice.upgrade.release}"]
     steps += [f"set {', '.join(values)}"] if values else []
-    step = " and ".join(steps) or "go back to the earlier release"
-    return f"You may {step}" if recommendation_wording.is_offer(recommendation) else capitalise(step)
+    return " and ".join(steps) or "go back to the earlier release"
 
 
 def _format_advised(advice: Advice, name: str, knob: Knob) -> str:
@@ -75,6 +112,15 @@ def make_view(service: Service, name: str) -> View:
     status = get_status_or_empty(service, name)
     recommendation, title = service.recommendation(name), f"{document.TITLE} for {name}"
     doubts = list(list_doubts(service, status, explain_outdated(service, (status,)).get(name)))
+    if status.report is None and is_collecting(service, status):
+        headline = Headline(COLLECTING, COLLECTING_BADGE.tone, COLLECTING_BADGE.text, blocks=doubts)
+        blocks = [Paragraph(ASSUMED_SETTINGS), *_explain(assume_recommendation(service))]
+        return View(
+            title=title,
+            headline=headline,
+            sections=[Section("A first answer", blocks, document.SECTION)],
+            operator=name,
+        )
     if status.report is None or recommendation is None:
         text = Paragraph("The operator's next analysis makes one.", style="empty")
         headline = Headline("There is no recommendation yet", blocks=doubts)
@@ -84,14 +130,16 @@ def make_view(service: Service, name: str) -> View:
     # A recommendation of an earlier release has days that the record lacks.
     known = (*recommendation.days, *service.store.record.list_days(name, service.clock()))
     days = sorted({day.day: day for day in known}.values(), key=lambda day: day.day)
-    standing = Paragraph(recommendation_wording.describe_last_change(recommendation), is_note=True)
+    history = recommendation_wording.describe_last_change(recommendation)
+    standing = Paragraph(history if recommendation.preparation is None else recommendation.why, is_note=True)
     is_about_earlier_loads = name in service.store.record.get_ongoing(name) and not recommendation.has_backlog
-    settings = _list_settings(name, recommendation.advice, is_about_earlier_loads=is_about_earlier_loads)
+    settings = _list_settings(name, recommendation, is_about_earlier_loads=is_about_earlier_loads)
     report = service.readable_report(status.report)
     failures = [] if report is None else describe_own_failures(report)
+    why = _explain(recommendation, () if report is None else report.load_delays)
     sections = [
         *_list_tiles(recommendation),
-        Section("Why", [*_explain(recommendation), *map(Paragraph, failures)], document.SECTION, "two-thirds"),
+        Section("Why", [*why, *map(Paragraph, failures)], document.SECTION, "two-thirds"),
         Section("Settings", list(settings), "settings", "third"),
         Section("What earlier changes did", [_list_changes(service, name)], "earlier"),
         Section("The loads behind it", [*document.list_load_blocks(recommendation), standing], "loads"),
@@ -106,8 +154,13 @@ def make_view(service: Service, name: str) -> View:
 
 
 def _choose_badge(recommendation: Recommendation) -> tuple[str, str]:
-    if recommendation_wording.is_offer(recommendation):
+    readiness = get_quiet_readiness(recommendation)
+    if readiness is not None and readiness.is_assumed:
+        return "", "assumed"
+    if recommendation.preparation is not None or recommendation_wording.is_offer(recommendation):
         return "", "optional"
+    if readiness is not None:
+        return _BADGES[Status.SUFFICES]
     if recommendation.status is Status.UNKNOWN and recommendation.awaits_backlog:
         return "", "no change"
     return _BADGES[recommendation.status]
@@ -124,10 +177,15 @@ def _list_days(service: Service, name: str, days: Sequence[Day], recommendation:
 
 
 def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
+    if (readiness := get_quiet_readiness(recommendation)) is not None:
+        yield from list_readiness_tiles(readiness)
+        preparation = recommendation.preparation
+        yield make_tile("cost", "Cost", *(_NO_COST if preparation is None else _describe_cost(preparation)))
+        return
     yield make_tile("effect", "Delay of the hardest load", *_describe_effect(recommendation))
     if recommendation.status is not Status.CHANGE:
         is_pending = recommendation.status is Status.PENDING
-        cost = (UNKNOWN, "there are no values") if is_pending else ("None", "nothing to change")
+        cost = (UNKNOWN, "there are no values") if is_pending else _NO_COST
         yield make_tile("cost", "Cost", *cost)
         yield make_tile("risk", "Risk", "Larger loads", "the recommendation covers only the loads that were seen")
         return
@@ -139,10 +197,9 @@ def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
 
 def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
     """Return the delay of the charted load, and where that figure comes from."""
-    curve = recommendation.curve
-    if not recommendation.loads:
+    curve, load = recommendation.curve, _get_charted_load(recommendation)
+    if load is None:
         return UNKNOWN, "no load to judge yet"
-    load = recommendation.loads[0 if curve is None else curve.load]
     seen = get_last_with(load, get_present_values(recommendation.advice))
     if seen is not None and seen.delay_seconds is not None and recommendation.status is not Status.CHANGE:
         return format_seconds(seen.delay_seconds), "as last measured"
@@ -175,7 +232,10 @@ def _describe_cost(advice: Advice) -> tuple[str, str]:
     return "One restart", "of the operator; no limit of CPU or memory rises"
 
 
-def _explain(recommendation: Recommendation) -> Iterator[Block]:
+def _explain(recommendation: Recommendation, recent: Sequence[LoadDelay] = ()) -> Iterator[Block]:
+    if (readiness := get_quiet_readiness(recommendation)) is not None:
+        yield from explain_readiness(recommendation, readiness, recent)
+        return
     sentences = (
         recommendation_wording.describe_status(recommendation),
         recommendation_wording.describe_headroom(recommendation),
@@ -185,11 +245,15 @@ def _explain(recommendation: Recommendation) -> Iterator[Block]:
     yield from document.list_curve_blocks(recommendation)
     if recommendation.curve is None:
         yield Paragraph("There is no chart, since no delay was predicted for other values.", style="empty")
+    yield Paragraph(describe_assumptions(recommendation), is_note=True)
 
 
-def _list_settings(name: str, advice: Advice, *, is_about_earlier_loads: bool) -> Iterator[Block]:
+def _list_settings(name: str, recommendation: Recommendation, *, is_about_earlier_loads: bool) -> Iterator[Block]:
     """Yield the values and their reasons. An earlier reason to keep a value is left out: it may deny the cause now."""
+    advice = recommendation.preparation or recommendation.advice
     shown = [(setting, knob) for setting, knob in advice.knobs() if knob.current is not None or knob.should_change]
+    if recommendation.preparation is not None:
+        shown = [(setting, knob) for setting, knob in shown if knob.should_change]
     rows: list[Row] = [
         (
             capitalise(get_setting_name(setting)),
@@ -201,6 +265,8 @@ def _list_settings(name: str, advice: Advice, *, is_about_earlier_loads: bool) -
     yield Table("Recommended settings", ("setting", "now", "recommended"), rows, (1, 2))
     yield from document.list_patch_blocks(advice)
     if advice.risk is not None:
+        if recommendation.preparation is not None:  # any other advice has a tile for it
+            yield Paragraph(f"Risk: {advice.risk.summary}", is_note=True)
         yield Paragraph(f"Afterwards, watch {advice.risk.watch}.", is_note=True)
     explained = [(setting, knob) for setting, knob in shown if knob.should_change or not is_about_earlier_loads]
     if reasons := [f"{capitalise(get_setting_name(setting))}: {knob.reason}" for setting, knob in explained]:

@@ -27,7 +27,7 @@ from advisor.report.summary.phase_wording import describe_outlook
 from advisor.report.summary.server_failures import make_failure_entries
 from advisor.service.record.values import DelayHistory, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
-from advisor.service.state.collecting import COLLECTING, is_collecting
+from advisor.service.state.collecting import ASSUMED_SETTINGS, COLLECTING, assume_recommendation, is_collecting
 from advisor.service.state.freshness import Health, Outdated, explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
@@ -44,7 +44,7 @@ from advisor.service.web.pages.components import (
     make_tile,
 )
 from advisor.service.web.pages.operator import delay_chart
-from advisor.service.web.pages.operator.advisory import summarise_recommendation
+from advisor.service.web.pages.operator.advisory import summarise_gain, summarise_recommendation
 from advisor.service.web.pages.operator.incidents import make_incident_list
 from advisor.service.web.pages.operator.queue_keys import describe_driver, link_key
 from advisor.service.web.pages.parts.blocked import list_blocked_rows
@@ -92,7 +92,7 @@ def make_view(service: Service, name: str) -> View:
     sections = [
         _make_share_tile(history.delay, words),
         _make_delay_tile(history, words),
-        _make_advice_tile(name, None if report is None else report.recommendation, changes),
+        _make_advice_tile(service, status, None if report is None else report.recommendation, changes),
         Section(delay_chart.TITLE, [picture, Paragraph(room)], "delay", "plots"),
         Section("Incidents", list(_list_incidents(service, name, incidents, span)), "incidents", "greater"),
         Section("For the teams", list(_list_problems(service, status, outdated, span)), "blocked", "lesser"),
@@ -200,11 +200,19 @@ def _make_delay_tile(history: DelayHistory, words: str) -> Section:
     return make_tile("median", f"Median operator delay, {words}", median, note)
 
 
-def _make_advice_tile(name: str, recommendation: Recommendation | None, changes: Sequence[Change]) -> Section:
+def _make_advice_tile(
+    service: Service, status: OperatorStatus, recommendation: Recommendation | None, changes: Sequence[Change]
+) -> Section:
+    name = status.operator
     note: tuple[str | Span, ...] = (Span("Advisory", href=url_for("pages.advisory", name=name)),)
     if changes:
         last = Span("The last change", href=url_for("pages.changes", name=name))
         note = (last, f" {summarise_change(changes[0])}. ", *note)
+    if status.report is None and is_collecting(service, status):
+        answer = summarise_gain(assume_recommendation(service))
+        return make_tile("advice", "A first answer", answer, (f"{ASSUMED_SETTINGS} ", *note))
+    if recommendation is not None and status.incident is None and (gain := summarise_gain(recommendation)):
+        note = (f"{gain} ", *note)
     return make_tile("advice", "Recommendation", summarise_recommendation(recommendation), note)
 
 

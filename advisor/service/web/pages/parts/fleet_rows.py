@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from flask import request, url_for
 from msgspec.structs import replace
 
+from advisor.advice.loads.naming import format_values
 from advisor.model.advice import DAY_SECONDS
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, format_age
@@ -169,9 +170,8 @@ class FleetRows:
         verdict = row.verdict
         code = make_finding_link(verdict.finding)
         state = self._describe(status, is_outdated=outdated is not None)
-        changes, advisory = format_setting_changes(verdict), url_for("pages.advisory", name=status.operator)
         finding: tuple[str | Span, ...] = (state.headline, *_note(code))
-        step: Line = state.step.text or (Span(use_arrows(f"set {changes}"), href=advisory) if changes else "nothing")
+        step: Line = state.step.text or _link_advice(row)
         if outdated is not None and status.incident is None:
             was_ok = verdict.severity_now is Severity.INFO
             before = _note(Span("was OK")) if was_ok else _note(code, f"was {verdict.severity_now}: ")
@@ -194,6 +194,14 @@ class FleetRows:
             UNKNOWN if outdated else format_seconds(verdict.queue_wait_seconds_now),
             Chart(lambda: trend.line),
         ]
+
+
+def _link_advice(row: ReportRow) -> Line:
+    advisory, readiness = url_for("pages.advisory", name=row.operator), row.verdict.readiness
+    if readiness is not None and readiness.preparation:
+        return Span(f"prepare for a burst: {format_values(dict(readiness.preparation))}", href=advisory)
+    changes = format_setting_changes(row.verdict)
+    return Span(use_arrows(f"set {changes}"), href=advisory) if changes else "nothing"
 
 
 def _render_without_report(status: OperatorStatus) -> Row:

@@ -25,7 +25,7 @@ from advisor.service.web.pages.components import describe_failure
 
 CALM: Final = "The operator keeps up now"
 NO_REPORT: Final = "It has not been analysed yet. The first report takes about a minute."
-_FIRST_MINUTES: Final = "A diagnosis needs a few scrapes of the operator, which usually takes a minute or two."
+_FIRST_MINUTES: Final = "A diagnosis needs a few scrapes of the operator, which takes one to five minutes."
 UNREADABLE: Final = "Its last report cannot be read; the next analysis replaces it."
 
 

@@ -1,0 +1,72 @@
+"""What the pages say on a quiet day: what the operator can take, and what a preparation gains."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from typing import Final
+
+from advisor.model.advice import Recommendation, RecommendationState, Status
+from advisor.model.incident import LoadDelay
+from advisor.model.readiness import Readiness
+from advisor.report.document_model import Block, Chart, Paragraph, Section, View
+from advisor.report.summary import readiness_wording as wording
+from advisor.report.summary.burst_curve import draw_burst_curve
+from advisor.service.web.pages.components import make_tile, use_arrows
+
+_ABOUT_CHART: Final = "Some objects wait longer than the mean, so a burst is late before its line meets the objective."
+
+
+def get_quiet_readiness(recommendation: Recommendation) -> Readiness | None:
+    """Return the readiness if it leads the pages; None if a load that was observed has more to say."""
+    if recommendation.preparation is not None:
+        return recommendation.readiness
+    was_late = any(seen.is_late for load in recommendation.loads for seen in load.occurrences)
+    is_steady = recommendation.state is RecommendationState.STEADY and not recommendation.awaits_backlog
+    has_answer = recommendation.status is Status.SUFFICES or (
+        recommendation.status is Status.UNKNOWN and not recommendation.loads
+    )
+    return recommendation.readiness if is_steady and has_answer and not was_late else None
+
+
+def summarise_readiness(readiness: Readiness) -> str:
+    """Say briefly which burst the operator can take, and what the preparation gains."""
+    costs, present = readiness.costs, readiness.present
+    text = (
+        f"The operator can take {wording.format_estimate(present.burst_count, costs)} {costs.kind}s at the same time."
+    )
+    if not present.burst_count:
+        text = f"Even a single {costs.kind} is expected to be late."
+    if (prepared := readiness.prepared) is not None:
+        before, after = (wording.format_delay(one.delay_seconds, costs) for one in (present, prepared))
+        text += f" A burst of {readiness.burst_count:,} would wait {before}; once prepared, {after} at best."
+    return f"Assumed: {text}" if readiness.is_assumed else text
+
+
+def list_readiness_tiles(readiness: Readiness) -> Iterator[Section]:
+    """Yield the burst that is in time, and the delay of the reference burst."""
+    costs = readiness.costs
+    capabilities = [capability for capability in (readiness.present, readiness.prepared) if capability is not None]
+    counts = _join_figures(wording.format_estimate(capability.burst_count, costs) for capability in capabilities)
+    delays = _join_figures(wording.format_delay(capability.delay_seconds, costs) for capability in capabilities)
+    origin = "from assumed costs" if readiness.is_assumed else "estimated"
+    note = origin if readiness.prepared is None else f"now, and at best once prepared; {origin}"
+    yield make_tile("capability", f"{costs.kind}s that it can take at the same time", counts, note)
+    yield make_tile("effect", f"Mean delay in a burst of {readiness.burst_count:,}", delays, note)
+
+
+def _join_figures(figures: Iterable[str]) -> str:
+    """Join the figures of a tile, whose note says that they are not exact."""
+    return use_arrows(" -> ".join(figure.removeprefix("about ") for figure in figures))
+
+
+def explain_readiness(
+    recommendation: Recommendation, readiness: Readiness, recent: Sequence[LoadDelay]
+) -> Iterator[Block]:
+    """Yield the sentences that `analyze` also prints, and the chart."""
+    yield Paragraph(wording.describe_capability(recommendation))
+    sentences = (wording.describe_preparation(recommendation), wording.describe_prepared(recommendation))
+    yield Paragraph(" ".join(filter(None, sentences)))
+    if recommendation.preparation is not None and not readiness.is_final:
+        yield Paragraph("These values may still change, once a few more starts have been measured.")
+    yield Chart(partial(draw_burst_curve, recommendation, readiness, recent))
+    yield Paragraph(_ABOUT_CHART, is_note=True, views=View.HTML)
+    yield Paragraph(wording.describe_assumptions(recommendation), is_note=True)
