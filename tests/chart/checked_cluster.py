@@ -66,6 +66,7 @@ class CheckedCluster:
         self.now = now
         self.objects = [*read_kuberay("Deployment", "Service"), *make_stack(), *installed]
         self.objects.append(make_object("Lease", NAMESPACE, "ray-operator-leader", **lease))
+        self.set_operator("--reconcile-concurrency=10", cpu_limit="1")
         for deployment in self.list("Deployment"):
             template, metadata = copy.deepcopy(deployment["spec"]["template"]), deployment["metadata"]
             name, labels = f"{metadata['name']}-0", template["metadata"]["labels"]
@@ -96,6 +97,13 @@ class CheckedCluster:
 
     def get(self, kind: str, name: str) -> Manifest:
         return next(obj for obj in self.list(kind) if obj["metadata"]["name"] == name)
+
+    def set_operator(self, *flags: str, cpu_limit: str) -> None:
+        """Replace the flag for the workers and the CPU limit in the operator's Deployment."""
+        container = self.get("Deployment", OPERATOR)["spec"]["template"]["spec"]["containers"][0]
+        others = (flag for flag in container["args"] if not flag.startswith("--reconcile-concurrency"))
+        container["args"] = [*others, *flags]
+        container["resources"]["limits"]["cpu"] = cpu_limit
 
     def add_kuberay_monitor(self, namespace: str = NAMESPACE, **labels: str) -> None:
         """Add the ServiceMonitor of KubeRay's chart."""

@@ -36,6 +36,22 @@ def test_working_installation_passes_every_link(install, check):
     assert list(dict.fromkeys(check["link"] for check in checks)) == list(Link)
 
 
+@pytest.mark.parametrize(
+    ("flags", "cpu_limit", "named"),
+    [
+        pytest.param(["--reconcile-concurrency=1"], "100m", ["worker", "CPU"], id="the chart as it comes"),
+        pytest.param([], "1", ["worker"], id="no flag means one worker"),
+        pytest.param(["--reconcile-concurrency=10"], "100m", ["CPU"], id="only the workers were raised"),
+        pytest.param(["--config=/unread.yaml"], "1", [], id="the workers are unknown"),
+    ],
+)
+def test_defaults_of_kuberays_chart_are_a_risk_and_no_failure(install, check, flags, cpu_limit, named):
+    cluster = install()
+    cluster.set_operator(*flags, cpu_limit=cpu_limit)
+    warnings = "".join(found["text"] for found in check(cluster, code=0) if found["is_warning"])
+    assert [word for word in ("worker", "CPU") if word in warnings] == named
+
+
 def test_static_target_with_the_services_name_counts_as_a_scrape(install, check):
     cluster = install({**STACK, "monitoring.operatorMonitor": False})
     cluster.targets[OPERATOR][0]["host"] = f"{OPERATOR}.{NAMESPACE}.svc"

@@ -71,6 +71,7 @@ def _run_checks(reader: InstallationReader, request: CheckRequest) -> Iterator[C
         yield _report_missing_operator(error, Outcome.NOT_CHECKED)
         return
     yield from _attempt([Link.OPERATOR], pod_checks.check_operator(reader, commands, operator))
+    yield from pod_checks.check_settings(operator)
     yield from _attempt([Link.LEADER], pod_checks.check_leader(reader, commands, operator))
     yield from _attempt([Link.RELEASE], _check_release(reader, commands, operator, request))
 

@@ -16,10 +16,11 @@ from advisor.analysis.installation.installation import (
     read_operator,
 )
 from advisor.knowledge.command_line import flag_values, without_program
-from advisor.knowledge.defaults import LEASE_NAME
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES, DEFAULT_CONCURRENCY, LEASE_NAME
 from advisor.manifests.inject.options import SIDECAR_NAME
-from advisor.model.formatting import format_age
+from advisor.model.formatting import format_age, format_setting
 from advisor.model.results.checks import Check, Link, Outcome
+from advisor.signals.settings import get_pod_values
 from advisor.sources.kubernetes.deployment import Container, Deployment
 from advisor.sources.kubernetes.installation.objects import LEASES, Lease
 from advisor.sources.kubernetes.installation.reader import InstallationReader, NotReadError
@@ -44,6 +45,24 @@ def check_operator(reader: InstallationReader, commands: Commands, operator: Ins
     version = f" {operator.setup.version}" if operator.setup.version else ""
     pods = f"ready Pods: {len(part.ready_pods)} of {len(part.pods)}"
     yield Check(Link.OPERATOR, Outcome.OK, f"KubeRay{version} runs as {operator.namespace}/{operator.name} ({pods}).")
+
+
+def check_settings(operator: InstalledOperator) -> Iterator[Check]:
+    """Warn of the chart's defaults that make a burst wait. Only an analysis knows which values are safe."""
+    values = get_pod_values(operator.setup, operator.limits)
+    defaults = []
+    if values.get("concurrency") == DEFAULT_CONCURRENCY:
+        defaults.append("one reconcile worker")
+    if values.get("cpu_cores") == CHART_CPU_LIMIT_CORES:
+        defaults.append(f"a CPU limit of {format_setting('cpu_cores', CHART_CPU_LIMIT_CORES)}")
+    if not defaults:
+        return
+    text = (
+        f"It has {' and '.join(defaults)}, as KubeRay's chart does by default. "
+        "RayJobs or RayClusters that arrive at the same time may have to wait for it."
+    )
+    fix = "The page Advisory and the command analyze say how many it can take, and which settings prepare it for more."
+    yield Check(Link.OPERATOR, Outcome.OK, text, fix, is_warning=True)
 
 
 def _explain_unready(link: Link, part: Part, commands: Commands, namespace: str, deployment: str) -> Check:

@@ -62,12 +62,16 @@ def run_check(node: Node) -> list[dict[str, Any]]:
 
 
 def list_open_checks(node: Node, others: Mapping[str, str] | None = None) -> list[str]:
-    """Return the checks that are not ok, except that of Grafana, which the node lacks, and ``others`` by link."""
+    """Return the checks that are not ok, except that of Grafana, which the node lacks, and ``others`` by link.
+
+    The operator keeps KubeRay's defaults here, so the warning about them is expected.
+    """
     expected = {"dashboards": "not-checked", **(others or {})}
     return [
         f"check: {check['link']} is {check['outcome']}: {check['text']}"
         for check in run_check(node)
-        if check["outcome"] != expected.get(check["link"], "ok") or check["is_warning"]
+        if check["outcome"] != expected.get(check["link"], "ok")
+        or (check["is_warning"] and check["link"] != "operator")
     ]
 
 
