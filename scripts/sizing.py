@@ -62,9 +62,9 @@ second. For your own load, run:
 kuberay-advisor size --clusters 1000 --workers 3 --per-second 100
 ```
 
-All times are simulated: a write takes 10 ms, a Pod runs 20 s after its creation, and the operator has the CPU that it
-needs. The API server handles 1,000 writes a second. CPU is the mean over the load. Memory is for Pods of unknown size,
-and encloses KubeRay's `benchmark/memory_benchmark`.
+All times are simulated: a write takes 10 ms, a Pod runs 20 s after its creation, and the API server handles 1,000
+writes a second. The defaults are those of KubeRay's chart, with its CPU limit. A delay is the mean operator delay, and
+CPU is the mean over the load. Memory is for Pods of unknown size, and encloses KubeRay's `benchmark/memory_benchmark`.
 
 {sizes}
 
@@ -110,7 +110,7 @@ of RayClusters cannot be created in the published 1,604 s at QPS 20.
 
 def make_page() -> str:
     """Return the text of the page."""
-    heads = ("clusters", "workers each", "at the defaults", "advised", "ready after", "CPU", "memory")
+    heads = ("clusters", "workers each", "delay at the defaults", "advised", "delay", "all ready", "CPU", "memory")
     figures = (f"{name}, {how}" for name in ("all ready", "CPU", "memory") for how in ("measured", "simulated"))
     fitted = f"with {format_value(_FITTED_DASHBOARD_SECONDS, 'seconds')} a dashboard call"
     points = [_read_recording(name)[0] for name in _CALIBRATED_ON]
@@ -136,11 +136,14 @@ def make_page() -> str:
 def _size(clusters: int, workers: int) -> tuple[str, ...]:
     sys.stderr.write(f"{clusters} clusters with {workers} workers\n")
     found = size_operator(PlannedLoad(clusters, workers, _PER_SECOND))
+    assert found.defaults.delay_seconds_mean is not None
+    assert found.advised.delay_seconds_mean is not None
     return (
         f"{clusters:,}",
         str(workers),
-        format_makespan(found.defaults),
+        format_value(found.defaults.delay_seconds_mean, "seconds"),
         _describe(found.advised),
+        format_value(found.advised.delay_seconds_mean, "seconds"),
         format_makespan(found.advised),
         format_range(found.cpu_cores, "cores"),
         format_range(found.memory_bytes, "bytes"),
@@ -149,7 +152,8 @@ def _size(clusters: int, workers: int) -> tuple[str, ...]:
 
 def _describe(settings: SizedSettings) -> str:
     workers = f"{settings.concurrency} worker{'' if settings.concurrency == 1 else 's'}"
-    return f"{workers}, QPS {settings.qps:g}, burst {settings.burst}"
+    limit = "" if settings.cpu_limit_cores is None else f", {format_value(settings.cpu_limit_cores, 'cores')}"
+    return f"{workers}, QPS {settings.qps:g}, burst {settings.burst}{limit}"
 
 
 def _format_with_error(seconds: float | None, measured_seconds: float) -> str:

@@ -1,10 +1,15 @@
-"""Settings for a load that no operator has run yet, found by simulation."""
+"""Settings for a load that no operator has run yet, found by simulation.
+
+The choice is that of a preparation: the chart's defaults stay if the load is in time with them. Otherwise the load gets
+the lowest of a preparation's values with which it is in time, or else comes nearest.
+"""
 
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cache
 from random import Random
+from statistics import fmean
 from typing import Final
 
 import msgspec
@@ -12,13 +17,18 @@ import msgspec
 from advisor.advice import search
 from advisor.advice.decision import advise
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.simulated_predictions import rate_run
+from advisor.advice.readiness.planning import CHART_DEFAULTS
+from advisor.advice.readiness.preparation import list_candidates
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.knowledge import defaults
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
+from advisor.model.advice import Patch
 from advisor.model.formatting import format_value
-from advisor.model.incident import Objective
+from advisor.model.incident import Category, Objective
 from advisor.model.inputs.policy import Policy
+from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation, simulate
@@ -31,6 +41,10 @@ _POLICY: Final = Policy()
 _REQUEST_SPREAD = (0.5, 0.8, 1.0, 1.2, 1.5)
 _POD_START_SPREAD = (0.8, 1.0, 1.2)
 _MAX_RUN_SECONDS = 7 * 86_400.0
+_JOB_SECONDS: Final = 60.0  # for how long each RayJob of a batch runs
+_CPU_FACTOR: Final = 1.35
+"""Scales the CPU times of `spread_cpu`. It is fitted to real bursts of RayClusters at the chart's defaults:
+defaults-80x3, defaults-60x2 and defaults-1.6 in tests/data/forecasts."""
 _POLLS: Final = {"RayJob": (defaults.RAYJOB_POLL_SECONDS, 1), "RayService": (defaults.RAYSERVICE_POLL_SECONDS, 2)}
 """Pause between two polls of an object, and the dashboard calls of each."""
 # A steady load is measured over this many arrivals, unless their polls or Pods would take long to simulate.
@@ -43,9 +57,9 @@ _MAX_POD_START_SECONDS = 10.0  # the rest of a Pod's start is no load, and is ad
 
 @dataclass(frozen=True, slots=True)
 class PlannedLoad:
-    """RayClusters to create, or RayJobs or RayServices that come and go; and the response times to expect."""
+    """Objects to create, or RayJobs or RayServices that come and go; and the response times to expect."""
 
-    clusters: int  # RayClusters to create; of another kind, those that run at the same time
+    clusters: int  # objects to create; of a steady load, those that run at the same time
     workers: int  # worker Pods of each cluster
     per_second: float  # objects created each second
     request_seconds: float = 0.01
@@ -55,6 +69,12 @@ class PlannedLoad:
     dashboard_seconds: float = 0.1  # time of one call to a Ray dashboard
     pod_bytes: int | None = None  # size of a Pod's JSON; None if unknown
     other_pods: int = 0  # Pods in the watched namespaces that are not Ray's; KubeRay caches them up to 1.6
+    is_batch: bool = False  # whether RayJobs are all created in one go, as RayClusters always are
+
+    @property
+    def is_steady(self) -> bool:
+        """Whether objects come and go, while the same number of them runs."""
+        return self.kind in _POLLS and not self.is_batch
 
 
 class SizedSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -65,12 +85,15 @@ class SizedSettings(msgspec.Struct, frozen=True, kw_only=True):
     burst: int
     makespan_seconds: float | None
     """From the first creation until all clusters are ready; null if that takes more than a week, and for
-    RayJobs and RayServices. Only they have the figures after the next."""
+    running RayJobs and RayServices. Only they have the four figures after the next."""
     requests_per_second: float
     ready_seconds_mean: float | None = None  # until a new one's cluster is ready; null if the operator falls behind
     poll_wait_seconds_mean: float | None = None  # queue wait of their own controller
     dashboard_calls_per_second: float | None = None
     utilisation: float | None = None  # of the busiest controller
+    cpu_limit_cores: float | None = None
+    delay_seconds_mean: float | None = None  # the operator delay of a start; null if the operator falls behind
+    meets_objective: bool | None = None  # for a steady load, with room to spare
 
 
 class Range(msgspec.Struct, frozen=True, kw_only=True):
@@ -93,39 +116,51 @@ class Sizing(msgspec.Struct, frozen=True, kw_only=True):
     memory_bytes: Range
     notes: tuple[str, ...]
     kind: str = "RayCluster"
+    is_batch: bool = False  # as in `PlannedLoad`
+    patches: tuple[Patch, ...] = ()  # from the chart's defaults to the advised settings
 
 
 def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Sizing:
     """Find the settings for a load, with the search and the limits of every other advice."""
-    chart = OperatorSettings()
-    start = search.Sizing(chart.concurrency, chart.qps, math.inf)  # the CPU follows from the load, as a range
 
     @cache
-    def run(sizing: search.Sizing) -> tuple[SizedSettings, search.Outcome]:
-        burst = max(chart.burst, search.size_burst(sizing.qps, 0.0, _POLICY))
-        return _run(load, OperatorSettings(concurrency=int(sizing.concurrency), qps=sizing.qps, burst=burst), progress)
+    def run(sizing: search.Sizing) -> tuple[SizedSettings, float]:
+        burst = search.size_burst(sizing.qps, 0.0, _POLICY)
+        return _run(load, OperatorSettings(int(sizing.concurrency), sizing.qps, burst, sizing.cpu_cores), progress)
 
-    workers = _count_polling_workers(load, progress) if load.kind in _POLLS else 0.0
-    most_workers = search.get_highest("concurrency", start.concurrency, _POLICY, is_late=False, needed=workers)
-    values = {
-        "concurrency": search.list_values("concurrency", start.concurrency, min(most_workers, load.clusters)),
-        "qps": search.list_values("qps", start.qps, search.get_highest("qps", start.qps, _POLICY, is_late=False)),
-        "cpu_cores": (start.cpu_cores,),
-    }
-    inputs = AdviceInputs.for_planned_load(lambda sizing: run(sizing)[1], start, values, _OBJECTIVE, _POLICY)
-    best = run(search.Sizing.after(advise(inputs).advice))[0]
+    inputs = AdviceInputs(
+        target=CHART_DEFAULTS,
+        findings=Findings.for_planned_load(CHART_DEFAULTS.settings),
+        objective=_OBJECTIVE,
+        policy=_POLICY,
+        planned=lambda sizing: search.Outcome(seconds=0.0, strain=run(sizing)[1]),
+    )
+    candidates = list_candidates(load.clusters, safe_workers=math.inf, inputs=inputs)
+    candidates["concurrency"] = _fit_workers(candidates["concurrency"], load, progress)
+    advice = advise(replace(inputs, candidates=candidates)).advice
+    best = run(search.Sizing.after(advice))[0]
     cpu, memory = estimate_cpu(best), estimate_memory(load)
     return Sizing(
         clusters=load.clusters,
         workers=load.workers,
         per_second=load.per_second,
-        defaults=run(start)[0],
+        defaults=run(inputs.current)[0],
         advised=best,
         cpu_cores=cpu,
         memory_bytes=memory,
-        notes=tuple(_list_notes(load, best, cpu, memory)),
+        notes=tuple(_list_notes(load, best, memory)),
         kind=load.kind,
+        is_batch=load.is_batch,
+        patches=advice.patches,
     )
+
+
+def _fit_workers(workers: tuple[float, ...], load: PlannedLoad, progress: Progress) -> tuple[float, ...]:
+    """Return the workers to try: also as many as lasting polls need, but never more than there are objects."""
+    if load.is_steady:
+        polling_workers = search.round_up("concurrency", _count_polling_workers(load, progress))
+        workers += search.list_values("concurrency", workers[-1], polling_workers)
+    return tuple(sorted({min(count, load.clusters) for count in workers}))
 
 
 def _count_polling_workers(load: PlannedLoad, progress: Progress) -> float:
@@ -145,7 +180,7 @@ def estimate_cpu(settings: SizedSettings) -> Range:
     return Range(
         low=requests * request_low + calls * call_low,
         high=requests * request_high + calls * call_high,
-        origin=f"mean over the load: {1e3 * request_low:g} to {1e3 * request_high:g} ms of API latency{for_calls}, "
+        origin=f"mean over the load: {1e3 * request_low:g} to {1e3 * request_high:g} ms an API request{for_calls}, "
         "measured on KubeRay 1.6 to 1.8",
     )
 
@@ -176,43 +211,61 @@ def simulate_settings(
     return _run(load, settings, progress)[0]
 
 
-def _run(load: PlannedLoad, settings: OperatorSettings, progress: Progress) -> tuple[SizedSettings, search.Outcome]:
+def _run(load: PlannedLoad, settings: OperatorSettings, progress: Progress) -> tuple[SizedSettings, float]:
+    """Return how the load goes, and its strain as in `search.Outcome`."""
     progress(f"simulating {settings.concurrency} workers, QPS {settings.qps:g}")
-    if load.kind in _POLLS:
+    if load.is_steady:
         sized = _sample_steady_load(load, settings).summarise(load)
-        return sized, _rate_steady_load(load, sized)
-    workload = Workload(
-        arrivals=tuple(
-            Arrival(index / load.per_second, f"default/planned-{index}", load.workers) for index in range(load.clusters)
-        ),
-        limit_seconds=_MAX_RUN_SECONDS,
+        strain = _rate_steady_load(load, sized)
+    else:
+        sized, strain = _run_burst(load, settings)
+    return msgspec.structs.replace(sized, meets_objective=strain <= 1.0), strain
+
+
+def _run_burst(load: PlannedLoad, settings: OperatorSettings) -> tuple[SizedSettings, float]:
+    arrivals = (
+        Arrival(
+            index / load.per_second, f"default/planned-{index}", load.workers, kind=load.kind, run_seconds=_JOB_SECONDS
+        )
+        for index in range(load.clusters)
     )
-    result = simulate(workload, settings, _make_world(load), Random(1))
+    workload = Workload(arrivals=tuple(arrivals), limit_seconds=_MAX_RUN_SECONDS)
+    result = simulate(workload, settings, _make_world(load, settings), Random(1))
     sized = SizedSettings(
         concurrency=settings.concurrency,
         qps=settings.qps,
         burst=settings.burst,
+        cpu_limit_cores=settings.cpu_limit_cores,
         makespan_seconds=result.makespan_seconds,
         requests_per_second=result.request_count / result.run_seconds,
+        delay_seconds_mean=_get_delay_seconds(result),
     )
-    return sized, rate_run(result, _OBJECTIVE)
+    return sized, rate_run(result, _OBJECTIVE).strain
 
 
-def _rate_steady_load(load: PlannedLoad, sized: SizedSettings) -> search.Outcome:
+def _get_delay_seconds(result: RunResult) -> float | None:
+    """Return the mean operator delay of the starts; None if some never ended."""
+    starts = [request for request in result.user_requests if request.category is Category.START]
+    if result.makespan_seconds is None or not starts:
+        return None
+    return fmean(request.get_delay_seconds(result.run_seconds) for request in starts)
+
+
+def _rate_steady_load(load: PlannedLoad, sized: SizedSettings) -> float:
     """Rate a sample of a steady load. It is too short for a backlog to grow, so a nearly full limit is a miss too."""
-    delay_seconds = max(0.0, (sized.ready_seconds_mean or _MAX_RUN_SECONDS) - load.pod_start_seconds)
+    delay_seconds = _MAX_RUN_SECONDS if sized.delay_seconds_mean is None else sized.delay_seconds_mean
     # Each kind has its own bucket, and that of Pods is used most.
     bucket_share = load.per_second * (load.workers + 1) / sized.qps if sized.qps > 0 else 0.0
-    strain = max(
+    cpu_share = estimate_cpu(sized).low / (sized.cpu_limit_cores or math.inf)
+    return max(
         delay_seconds / _OBJECTIVE.get_allowed_seconds(load.workers + 1),
-        max(sized.utilisation or 0.0, bucket_share) / _POLICY.target_utilisation,
+        max(sized.utilisation or 0.0, bucket_share, cpu_share) / _POLICY.target_utilisation,
     )
-    return search.Outcome(delay_seconds + (sized.poll_wait_seconds_mean or 0.0), strain)
 
 
-def _make_world(load: PlannedLoad) -> WorldParameters:
+def _make_world(load: PlannedLoad, settings: OperatorSettings) -> WorldParameters:
     work_seconds = 1.0 / load.server_writes_per_second
-    return WorldParameters(
+    world = WorldParameters(
         request_seconds=dict.fromkeys(WRITE_VERBS, max(0.0, load.request_seconds - work_seconds)),
         server_work_seconds=work_seconds,
         pod_work_seconds=work_seconds,
@@ -224,6 +277,7 @@ def _make_world(load: PlannedLoad) -> WorldParameters:
         # Calls through the API server's proxy may take longer than direct ones.
         dashboard_timeout_seconds=2.0 * load.dashboard_seconds,
     )
+    return world if settings.cpu_limit_cores is None else scale_cpu(spread_cpu(world), _CPU_FACTOR)
 
 
 @dataclass(frozen=True, slots=True)
@@ -233,6 +287,7 @@ class _Sample:
     before: RunResult
     after: RunResult
     ready_seconds_mean: float | None
+    delay_seconds_mean: float | None
 
     @property
     def seconds(self) -> float:
@@ -253,6 +308,8 @@ class _Sample:
             concurrency=settings.concurrency,
             qps=settings.qps,
             burst=settings.burst,
+            cpu_limit_cores=settings.cpu_limit_cores,
+            delay_seconds_mean=self.delay_seconds_mean,
             makespan_seconds=None,
             requests_per_second=(self.after.request_count - self.before.request_count) / self.seconds,
             ready_seconds_mean=self.ready_seconds_mean,
@@ -289,7 +346,8 @@ def _sample_steady_load(load: PlannedLoad, settings: OperatorSettings) -> _Sampl
     # A round of an overloaded operator can take days, whose resyncs would only take long to simulate.
     settings = replace(settings, resync_seconds=max(settings.resync_seconds, round_seconds))
     pod_start_seconds = min(load.pod_start_seconds, _MAX_POD_START_SECONDS)
-    run = Simulation(workload, settings, _make_world(replace(load, pod_start_seconds=pod_start_seconds)), random)
+    world = _make_world(replace(load, pod_start_seconds=pod_start_seconds), settings)
+    run = Simulation(workload, settings, world, random)
     run.advance(start)
     before = run.result()
     run.advance(start + seconds)
@@ -299,18 +357,25 @@ def _sample_steady_load(load: PlannedLoad, settings: OperatorSettings) -> _Sampl
             run.advance(start + seconds + turn * round_seconds)
     result = run.result()
     ready = None if result.makespan_seconds is None else result.ready_seconds_mean
-    return _Sample(before, after, None if ready is None else ready + load.pod_start_seconds - pod_start_seconds)
+    if ready is not None:
+        ready += load.pod_start_seconds - pod_start_seconds
+    return _Sample(before, after, ready, _get_delay_seconds(result))
 
 
-def _list_notes(load: PlannedLoad, advised: SizedSettings, cpu: Range, memory: Range) -> Iterator[str]:
+def _list_notes(load: PlannedLoad, advised: SizedSettings, memory: Range) -> Iterator[str]:
     write, start = (format_value(value, "seconds") for value in (load.request_seconds, load.pod_start_seconds))
     assumed = f"a write takes {write} without load, and a Pod runs {start} after its creation"
     capacity = f"the API server handles {load.server_writes_per_second:,.0f} writes a second"
     yield f"simulated, not measured: {assumed}; {capacity}"
-    if load.kind in _POLLS:
+    if load.is_batch:
+        call = format_value(load.dashboard_seconds, "seconds")
+        yield f"each RayJob runs for {_JOB_SECONDS:g} s, and a poll holds a worker for {call} (--dashboard-ms)"
+    if load.is_steady:
         yield from _list_polling_notes(load, advised)
-    if cpu.high > defaults.CHART_CPU_LIMIT_CORES:
-        yield f"the chart's CPU limit of {defaults.CHART_CPU_LIMIT_CORES:g} cores is too low for this load: raise it"
+    elif not advised.meets_objective:
+        yield "even with these settings, some starts are late: create the objects more slowly (--per-second)"
+    if advised.concurrency > defaults.DEFAULT_CONCURRENCY:
+        yield "a slow admission webhook may time out with this many workers: analyze checks that"
     if memory.high > defaults.CHART_MEMORY_LIMIT_BYTES:
         limit = format_value(defaults.CHART_MEMORY_LIMIT_BYTES, "bytes")
         verb = "is" if memory.low > defaults.CHART_MEMORY_LIMIT_BYTES else "may be"
@@ -330,7 +395,7 @@ def _list_polling_notes(load: PlannedLoad, advised: SizedSettings) -> Iterator[s
     yield note
     if load.per_second:
         lifetime = format_value(load.clusters / load.per_second, "seconds")
-        yield f"they arrive at random, and go with their clusters after {lifetime}; for a batch, try --clusters"
+        yield f"they arrive at random, and go with their clusters after {lifetime}; for a batch, try --jobs"
     if (advised.utilisation or 0.0) > _OVERLOADED or advised.ready_seconds_mean is None:
         yield "even these settings fall behind: split the load between operators, or check the response times"
     elif workers > _POLICY.max_workers:

@@ -2,18 +2,24 @@
 
 from advisor.analysis.whatif.sizing import Range, SizedSettings, Sizing
 from advisor.model.formatting import format_value, format_workers
-from advisor.report.document_model import Bullets, Document, Headline, Section, Table
+from advisor.report.document_model import Block, Bullets, Document, Headline, Paragraph, Section, Table
+from advisor.report.summary.entries import choose_patches, make_patch_code
 
 
 def make_sizing_document(sizing: Sizing) -> Document:
     """Build the document of settings and resources for a planned load."""
-    results = ("all ready after",) if sizing.kind == "RayCluster" else ("busy", "a poll waits", "cluster ready after")
-    blocks = [
-        Table("Settings", ("", "workers", "QPS", "burst", *results, "API requests"), _rows(sizing)),
-        Table("Resources", ("the operator needs", "", "source"), _needs(sizing)),
-        Bullets(sizing.notes),
+    defaults, advised = (_describe_settings(sizing, settings) for settings in (sizing.defaults, sizing.advised))
+    rows = [(name, defaults[name], advised[name]) for name in defaults]
+    groups: list[list[Block]] = [
+        [Table("Settings", ("", "KubeRay's defaults", "advised"), rows)],
+        *(
+            [Paragraph(f"Patch: {patch.title}", is_note=True), make_patch_code(patch)]
+            for patch in choose_patches(sizing.patches)
+        ),
+        [Table("Resources", ("the operator needs", "", "source"), _needs(sizing))],
+        [Bullets(sizing.notes)],
     ]
-    return Document(Headline(_describe_load(sizing)), [Section("", [block]) for block in blocks])
+    return Document(Headline(_describe_load(sizing)), [Section("", blocks) for blocks in groups])
 
 
 def format_makespan(settings: SizedSettings) -> str:
@@ -27,36 +33,41 @@ def format_range(needed: Range, unit: str) -> str:
     return f"{format_value(needed.low, unit)} to {format_value(needed.high, unit)}"
 
 
+def _is_burst(sizing: Sizing) -> bool:
+    return sizing.kind == "RayCluster" or sizing.is_batch
+
+
 def _describe_load(sizing: Sizing) -> str:
     clusters = f"{sizing.clusters:,} {sizing.kind}{'' if sizing.clusters == 1 else 's'}"
     workers = format_workers(sizing.workers)
-    if sizing.kind == "RayCluster":
+    if _is_burst(sizing):
         return f"{clusters} with {workers} each, {sizing.per_second:g} created a second"
     created = f", {86_400.0 * sizing.per_second:,.0f} created a day" if sizing.per_second else ""
     return f"{clusters} running with {workers} each{created}"
 
 
-def _format_steady_load(settings: SizedSettings) -> tuple[str, ...]:
-    ready_seconds = settings.ready_seconds_mean
-    return (
-        f"{settings.utilisation or 0.0:.0%}",
-        format_value(round(settings.poll_wait_seconds_mean or 0.0, 3), "seconds"),
-        "too long" if ready_seconds is None else format_value(ready_seconds, "seconds"),
-    )
+def _format_wait(seconds: float | None) -> str:
+    return "too long" if seconds is None else format_value(seconds, "seconds")
 
 
-def _rows(sizing: Sizing) -> list[tuple[str, ...]]:
-    return [
-        (
-            name,
-            str(settings.concurrency),
-            f"{settings.qps:g}",
-            str(settings.burst),
-            *((format_makespan(settings),) if sizing.kind == "RayCluster" else _format_steady_load(settings)),
-            format_value(settings.requests_per_second, "per_second"),
-        )
-        for name, settings in (("KubeRay's defaults", sizing.defaults), ("advised", sizing.advised))
-    ]
+def _describe_settings(sizing: Sizing, settings: SizedSettings) -> dict[str, str]:
+    """Return one column of the table, by the names of its rows."""
+    cores = settings.cpu_limit_cores
+    cells = {
+        "reconcile workers": str(settings.concurrency),
+        "QPS": f"{settings.qps:g}",
+        "burst": str(settings.burst),
+        "CPU limit": "none" if cores is None else format_value(cores, "cores"),
+        "mean operator delay": _format_wait(settings.delay_seconds_mean),
+    }
+    if _is_burst(sizing):
+        cells["all ready after"] = format_makespan(settings)
+    else:
+        cells["workers busy"] = f"{settings.utilisation or 0.0:.0%}"
+        cells["a poll waits"] = format_value(round(settings.poll_wait_seconds_mean or 0.0, 3), "seconds")
+        cells["cluster ready after"] = _format_wait(settings.ready_seconds_mean)
+    cells["API requests"] = format_value(settings.requests_per_second, "per_second")
+    return cells
 
 
 def _needs(sizing: Sizing) -> list[tuple[str, str, str]]:

@@ -17,13 +17,14 @@ _CLUSTERS_PER_SECOND = 100.0
 
 @click.command()
 @click.option("--clusters", type=click.IntRange(1, 100_000), help="RayClusters to create.")
+@click.option("--jobs", type=click.IntRange(1, 10_000), help="RayJobs to create.")
 @click.option("--running-jobs", type=click.IntRange(1, 10_000), help="RayJobs that run at the same time.")
 @click.option("--running-services", type=click.IntRange(1, 10_000), help="RayServices that run at the same time.")
 @click.option("--workers", type=click.IntRange(0, 10_000), required=True, help="Worker Pods of each cluster.")
 @click.option(
     "--per-second",
     type=NumberRange(0.001, 10_000.0),
-    help=f"Clusters created each second.  [default: {_CLUSTERS_PER_SECOND:g}]",
+    help=f"Clusters or jobs created each second.  [default: {_CLUSTERS_PER_SECOND:g}]",
 )
 @click.option("--per-day", type=click.IntRange(0, 1_000_000), help="RayJobs or RayServices created each day.")
 @click.option(
@@ -68,6 +69,7 @@ _CLUSTERS_PER_SECOND = 100.0
 def size(
     *,
     clusters: int | None,
+    jobs: int | None,
     running_jobs: int | None,
     running_services: int | None,
     workers: int,
@@ -83,22 +85,26 @@ def size(
 ) -> None:
     """Find workers, QPS, burst, CPU and memory of an operator for a planned load.
 
-    The load is a burst of RayClusters, or RayJobs or RayServices that come and go. A model of the operator runs it with
-    KubeRay's defaults and with higher settings. For an operator that runs already, whatif says more.
+    The load is a burst of RayClusters or RayJobs, or RayJobs or RayServices that come and go. A model of the operator
+    runs it with the defaults of KubeRay's chart and with higher settings. For an operator that runs already, analyze
+    uses its measured costs.
     """
     from advisor.analysis.whatif.sizing import PlannedLoad, size_operator
     from advisor.analysis.whatif.sizing_document import make_sizing_document
 
-    counts = {"RayCluster": clusters, "RayJob": running_jobs, "RayService": running_services}
-    given = [(kind, count) for kind, count in counts.items() if count]
+    counts = (("RayCluster", clusters), ("RayJob", jobs), ("RayJob", running_jobs), ("RayService", running_services))
+    given = [(kind, count) for kind, count in counts if count]
     if len(given) != 1:
-        raise click.UsageError("Give exactly one of --clusters, --running-jobs and --running-services.")
+        raise click.UsageError("Give exactly one of --clusters, --jobs, --running-jobs and --running-services.")
     ((kind, count),) = given
     if clusters:
-        reject_stray_options({"per_day": per_day, "dashboard_ms": dashboard_ms}, "--running-jobs or --running-services")
+        reject_stray_options({"dashboard_ms": dashboard_ms}, "--jobs, --running-jobs or --running-services")
+    if clusters or jobs:
+        reject_stray_options({"per_day": per_day}, "--running-jobs or --running-services")
+        rate = per_second or _CLUSTERS_PER_SECOND
     else:
-        reject_stray_options({"per_second": per_second}, "--clusters")
-    rate = (per_second or _CLUSTERS_PER_SECOND) if clusters else (per_day or 0) / _DAY_SECONDS
+        reject_stray_options({"per_second": per_second}, "--clusters or --jobs")
+        rate = (per_day or 0) / _DAY_SECONDS
     load = PlannedLoad(
         count,
         workers,
@@ -109,6 +115,7 @@ def size(
         kind,
         pod_bytes=pod_bytes,
         other_pods=other_pods,
+        is_batch=jobs is not None,
     )
     if dashboard_ms is not None:
         load = replace(load, dashboard_seconds=dashboard_ms / 1000.0)

@@ -5,8 +5,10 @@ from random import Random
 
 import msgspec
 import pytest
+import yaml
 from click.testing import CliRunner
 
+from advisor.advice.readiness.planning import recommend_for_costs
 from advisor.analysis.whatif.sizing import (
     PlannedLoad,
     Sizing,
@@ -17,9 +19,14 @@ from advisor.analysis.whatif.sizing import (
 )
 from advisor.cli.commands import cli
 from advisor.knowledge.defaults import MINIMAL_POD_BYTES
+from advisor.model.incident import Objective
+from advisor.model.inputs.policy import Policy
+from advisor.model.readiness import Costs
+from advisor.model.results.whatif import WhatIf
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.simulation import simulate
 from advisor.sources.files.workload_file import read_workload
+from tests.recorded_reports import report_on
 from tests.support import ROOT
 
 LOAD = PlannedLoad(clusters=100, workers=3, per_second=100.0, pod_start_seconds=1.0)
@@ -37,13 +44,16 @@ def test_a_burst_needs_more_than_the_defaults() -> None:
 def test_slow_pace_keeps_the_defaults() -> None:
     found = size_operator(replace(LOAD, clusters=20, per_second=0.5))
     assert found.advised == found.defaults
+    assert not found.patches
 
 
 def test_small_api_server_bounds_makespan_and_concurrency() -> None:
     """Each Pod takes three writes."""
-    small = size_operator(replace(LOAD, server_writes_per_second=100.0))
-    assert small.advised.makespan_seconds > 3 * LOAD.clusters * (LOAD.workers + 1) / 100.0
-    assert small.advised.concurrency < size_operator(LOAD).advised.concurrency
+    slow = replace(LOAD, request_seconds=0.2)
+    small = size_operator(replace(slow, server_writes_per_second=30.0))
+    assert not small.advised.meets_objective
+    assert small.advised.makespan_seconds > 3 * LOAD.clusters * (LOAD.workers + 1) / 30.0
+    assert small.advised.concurrency < size_operator(slow).advised.concurrency
 
 
 @pytest.mark.parametrize("option", ["--per-second", "--request-ms", "--api-writes-per-second"])
@@ -101,7 +111,7 @@ def test_other_pods_count_like_those_of_ray() -> None:
 def test_polls_decide_the_workers_for_rayjobs() -> None:
     """50 polls of 0.1 s in every 3.1 s keep 1.6 workers busy."""
     found = size_operator(JOBS)
-    assert (found.advised.concurrency, found.advised.qps) == (8, 100.0)
+    assert (found.advised.concurrency, found.advised.qps) == (10, 100.0)
     assert found.advised.poll_wait_seconds_mean < 0.1 < 1.5 < found.defaults.poll_wait_seconds_mean
     assert JOBS.pod_start_seconds < found.advised.ready_seconds_mean < found.defaults.ready_seconds_mean
     quick = size_operator(replace(JOBS, dashboard_seconds=0.01))
@@ -146,6 +156,9 @@ def test_command_takes_a_rate_of_rayjobs() -> None:
     [
         ("--per-day 2000", "--running-jobs"),
         ("--clusters 5 --running-jobs 5", "exactly one"),
+        ("--jobs 5 --running-jobs 5", "exactly one"),
+        ("--jobs 5 --per-day 5", "--per-day"),
+        ("--clusters 5 --dashboard-ms 5", "--dashboard-ms"),
         ("--clusters 5 --per-day 5", "--per-day"),
         ("--running-services 5 --per-second 5", "--per-second"),
         ("--running-jobs 1 --per-day 100000", "before its Pods run"),
@@ -156,3 +169,51 @@ def test_contradictory_load_is_rejected(arguments: str, named: str) -> None:
     refused = CliRunner().invoke(cli, f"size --workers 10 {arguments}")
     assert refused.exit_code == 2
     assert named in refused.output
+
+
+def run_command(arguments: list[str], result_type):
+    return msgspec.json.decode(CliRunner().invoke(cli, [*arguments, "--output=json"]).stdout, type=result_type)
+
+
+def test_size_whatif_and_analyze_agree_on_a_real_burst_at_the_charts_defaults() -> None:
+    recording = ROOT / "tests" / "data" / "forecasts" / "defaults-80x3"
+    report = report_on(recording)
+    (delay,) = (found for found in report.predictions if found.quantity == "delay_seconds_mean")
+    sized = run_command(["size", "--clusters=80", "--workers=3", "--request-ms=25", "--pod-start=0.1s"], Sizing)
+    grid = ["--concurrency=4,10,32", "--qps=100", "--cpu=1", "--draws=0", "--workers=1"]
+    tried = run_command(["whatif", f"--recording={recording}", *grid], WhatIf)
+
+    assert sized.defaults.delay_seconds_mean == pytest.approx(delay.now, rel=0.15)
+    assert tried.now.estimate("delay_seconds_mean").value == pytest.approx(delay.now, rel=0.15)
+    assert sized.advised.concurrency == tried.cells[tried.smallest].concurrency == report.advice.concurrency.value
+    # A load that has been late gets the CPU with which it is quickest. A planned one only has to be in time.
+    assert sized.defaults.cpu_limit_cores < sized.advised.cpu_limit_cores <= report.advice.cpu_cores.value
+
+
+@pytest.mark.parametrize(
+    ("option", "kind", "request_ms"),
+    [("--clusters", "RayCluster", 25), ("--clusters", "RayCluster", 250), ("--jobs", "RayJob", 25)],
+)
+def test_size_gives_the_preparation_of_a_quiet_operator_with_the_same_costs(option, kind, request_ms) -> None:
+    seconds = request_ms / 1000.0
+    costs = Costs(kind=kind, pod_seconds=seconds, write_seconds=seconds, pod_start_seconds=5.0, assumed=())
+    quiet = recommend_for_costs(costs, Objective(), Policy(planned_burst=80), webhooks=())
+    sized = run_command(["size", f"{option}=80", "--workers=3", f"--request-ms={request_ms}", "--pod-start=5s"], Sizing)
+    assert sized.patches == quiet.preparation.patches
+    assert 1 / 1.5 < sized.defaults.delay_seconds_mean / quiet.readiness.present.delay_seconds < 1.5
+
+
+def test_patch_sets_the_values_that_were_simulated() -> None:
+    found = size_operator(replace(LOAD, clusters=60, workers=40))
+    (values,) = (yaml.safe_load(patch.text) for patch in found.patches if patch.is_preferred)
+    assert values == {
+        "reconcileConcurrency": found.advised.concurrency,
+        "kubeClient": {"qps": found.advised.qps, "burst": found.advised.burst},
+        "resources": {"limits": {"cpu": f"{1000 * found.advised.cpu_limit_cores:.0f}m"}},
+    }
+
+
+def test_text_for_a_batch_of_jobs_has_the_delay_and_the_patch() -> None:
+    text = CliRunner().invoke(cli, "size --jobs 40 --workers 3 --dashboard-ms 10").output
+    assert "operator delay" in text
+    assert "reconcileConcurrency: 10" in text
