@@ -20,8 +20,16 @@ from benchmarks.regret.closed_loop.rules import follow_rule_of_thumb
 from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, Message, Reading, Rollout, Run, Sample, Trace
 from benchmarks.regret.closed_loop.scoring import score_trace
 from benchmarks.regret.closed_loop.service import ServedRun
-from benchmarks.regret.closed_loop.stories import SHAPES, Story, draw_shape, draw_story, make_stream
-from benchmarks.regret.closed_loop.table import format_tables, judge_bars
+from benchmarks.regret.closed_loop.stories import (
+    QUIET_SECONDS,
+    SHAPES,
+    Story,
+    add_quiet_beginning,
+    draw_shape,
+    draw_story,
+    make_stream,
+)
+from benchmarks.regret.closed_loop.table import format_tables, judge_bars, judge_preparation
 from benchmarks.regret.closed_loop.timeline import describe_trial
 from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, THUMB, Trial, run_trial
 from tests.lab.side_effects import sum_series
@@ -260,3 +268,47 @@ def test_service_notices_a_burst_and_gets_more_workers(tmp_path, has_watcher):
     assert list_workers(trace)[0] > 1
     assert any("ROLLOUT" in line for line in describe_trial(trial, timelines=[ADVICE]))
     assert [bar.is_met for bar in judge_bars([trial])][:3] == [None, None, None]
+
+
+def test_quiet_beginning_is_in_time_and_only_postpones_the_load():
+    story = make_burst(count=40, later_webhook=(130.0, FEW_SEATS))
+    usual = follow_rule_of_thumb(story, rollout_seconds=0)
+    postponed = follow_rule_of_thumb(add_quiet_beginning(story), rollout_seconds=0)
+    assert postponed.late_seconds == usual.late_seconds + QUIET_SECONDS
+    assert postponed.samples[-1].seconds == usual.samples[-1].seconds + QUIET_SECONDS
+
+
+def test_engineer_applies_a_preparation_only_with_the_upgrade():
+    engineer = Engineer(reaction_seconds=60, upgrade_seconds=300)
+    readings = (Reading(seconds=seconds, preparation={"concurrency": 10}) for seconds in (15, 285, 300, 600))
+    assert [engineer.decide(reading, START) for reading in readings] == [
+        None,
+        None,
+        replace(START, concurrency=10),
+        None,
+    ]
+
+
+@pytest.mark.parametrize(
+    ("wait_seconds", "timeouts", "unchecked_pods", "is_met"), [(49, 9, 5, True), (51, 10, 6, False)]
+)
+def test_preparation_is_judged_by_waits_and_timeouts_or_else_by_unchecked_pods(
+    wait_seconds, timeouts, unchecked_pods, is_met
+):
+    baselines = {EARLIER: make_trace(100.0, unchecked_pods=5), THUMB: make_trace(timeouts=10)}
+    traces = {
+        FEW_SEATS: make_trace(wait_seconds, timeouts=timeouts),
+        FAILS_OPEN: make_trace(900.0, timeouts=99, unchecked_pods=unchecked_pods),
+    }
+    trials = [make_trial(make_burst(webhook), {ADVICE: trace, **baselines}) for webhook, trace in traces.items()]
+    assert [bar.is_met for bar in judge_preparation(trials)] == [is_met] * 3
+
+
+@pytest.mark.untraced
+def test_service_gets_its_preparation_applied_without_a_notice():
+    with closing(ServedRun(add_quiet_beginning(make_burst(count=1)))) as served:
+        served.follow_until(QUIET_SECONDS)
+        trace = served.make_trace()
+    assert trace.notice_seconds is None
+    assert [rollout.seconds for rollout in trace.rollouts] == [QUIET_SECONDS]
+    assert list_workers(trace)[0] >= 10

@@ -27,6 +27,7 @@ def main() -> None:
     """Run the trials in parallel."""
     parser = make_parser("benchmarks.regret.closed_loop", "Follow the advice during drawn backlogs.", EARLIER)
     parser.add_argument("--policy", action="append", choices=POLICIES, help="run only this policy; may be repeated")
+    parser.add_argument("--quiet-beginning", action="store_true", help="apply the preparation before each load")
     given = parser.parse_args()
     policies = [policy for policy in POLICIES if policy in (given.policy or POLICIES)]
     if given.without_advice:
@@ -38,7 +39,11 @@ def main() -> None:
     if policies != [ADVICE]:
         extract_earlier(given.cache, EARLIER)  # before several processes need it
     timelines = policies[:1] if given.verbose else []
-    stories = [draw_story(seed) for seeds in given.seeds or [PUBLISHED_SEEDS] for seed in seeds]
+    stories = [
+        draw_story(seed, has_quiet_beginning=given.quiet_beginning)
+        for seeds in given.seeds or [PUBLISHED_SEEDS]
+        for seed in seeds
+    ]
     trials = []
     with ProcessPoolExecutor(given.jobs, initializer=collect_garbage_rarely) as pool:
         for trial in pool.map(partial(run_trial, cache=given.cache, policies=policies), stories):
@@ -46,7 +51,7 @@ def main() -> None:
             print("\n".join(describe_trial(trial, timelines)), flush=True)
     tables = format_tables(trials)
     print(tables, end="")
-    if not given.seeds and len(policies) == len(POLICIES):
+    if not given.seeds and not given.quiet_beginning and len(policies) == len(POLICIES):
         publish("closed-loop", tables)
 
 

@@ -43,14 +43,28 @@ def get_values(settings: OperatorSettings) -> dict[str, float]:
     }
 
 
+def _set_values(settings: OperatorSettings, changes: dict[str, float]) -> OperatorSettings:
+    values = get_values(settings) | changes
+    return replace(
+        settings,
+        concurrency=round(values["concurrency"]),
+        qps=values["qps"],
+        burst=round(values["burst"]),
+        cpu_limit_cores=values["cpu_cores"],
+    )
+
+
 class Engineer:
     """Acts after having been asked for other values for `reaction_seconds`, and applies the newest of them.
 
     A notice that only repeats the recommendation is withdrawn with it. Any other holds until it is obeyed, or until the
     recommendation asks for new values.
+
+    A preparation is applied only with a planned upgrade at `upgrade_seconds`, and only if nothing else is asked for.
     """
 
-    def __init__(self, reaction_seconds: float) -> None:
+    def __init__(self, reaction_seconds: float, upgrade_seconds: float | None = None) -> None:
+        self._upgrade_seconds = upgrade_seconds
         self._reaction_seconds = reaction_seconds
         self._asked_since: float | None = None
         self._recommended: dict[str, float] = {}
@@ -62,6 +76,8 @@ class Engineer:
         asked = self._ordered or self._recommended
         if not asked:
             self._asked_since = None
+            if reading.preparation and reading.seconds == self._upgrade_seconds:
+                return _set_values(settings, reading.preparation)
             return None
         if self._asked_since is None:
             self._asked_since = reading.seconds
@@ -69,14 +85,7 @@ class Engineer:
             return None
         self._asked_since = None
         self._ordered = {}
-        values = get_values(settings) | asked
-        return replace(
-            settings,
-            concurrency=round(values["concurrency"]),
-            qps=values["qps"],
-            burst=round(values["burst"]),
-            cpu_limit_cores=values["cpu_cores"],
-        )
+        return _set_values(settings, asked)
 
     def _listen(self, reading: Reading, settings: OperatorSettings) -> None:
         if reading.values and reading.values != self._recommended:

@@ -65,6 +65,7 @@ class Reading(msgspec.Struct, frozen=True, kw_only=True):
     seconds: float
     state: str = ""  # of the recommendation
     values: dict[str, float] = {}  # those that the engineer is asked to change
+    preparation: dict[str, float] = {}  # those that are shown for the next upgrade
     reason: str = ""
     trend: str = ""  # of the ongoing incident's backlog
     clears_seconds: float | None = None  # when that backlog is expected to be gone
@@ -105,7 +106,9 @@ class Run:
     """A story in progress. Only an observed run has metrics, and only one with a watcher a log and object changes."""
 
     def __init__(self, story: Story, settings: OperatorSettings, *, is_observed: bool = False) -> None:
-        workload = replace(story.workload, duration_seconds=LIMIT_SECONDS, limit_seconds=LIMIT_SECONDS)
+        self.limit_seconds = story.quiet_seconds + LIMIT_SECONDS
+        self._end_seconds = story.quiet_seconds + END_SECONDS
+        workload = replace(story.workload, duration_seconds=self.limit_seconds, limit_seconds=self.limit_seconds)
         file = WorkloadFile(workload, _make_world(story), settings, story.seed)
         self.operator = None
         if is_observed:
@@ -126,7 +129,7 @@ class Run:
     def is_over(self) -> bool:
         """Whether the load has ended and is served, or the time is up."""
         is_served = self._simulation.is_complete and not self.samples[-1].owed_turns
-        return self.now >= LIMIT_SECONDS or (self.now >= END_SECONDS and is_served)
+        return self.now >= self.limit_seconds or (self.now >= self._end_seconds and is_served)
 
     def advance(self, seconds: int) -> None:
         """Let time pass, and note the truth every `SAMPLE_SECONDS`."""

@@ -28,7 +28,7 @@ from advisor.analysis.fleet import describe_failure
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START
 from advisor.cli.serving.demo_sidecar import DemoSidecar
 from advisor.errors import AdvisorError
-from advisor.model.advice import Recommendation, RecommendationState
+from advisor.model.advice import Advice, Recommendation, RecommendationState
 from advisor.model.report import Report
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
@@ -49,7 +49,7 @@ from advisor.sources.metrics.scraping import Clock
 from advisor.sources.specs import ScrapeSpec, SidecarSpec
 from benchmarks.regret.admission import WEBHOOK_ERROR
 from benchmarks.regret.closed_loop.engineer import Engineer, get_values
-from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, Message, Reading, Run, Trace
+from benchmarks.regret.closed_loop.run import Message, Reading, Run, Trace
 from benchmarks.regret.closed_loop.stories import Story, draw_story
 
 _OPERATOR: Final = "kuberay"
@@ -149,7 +149,7 @@ class ServedRun:
 
     def follow_until(self, seconds: int) -> None:
         """Let time pass, while the story's engineer follows what the service says from now on."""
-        engineer = Engineer(self._story.reaction_seconds)
+        engineer = Engineer(self._story.reaction_seconds, upgrade_seconds=self._story.quiet_seconds or None)
         while self.run.now < seconds:
             self.run_until(self.run.now + 1)
             if self.run.now % _READ_SECONDS == 0:
@@ -244,22 +244,32 @@ class ServedRun:
 def _make_reading(run: Run, recommendation: Recommendation | None) -> Reading:
     if recommendation is None:
         return Reading(seconds=run.now)
+    is_offer = recommendation.state is RecommendationState.OFFERED
+    preparation = getattr(recommendation, "preparation", None)  # the earlier advisor has none
+    return Reading(
+        seconds=run.now,
+        state=str(recommendation.state),
+        values={} if is_offer else _list_new_values(run, recommendation.advice),
+        preparation={} if preparation is None else _list_new_values(run, preparation),
+        reason=recommendation.advice.concurrency.reason,
+    )
+
+
+def _list_new_values(run: Run, advice: Advice) -> dict[str, float]:
     present, values = get_values(run.settings), dict[str, float]()
-    if recommendation.state is not RecommendationState.OFFERED:
-        for name, knob in recommendation.advice.knobs():
-            if knob.moves and knob.value is not None and present.get(name, knob.value) != knob.value:
-                values[name] = knob.value
-    reason = recommendation.advice.concurrency.reason
-    return Reading(seconds=run.now, state=str(recommendation.state), values=values, reason=reason)
+    for name, knob in advice.knobs():
+        if knob.moves and knob.value is not None and present.get(name, knob.value) != knob.value:
+            values[name] = knob.value
+    return values
 
 
 def follow_advice(story: Story) -> Trace:
-    """Run a story with the service and an engineer who follows it, until `LIMIT_SECONDS`.
+    """Run a story with the service and an engineer who follows it, until the time is up.
 
     The service goes on even if all requests are served, since a restart that it asks for after the load counts too.
     """
     with closing(ServedRun(story)) as served:
-        served.follow_until(LIMIT_SECONDS)
+        served.follow_until(served.run.limit_seconds)
         return served.make_trace()
 
 
@@ -270,4 +280,5 @@ def collect_garbage_rarely() -> None:
 
 if __name__ == "__main__":
     collect_garbage_rarely()
-    sys.stdout.buffer.write(msgspec.json.encode(follow_advice(draw_story(int(sys.argv[1])))))
+    drawn = draw_story(int(sys.argv[1]), has_quiet_beginning="--quiet-beginning" in sys.argv)
+    sys.stdout.buffer.write(msgspec.json.encode(follow_advice(drawn)))

@@ -19,6 +19,10 @@ BEGIN_SECONDS: Final = 120
 """The service sees two quiet minutes before the load."""
 LOAD_SECONDS: Final = 1200
 END_SECONDS: Final = BEGIN_SECONDS + LOAD_SECONDS
+QUIET_SECONDS: Final = 420
+"""The length of a quiet beginning, in which the service makes at least one of its regular analyses."""
+_QUIET_GAP_SECONDS: Final = 40
+_QUIET_POD_COUNT: Final = 3
 VISITS: Final = "notebooks"
 """The namespace of the RayClusters that their users delete soon after they are ready."""
 _ROOMY_SEATS: Final = 64
@@ -53,6 +57,7 @@ class Story:
     level: PriorityLevel | None = None
     later_webhook: tuple[float, Webhook] | None = None  # replaces the first webhook from a time on
     surprises: tuple[float, ...] = ()  # when the load or the capacity changes abruptly, which nobody can foresee
+    quiet_seconds: int = 0  # of a quiet beginning, by which the load and the end of the run come later
 
     @property
     def name(self) -> str:
@@ -84,6 +89,27 @@ def make_stream(*, clusters_per_minute: float, pod_count: int = 5) -> Workload:
         Arrival(BEGIN_SECONDS + number * gap_seconds, f"{VISITS}/stream-{number}", pod_count - 1) for number in numbers
     )
     return Workload(arrivals=tuple(arrivals))
+
+
+def add_quiet_beginning(story: Story) -> Story:
+    """Return the same story `QUIET_SECONDS` later, after some small objects that arrive one at a time.
+
+    They are RayJobs if the load begins with those, and otherwise RayClusters. They tell nothing about its size.
+    """
+    random, load = Random(f"quiet-{story.seed}"), story.workload
+    kind = "RayJob" if load.arrivals[0].kind == "RayJob" else "RayCluster"
+    times = range(_QUIET_GAP_SECONDS // 2, QUIET_SECONDS - _QUIET_GAP_SECONDS, _QUIET_GAP_SECONDS)
+    usual = (_make_arrival(random, kind, time, f"quiet-{time}", _QUIET_POD_COUNT) for time in times)
+    arrivals = (replace(arrival, at_seconds=arrival.at_seconds + QUIET_SECONDS) for arrival in load.arrivals)
+    scalings = (replace(scaling, at_seconds=scaling.at_seconds + QUIET_SECONDS) for scaling in load.scalings)
+    later = story.later_webhook
+    return replace(
+        story,
+        quiet_seconds=QUIET_SECONDS,
+        workload=replace(load, arrivals=(*usual, *arrivals), scalings=tuple(scalings)),
+        later_webhook=None if later is None else (later[0] + QUIET_SECONDS, later[1]),
+        surprises=tuple(seconds + QUIET_SECONDS for seconds in story.surprises),
+    )
 
 
 def _draw_stream(random: Random, story: Story, kind: str, peak_workers: float, *, is_growing: bool) -> Story:
@@ -322,10 +348,12 @@ SHAPES: Final[Mapping[str, Callable[[Random, Story], Story]]] = {
 """Consecutive seeds take the shapes in turn."""
 
 
-def draw_story(seed: int) -> Story:
+def draw_story(seed: int, *, has_quiet_beginning: bool = False) -> Story:
     """Draw a story. In 45 consecutive seeds, each shape comes twice with the watcher and once with metrics alone."""
     turn, index = divmod(seed, len(SHAPES))
     story = draw_shape(list(SHAPES)[index], seed)
+    if has_quiet_beginning:
+        story = add_quiet_beginning(story)
     reaction_minutes = Random(f"engineer-{seed}").randint(1, 10)
     return replace(story, has_watcher=(turn + index) % 3 != 2, reaction_seconds=60 * reaction_minutes)
 

@@ -14,6 +14,7 @@ from benchmarks.regret.table import EARLIER_TITLES, VERDICTS, format_share, form
 _TITLES: Final = {ADVICE: "the advice", EARLIER: EARLIER_TITLES[EARLIER], THUMB: "rule of thumb"}
 _MAX_UNCHECKED_RATIO: Final = 0.1
 _MAX_RATIO_TO_EARLIER: Final = 1.1
+_MAX_PREPARED_RATIO: Final = 0.5
 _NO_SCORE: Final = "-"
 
 
@@ -53,12 +54,15 @@ class Bar(NamedTuple):
 def format_tables(trials: Sequence[Trial]) -> str:
     """Return the tables of the policies that were run."""
     policies = list(trials[0].outcomes)
+    is_prepared = trials[0].story.quiet_seconds > 0
+    summarise_all = _summarise_preparation if is_prepared else _summarise
+    judge = judge_preparation if is_prepared else judge_bars
     tables = [
         format_table({_TITLES[policy]: dict(summarise(trials, policy)) for policy in policies})
-        for summarise in (_summarise, _summarise_waits)
+        for summarise in (summarise_all, _summarise_waits)
     ]
     if ADVICE in policies:
-        rows = [(bar.text, VERDICTS[bar.is_met], bar.score, bar.baseline) for bar in judge_bars(trials)]
+        rows = [(bar.text, VERDICTS[bar.is_met], bar.score, bar.baseline) for bar in judge(trials)]
         tables.append(markdown_table(("bar", "", _TITLES[ADVICE], "baseline"), rows) + "\n")
     return "\n".join(tables)
 
@@ -81,6 +85,37 @@ def judge_bars(trials: Sequence[Trial]) -> Iterator[Bar]:
     is_better = sum(own) > sum(constant) if ends else None
     baseline = f"always {CONSTANT_END_SECONDS:g} s: {format_share(constant)}"
     yield Bar("a backlog's end is right at more readings", is_better, format_share(own), baseline)
+
+
+def judge_preparation(trials: Sequence[Trial]) -> Iterator[Bar]:
+    """Return the bars of stories with a quiet beginning."""
+    (name, readable), (other_name, others) = _group_by_webhooks(trials).items()
+    yield _compare(name, readable, _WAITS, EARLIER, _MAX_PREPARED_RATIO)
+    own, thumb = _TIMEOUTS.measure(readable, ADVICE), _TIMEOUTS.measure(readable, THUMB)
+    yield Bar(
+        text=f"{name}: fewer timeouts",
+        is_met=None if own is None or thumb is None else own < thumb,
+        score=_TIMEOUTS.describe(readable, ADVICE),
+        baseline=f"{_TITLES[THUMB]} from the start: {_TIMEOUTS.describe(readable, THUMB)}",
+    )
+    yield _compare(other_name, others, _UNCHECKED, EARLIER, 1.0)
+
+
+def _group_by_webhooks(trials: Sequence[Trial]) -> dict[str, list[Trial]]:
+    readable, others = [], []
+    for trial in trials:
+        story = trial.story
+        if story.has_watcher and story.can_list_webhooks and not story.is_failing_open:
+            readable.append(trial)
+        else:
+            others.append(trial)
+    return {"webhooks are read, and none fails open": readable, "the others": others}
+
+
+def _summarise_preparation(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]]:
+    for name, group in _group_by_webhooks(trials).items():
+        for score in (_WAITS, _RESTARTS, _TIMEOUTS, _REJECTIONS, _UNCHECKED):
+            yield f"{name} ({len(group)} of the stories): {score.name}", score.describe(group, policy)
 
 
 def _compare(group: str, trials: Sequence[Trial], score: _Score, baseline: str, max_ratio: float) -> Bar:

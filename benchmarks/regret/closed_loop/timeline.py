@@ -57,6 +57,8 @@ def _describe_readings(trial: Trial, outcome: Outcome) -> Iterator[str]:
                 f"{now / 60.0:5.2f} {settings.concurrency:2}w {_describe_truth(samples[now])} "
                 f"{reading.state}{values}{_describe_outlook(reading, true_ends.get(now))}{reason}"
             )
+        if reading.preparation != previous.preparation:
+            yield f"{now / 60.0:5.2f} PREPARATION {reading.preparation or 'none'}"
         for notice in reading.notices:
             yield " ".join(
                 f"{now / 60.0:5.2f} NOTICE {notice.kind}: {notice.summary} {notice.instruction}".splitlines()

@@ -55,7 +55,7 @@ class Trial:
 
 
 def run_trial(story: Story, cache: Path, policies: Sequence[str]) -> Trial:
-    """Score some of `POLICIES` in a story. The rule needs the earlier advisor's first notice, so it runs that too."""
+    """Score some of `POLICIES` in a story. A rule that waits for the earlier advisor's notice runs that too."""
     return Trial(story, {policy: score_trace(story, _run_policy(story, cache, policy)) for policy in policies})
 
 
@@ -63,21 +63,30 @@ def _run_policy(story: Story, cache: Path, policy: str) -> Trace:
     if policy == ADVICE:
         gc.collect()  # what the story before has left
         return follow_advice(story)
-    path = _get_path(story, cache, EARLIER, _EARLIER_SOURCES)
-    earlier = _read_or_run(path, partial(_follow_earlier, story, cache))
     if policy == EARLIER:
-        return earlier
+        path = _get_path(story, cache, EARLIER, _EARLIER_SOURCES)
+        return _read_or_run(path, partial(_follow_earlier, story, cache))
+    begin_seconds = _find_rule_begin(story, cache)
+    path = _get_path(story, cache, f"{policy}-from-{begin_seconds:g}", _RULE_SOURCES)
+    return _read_or_run(path, partial(follow_rule_of_thumb, story, begin_seconds))
+
+
+def _find_rule_begin(story: Story, cache: Path) -> float:
+    """Return when the rule of thumb is rolled out: at the start if it competes with a preparation."""
+    if story.quiet_seconds:
+        return 0.0
+    earlier = _run_policy(story, cache, EARLIER)
     # If the earlier advisor never sends a notice, users complain about the first late request.
     noticed_seconds = earlier.notice_seconds or earlier.late_seconds
     assert noticed_seconds is not None
-    begin_seconds = noticed_seconds + story.reaction_seconds
-    path = _get_path(story, cache, f"{policy}-from-{begin_seconds:g}", _RULE_SOURCES)
-    return _read_or_run(path, partial(follow_rule_of_thumb, story, begin_seconds))
+    return noticed_seconds + story.reaction_seconds
 
 
 def _follow_earlier(story: Story, cache: Path) -> Trace:
     folder = extract_earlier(cache, EARLIER).absolute()
     command = [sys.executable, "-m", "benchmarks.regret.closed_loop.service", str(story.seed)]
+    if story.quiet_seconds:
+        command.append("--quiet-beginning")
     environment = os.environ | {"PYTHONPATH": f"{folder}{os.pathsep}{_ROOT}"}
     child = subprocess.run(command, cwd=folder, env=environment, stdout=subprocess.PIPE, check=True)
     return msgspec.json.decode(child.stdout, type=Trace)
