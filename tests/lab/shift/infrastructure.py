@@ -218,5 +218,5 @@ class Infrastructure:
 
 def list_args(settings: OperatorSettings) -> list[str]:
     """Return the operator's flags that a user states to the service."""
-    limits = (f"--qps={settings.qps:g}", f"--burst={settings.burst}")
+    limits = (f"--qps={settings.qps:g}", f"--burst={settings.burst}") if settings.release in RELEASES else ()
     return [f"--reconcile-concurrency={settings.concurrency}", *limits, *settings.args]

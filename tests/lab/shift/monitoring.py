@@ -75,7 +75,7 @@ class Monitoring:
         self._receiver = _Receiver(self._said)
         addresses = (f"127.0.0.1:{port}" for port in free_ports(4))
         self._sidecar, self._service, self._prometheus, self._alertmanager = addresses
-        self._start_sidecar(operator)
+        start_sidecar(lab, operator, self._sidecar)
         self._sidecar_pid = lab.plane.processes.pids()["sidecar"]
         self._start_alertmanager()
         self._start_prometheus(operator)
@@ -104,17 +104,6 @@ class Monitoring:
         path = self._lab.folder / name
         path.write_text(text, encoding="utf-8")
         return path
-
-    def _start_sidecar(self, operator: Operator) -> None:
-        values = yaml.safe_load((ROOT / "helm" / "kuberay-advisor" / "values.yaml").read_text())["watcher"]
-        self._start(
-            "sidecar",
-            *(*PROGRAM, "sidecar", f"--listen={self._sidecar}", f"--kubeconfig={self._lab.plane.kubeconfig}"),
-            *(f"--operator-metrics={operator.metrics}", f"--log-file={operator.log}"),
-            *("--api-server-metrics", "--webhook-configurations"),
-            *(f"--cpu-budget={values['cpuBudget']}", f"--memory-limit={values['memoryLimit']}"),
-            f"--operator-pod={OPERATOR_NAMESPACE}/{'='.join(OPERATOR_LABEL)}",
-        )
 
     def _start_alertmanager(self) -> None:
         routes = yaml.safe_load((ROOT / "rules" / "alertmanager-example.yaml").read_text(encoding="utf-8"))
@@ -197,6 +186,19 @@ class Monitoring:
 
     def _note(self, source: str, channel: str, body: Any) -> None:
         self._said.append(Said(time.time(), source, channel, body))
+
+
+def start_sidecar(lab: Laboratory, operator: Operator, address: str) -> None:
+    """Start the process ``sidecar`` with the chart's limits, and the rights that `check` suggests."""
+    values = yaml.safe_load((ROOT / "helm" / "kuberay-advisor" / "values.yaml").read_text())["watcher"]
+    command = (
+        *(*PROGRAM, "sidecar", f"--listen={address}", f"--kubeconfig={lab.plane.kubeconfig}"),
+        *(f"--operator-metrics={operator.metrics}", f"--log-file={operator.log}"),
+        *("--api-server-metrics", "--webhook-configurations"),
+        *(f"--cpu-budget={values['cpuBudget']}", f"--memory-limit={values['memoryLimit']}"),
+        f"--operator-pod={OPERATOR_NAMESPACE}/{'='.join(OPERATOR_LABEL)}",
+    )
+    lab.plane.processes.start(Process("sidecar", command, lab.folder / "sidecar.log"))
 
 
 def format_operator(source: str, url: str, settings: OperatorSettings) -> str:
