@@ -15,6 +15,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from advisor.advice.values import get_values, list_moves
 from advisor.analysis import Options
 from advisor.analysis.fleet import describe_failure
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, make_operator
@@ -43,6 +44,7 @@ from advisor.sources.specs import ScrapeSpec
 
 SOURCES: Final = ("sidecar", "metrics")
 MIN_OK_SHARE: Final = 0.99
+_MAX_PREPARATION_CHANGES: Final = 1
 _HOUR_SECONDS: Final = 3600
 _STEP_SECONDS: Final = 15
 """Between two scrapes of the sidecar; the metrics alone get every second one, as from a Prometheus."""
@@ -84,6 +86,19 @@ class Outcome:
     notices: list[Notice] = field(default_factory=list)
     reasons: set[str] = field(default_factory=set)  # the kinds that blocked objects at any time
     alarms: list[str] = field(default_factory=list)  # time and verdict of each report that was not OK
+    # The values of the preparation at the end of the first hour, and after each later change.
+    preparations: list[dict[str, float]] = field(default_factory=list)
+
+    @property
+    def preparation_changes(self) -> int:
+        """How often the preparation changed after the first hour."""
+        return len(self.preparations[1:])
+
+    @property
+    def meets_bars(self) -> bool:
+        """Whether the service left the platform's team in peace."""
+        is_steady = self.preparation_changes <= _MAX_PREPARATION_CHANGES
+        return self.ok_share >= MIN_OK_SHARE and not self.platform_notices and is_steady
 
     @property
     def ok_share(self) -> float:
@@ -170,9 +185,16 @@ class _Watch:
 
     def _analyse(self, target: OperatorTarget, now: float) -> None:
         try:
-            self._recorder.add_report(target, now, target.analyse(self._stop), self._stop)
+            report = target.analyse(self._stop)
+            self._recorder.add_report(target, now, report, self._stop)
         except AdvisorError as error:
             self._sink.failure(target.name, now, describe_failure(error))
+            return
+        if report.recommendation is not None and now >= DEFAULT_START + _HOUR_SECONDS:
+            preparation, earlier = report.recommendation.preparation, self.outcomes[target.name].preparations
+            values = {} if preparation is None else get_values(list_moves(preparation))
+            if earlier[-1:] != [values]:
+                earlier.append(values)
 
     def _note_states(self, seconds: int) -> None:
         for status in self._store.statuses():
@@ -212,8 +234,9 @@ def main() -> int:
     for source, outcome in outcomes.items():
         notices = [f"notice: {notice.verdict}" for notice in outcome.platform_notices]
         summary = f"{source}: platform OK for {outcome.ok_share:.2%}; notices to it: {len(notices)}"
-        sys.stdout.write("\n  ".join((summary, *outcome.alarms, *notices)) + "\n")
-    return int(any(outcome.ok_share < MIN_OK_SHARE or outcome.platform_notices for outcome in outcomes.values()))
+        changes = f"changes of the preparation: {outcome.preparation_changes}; its values: {outcome.preparations}"
+        sys.stdout.write("\n  ".join((summary, changes, *outcome.alarms, *notices)) + "\n")
+    return int(not all(outcome.meets_bars for outcome in outcomes.values()))
 
 
 if __name__ == "__main__":
