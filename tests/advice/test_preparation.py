@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from advisor.advice.decision import Previous, advise
 from advisor.advice.patches import Target
-from advisor.advice.readiness.planning import recommend_for_costs
+from advisor.advice.planning import recommend_for_costs
 from advisor.advice.values import get_values, list_moves
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Capacity, Recommendation, Status, Writes

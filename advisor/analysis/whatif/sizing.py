@@ -19,7 +19,7 @@ from advisor.advice.decision import advise
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.simulated_predictions import rate_run
-from advisor.advice.readiness.planning import CHART_DEFAULTS
+from advisor.advice.planning import CHART_DEFAULTS
 from advisor.advice.readiness.preparation import list_candidates
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.knowledge import defaults

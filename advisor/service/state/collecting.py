@@ -10,7 +10,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.readiness.planning import recommend_for_costs
+from advisor.advice.planning import recommend_for_costs
 from advisor.errors import InputError, NothingToAnalyseError
 from advisor.model.advice import Recommendation
 from advisor.model.readiness import Costs

@@ -8,7 +8,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from advisor.advice.readiness.planning import recommend_for_costs
+from advisor.advice.planning import recommend_for_costs
 from advisor.analysis.whatif.sizing import (
     PlannedLoad,
     Sizing,
