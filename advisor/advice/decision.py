@@ -9,7 +9,7 @@
 4. The state decides which values are needed from now on, and whether the user gets the chosen values or is told to go
    back. For programs, the released `Status` sums the state up.
 5. If no real load needs anything, `readiness/preparation.py` gives values for a burst that has not come yet. They stand
-   beside the advice. Only for a burst that the user has stated do they become the advice, as an offer.
+   beside the advice. They become the advice, as an offer, if the user has stated the burst or there is an offer anyway.
 
 For example, a sweep is late with one worker, and ten workers are chosen. The recommendation now needs ten workers, and
 asks for them in every analysis until the operator has them, unless new data makes them needless or forbids them. If the
@@ -93,7 +93,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     state = find_next_state(get_state(last), _find_triggers(choice, advice, last, inputs))
 
     readiness, preparation = prepare(state, advice, last, inputs)
-    if preparation is not None and inputs.policy.planned_burst:
+    if preparation is not None and (inputs.policy.planned_burst or state is RecommendationState.OFFERED):
         state = RecommendationState.OFFERED
         advice = preparation = replace(preparation, actions=inputs.findings.actions)
 
@@ -103,7 +103,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
         recommendation = replace(recommend_going_back(advice, change, inputs), readiness=readiness)
         return Decision(assign_revision(recommendation, last, inputs), (), {}, choice)
     needed = _list_next_needed(state, advice, inputs)
-    # The forecasts of the real loads are for the chosen values, not for those of a stated burst.
+    # The forecasts of the real loads are for the chosen values, not for those of a preparation.
     shown = replace(choice, predictions=(), delays={}, curve=None, calibration={}) if advice is preparation else choice
     recommendation = make_recommendation(state, advice, shown, needed, inputs)
     recommendation = replace(recommendation, readiness=readiness, preparation=preparation)

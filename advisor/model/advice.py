@@ -453,7 +453,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     capacity: Capacity | None = None  # of the API server; the bursts in ``loads`` that have met it repeat it
     readiness: Readiness | None = None  # null for other operators than KubeRay, or if the workers were never seen
     # Settings for the reference burst, with their patches; null if there is nothing to apply, or other advice goes
-    # first. For a burst that the user has stated, it is also the ``advice``.
+    # first. In the state ``offered``, as for a stated burst, it is also the ``advice``.
     preparation: Advice | None = None
 
     @property

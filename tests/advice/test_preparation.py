@@ -135,6 +135,16 @@ def test_stated_burst_is_an_offer_without_a_revision_until_it_is_applied():
     assert (applied.state, applied.preparation, applied.revision) == (State.STEADY, None, 0)
 
 
+def test_offer_for_a_small_burst_does_not_lower_the_prepared_values():
+    in_time = keep(occur(1, delay_seconds=8.0))
+    alone = decide(SLOW, loads=in_time, cores=None)
+    assert (alone.state, alone.preparation) == (State.OFFERED, None)
+    prepared = decide(SLOW, cores=None)
+    joined = decide(SLOW, last=prepared, loads=in_time, cores=None)
+    assert (joined.state, joined.revision, joined.advice) == (State.OFFERED, 0, joined.preparation)
+    assert alone.advice.concurrency.value < joined.advice.concurrency.value == prepared.preparation.concurrency.value
+
+
 def test_answer_without_observations_is_marked_and_gives_way_to_measured_costs():
     assumed = recommend_for_costs(Costs(), Objective(), Policy())
     assert list_prepared(assumed) == FIRST_STEP

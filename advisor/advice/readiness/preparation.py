@@ -64,7 +64,7 @@ def prepare(state: RecommendationState, advice: Advice, last: Recommendation | N
         return Prepared(readiness)
     if last is not None and earlier is not None and last.objective == inputs.objective:
         readiness = _hold_values(readiness, earlier, inputs)
-    if not _is_quiet(state, advice, inputs):
+    if not _is_quiet(state, advice, readiness, inputs):
         return Prepared(readiness)
 
     safe = find_safe_workers(readiness.costs, inputs)
@@ -93,6 +93,8 @@ def _assess(costs: Costs, inputs: AdviceInputs) -> Readiness:
     costs = replace(costs, max_pods_per_second=pods_per_second)
     count = inputs.policy.planned_burst or REFERENCE_BURST
     present = estimate_capability(costs, count, inputs.present, inputs.objective, inputs.policy)
+    if inputs.findings.episode.is_at_server_capacity:
+        present = replace(present, limit="api_server")  # the measured writes include its queue
     return Readiness(costs=costs, burst_count=count, is_stated=bool(inputs.policy.planned_burst), present=present)
 
 
@@ -105,14 +107,19 @@ def _hold_values(readiness: Readiness, earlier: Readiness, inputs: AdviceInputs)
     return readiness
 
 
-def _is_quiet(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> bool:
-    """Whether no advice for real loads goes first. A stated burst joins an offer, and may follow applied values."""
+def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, inputs: AdviceInputs) -> bool:
+    """Whether no advice for real loads goes first. Only a stated burst may follow the values for a late load.
+
+    An offer is joined by a stated burst, and by values that hold already: it must not replace them by lower ones.
+    """
     if inputs.backlog is not None or advice.upgrade is not None or advice.memory_bytes.should_change:
         return False
-    if inputs.policy.planned_burst:
-        return state in (RecommendationState.STEADY, RecommendationState.OFFERED) and not lowers_workers(advice)
+    if inputs.applied and not readiness.is_stated:
+        return False
+    if state is RecommendationState.OFFERED:
+        return (readiness.is_stated or readiness.is_final) and not lowers_workers(advice)
     asks_for_change = any(knob.should_change for _, knob in advice.knobs())
-    return state is RecommendationState.STEADY and not asks_for_change and not inputs.applied
+    return state is RecommendationState.STEADY and not asks_for_change
 
 
 def _round_down(workers: float) -> float:

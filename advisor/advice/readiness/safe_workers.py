@@ -12,7 +12,7 @@ from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.search import get_highest
 from advisor.advice.server.capacity import MIN_SERVED_WRITES
-from advisor.advice.webhook_rates import count_safe_workers, estimate_rate
+from advisor.advice.webhook_rates import count_allowed_workers, count_safe_workers
 from advisor.model.readiness import Costs
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook
 
@@ -40,14 +40,15 @@ def _list_bounds(costs: Costs, inputs: AdviceInputs) -> Iterator[Ceiling]:
         webhook = known.webhook
         if webhook.name not in inputs.policy.exempt_webhooks:
             harm = "let Pods skip" if webhook.is_failing_open else "cause timeouts of"
-            workers = count_safe_workers(webhook, _assume_rate(known, costs))
+            workers = _count_workers(known, costs)
             yield Ceiling(workers, f"More workers could {harm} the webhook {webhook.name}.")
 
 
-def _assume_rate(known: MeasuredWebhook, costs: Costs) -> float:
-    """Return a webhook's calls a second. If none was measured, a call may take the whole time of a Pod."""
+def _count_workers(known: MeasuredWebhook, costs: Costs) -> float:
+    """Return the workers that a webhook allows. If no call was measured, one may take the whole time of a Pod."""
     seats = 1.0 if known.webhook.is_failing_open else MIN_SERVED_WRITES
     if known.load is None:
-        return seats / costs.pod_seconds
+        return count_safe_workers(known.webhook, seats / costs.pod_seconds)
     answered_per_seat = (1.0 - known.load.failed_ratio) / known.load.mean_seconds
-    return max(estimate_rate(known.webhook, known.load), seats * answered_per_seat)
+    assumed_workers = count_safe_workers(known.webhook, seats * answered_per_seat)
+    return max(assumed_workers, count_allowed_workers(known.webhook, known.load))

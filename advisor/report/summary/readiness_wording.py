@@ -48,7 +48,7 @@ def describe_burst(recommendation: Recommendation) -> str:
         return ""
     opening = "With assumed costs, " if readiness.is_assumed else ""
     delay = format_delay(readiness.present.delay_seconds, readiness.costs)
-    return f"{opening}{_name_burst(readiness)} would wait {delay}."
+    return f"{opening}{_name_burst(readiness)} would wait {delay} on average."
 
 
 def describe_preparation(recommendation: Recommendation) -> str:
@@ -67,7 +67,7 @@ def describe_prepared(recommendation: Recommendation) -> str:
     if readiness.prepared is not None:
         verdict = "They would be in time." if readiness.prepared.meets_objective else "The last would still be late."
         delay = format_delay(readiness.prepared.delay_seconds, readiness.costs)
-        text = f"With the new values, they would wait {delay} on average, if writes get no slower. {verdict}"
+        text = f"With the new values, they would wait {delay}, if writes get no slower. {verdict}"
     elif readiness.is_stated or readiness.bound:
         verdict = "They would be in time." if readiness.present.meets_objective else "The last would be late."
         text = f"{describe_burst(recommendation)} {verdict}"

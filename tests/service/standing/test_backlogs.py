@@ -164,7 +164,7 @@ def test_timeouts_that_come_at_any_load_are_no_reason_for_fewer_workers():
     [
         pytest.param(lambda seconds: 3.0 + seconds / 110.0, True, id="rising"),
         pytest.param(lambda _: 8.0, False, id="level"),
-        pytest.param(lambda seconds: 6.0 if seconds < 340.0 else 7.5, False, id="has levelled off"),
+        pytest.param(lambda seconds: 5.8 if seconds < 110.0 else 7.0 + seconds / 1000.0, False, id="has levelled off"),
         pytest.param(lambda seconds: 1.0 + seconds / 200.0, False, id="rising with much room"),
     ],
 )
