@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from tests.browser.chromium import Watch, launch_chromium, open_page
 from tests.docs.examples import run_section
 from tests.served import read_port
-from tests.support import ROOT, until
+from tests.support import HANG_SECONDS, ROOT, until
 
 PICTURES: Final = ROOT / "docs" / "pictures"
 _WALKTHROUGHS: Final = ROOT / "docs" / "walkthroughs"
@@ -32,7 +32,7 @@ class Picture(NamedTuple):
 
 
 SHOWN: Final = {
-    "page-fleet.png": Picture("/", 1440, 570),
+    "page-fleet.png": Picture("/", 1440, 630),
     "page-overview.png": Picture("/operators/kuberay", 1440, 940),
     "page-incident.png": Picture("/incidents/2", 1440, 836),
     "page-queues.png": Picture("/queues/kuberay", 1440, 950),
@@ -60,7 +60,7 @@ def _take_of_demo(names: Sequence[str]) -> None:
         log = Path(folder) / "told"
         with log.open("w") as file, subprocess.Popen(_DEMO, stderr=file, cwd=folder) as process:
             try:
-                until(lambda: "simulated operators are live" in log.read_text(), 120.0)
+                until(lambda: "simulated operators are live" in log.read_text(), 3 * HANG_SECONDS)
                 _take(names, f"http://127.0.0.1:{read_port(log)}")
             finally:
                 process.terminate()
