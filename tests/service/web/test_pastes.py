@@ -98,12 +98,14 @@ KILLED = {
 def test_paste_does_not_survive_a_kill(scratch, program):
     skip_unless_linux()
     command = [sys.executable, "-c", KILLED[program]]
+    own_prefix = str(scratch / "kuberay-advisor-")
     with subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True) as process:
         try:
             process.stdin.write((f"{PASTE}\n" + "a line of no known form\n" * 15_000).encode())
             if program == "service":  # the command goes on waiting for the end of its input
                 process.stdin.close()
-            until(lambda: any(names for _, _, names in os.walk(scratch)))
+            # Not any file will do: before the paste has one, `tempfile` writes and deletes a file to try the folder.
+            until(lambda: any(names for path, _, names in os.walk(scratch) if path.startswith(own_prefix)))
         finally:
             os.killpg(process.pid, signal.SIGKILL)
     assert [path for path in scratch.rglob("*") if path.is_file() and not path.is_symlink()] == []
