@@ -161,8 +161,22 @@ def _saturate(node: Node) -> dict[str, Any]:
 
     apply(node, [_make_gated_cluster(f"burst-{number}") for number in range(_BURST_CLUSTERS)], NAMESPACE)
     wait_until("the Pods of the burst", has_all_pods, _REPORT_SECONDS, pause=_POLL_SECONDS)
-    # A load is sized when its incident is over.
-    return _wait_for_report(node, time.time() + CALM_SECONDS)
+    _wait_for_report(node, time.time() + CALM_SECONDS)
+    wait_until(
+        "the values for the burst", lambda: is_sized(fetch_latest_report(node)), _REPORT_SECONDS, pause=_POLL_SECONDS
+    )
+    return _wait_for_report(node, 0.0)
+
+
+def is_sized(report: Mapping[str, Any] | None) -> bool:
+    """Whether a JSON report has the values for the whole burst.
+
+    The report that ends an incident is made without the simulator, and still has the first step for the backlog. That
+    step only has to clear what waits, so it may have far less CPU than the next report gives the burst.
+    """
+    if report is None or any(incident["until"] is None for incident in report["incidents"]):
+        return False
+    return not report["recommendation"].get("is_provisional")
 
 
 def _get_cause(report: Mapping[str, Any]) -> str:
