@@ -46,6 +46,12 @@ def test_advisory_may_not_deny_the_cause_on_the_overview():
     assert ("cause is denied", "advisory") in {(one.kind, one.channel) for one in found}
 
 
+def test_advisory_may_not_speak_of_a_backlog_during_a_recovery():
+    overview = "# **critical** Recovering: no request is late now"
+    found = check_moment({"overview": overview, "advisory": "# Keep the settings while they work off the backlog"})
+    assert [one.kind for one in found] == ["recovering but behind"]
+
+
 @pytest.mark.parametrize(
     ("page", "kinds"),
     [

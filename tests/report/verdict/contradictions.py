@@ -103,6 +103,8 @@ def check_moment(moment: Mapping[str, str]) -> Iterator[Contradiction]:
         found.append(("needed but no better", channel, keep, _find(r"the loads need [^.]+", page.text)))
     if "overview" in pages and "advisory" in pages:
         overview, advisory = pages["overview"], pages["advisory"]
+        backlog = _find(r"work off the backlog|the backlog will be gone", advisory.text)
+        found.append(("recovering but behind", "advisory", _find(r"Recovering", overview.headline), backlog))
         for cause, _, denial in _CAUSES:
             found.append(("cause is denied", "advisory", _find(cause, overview.headline), _find(denial, advisory.text)))
     yield from (Contradiction(kind, channel, one, other) for kind, channel, one, other in found if one and other)

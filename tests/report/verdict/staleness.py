@@ -24,6 +24,10 @@ class TrueTimes(NamedTuple):
     @classmethod
     def from_shift(cls, shift: Shift, truth: Truth) -> "TrueTimes":
         late = [(turn.since, turn.until) for request in truth.requests if request.is_late for turn in request.turns]
+        return cls.from_late_times(shift, late)
+
+    @classmethod
+    def from_late_times(cls, shift: Shift, late: Sequence[tuple[float, float]]) -> "TrueTimes":
         faults = [(happening.since, happening.until) for happening in shift.happenings if happening.causes]
         return cls(late, faults, shift.settings)
 

@@ -61,7 +61,7 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     if recommendation.state is RecommendationState.HELD and recommendation.status is not Status.CHANGE:
         return "Keep the settings for now: a finding forbids the needed values"
     if recommendation.awaits_backlog and recommendation.status is not Status.CHANGE:
-        return "Keep the settings while they work off the backlog"
+        return "Keep the settings for now"
     if recommendation.status is Status.NEAREST and recommendation.state is RecommendationState.AWAITING:
         return "Keep the settings until the next such load has shown their effect"
     if recommendation.status is not Status.CHANGE:
