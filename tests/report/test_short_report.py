@@ -130,6 +130,15 @@ def test_change_has_its_contributions_limit_risk_and_one_patch():
     assert entries["Patch"] == "kubectl patch x"
 
 
+def test_crowded_report_keeps_the_risk_and_the_patch_of_its_change():
+    risk = Risk(summary="Pods may be admitted unchecked", watch="the webhook", rollback={"concurrency": 1.0})
+    advice = replace(example().advice, risk=risk, arithmetic="a long calculation " * 100)
+    lines = render(replace(example(), advice=advice), "text").splitlines()
+    assert len(lines) <= MAX_LINES
+    assert {"Do", "Risk", "Patch"} <= {line.partition(" ")[0] for line in lines}
+    assert '"Why"' in lines[-1]
+
+
 def test_upgrade_is_the_next_step_and_says_what_it_needs():
     upgrade = Upgrade(release="1.5", reason="QPS is fixed", qps=100.0, burst=200.0)
     advice = replace(example().advice, upgrade=upgrade, actions=("look again", "apply the CRDs"))

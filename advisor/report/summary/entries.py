@@ -254,7 +254,7 @@ def _describe_next_analysis(question: Question) -> Paragraph:
 def _make_change(report: Report) -> Iterator[Block]:
     """Yield the entries on the recommended settings: why these values, what they gain and risk, and the patch."""
     advice = report.advice
-    yield Entry("Why", [Paragraph(advice.arithmetic)], rank=IMPORTANT_RANK)
+    yield Entry("Why", [Paragraph(advice.arithmetic)], rank=USEFUL_RANK)
     yield Entry("Expect", [Paragraph(_describe_gain(report))])
     yield Entry("Needed", [Paragraph(_describe_contributions(report))], rank=EXTRA_RANK)
     # When the workers are lowered because the API server is at its capacity, the limit is the reason for the change.
@@ -262,7 +262,7 @@ def _make_change(report: Report) -> Iterator[Block]:
     limit = make_sentence(advice.next_limit) if advice.next_limit else ""
     yield Entry("Limit", [Paragraph(limit)], rank=limit_rank)
     if risk := describe_risk(report):
-        yield Entry("Risk", [Paragraph(risk)], rank=USEFUL_RANK)
+        yield Entry("Risk", [Paragraph(risk)])  # never left out, since "Do" asks for the change
     if report.profile is not None and report.profile.is_assumed:
         yield Entry("Assumed", [Paragraph(_ASSUMED_OPERATOR)])
     yield Entry("Patch", _make_patch_blocks(advice.patches), rank=IMPORTANT_RANK)
