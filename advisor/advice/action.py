@@ -52,7 +52,6 @@ from advisor.knowledge.known_bugs import BUGS, RELEASES
 from advisor.model.action import Action, ActionKind, OtherSettings, Situation
 from advisor.model.advice import Occurrence, Recommendation, RecommendationState, Status
 from advisor.model.finding import Question, Severity
-from advisor.model.inputs.change import ChangedSetting
 from advisor.model.phase import BacklogTrend, PhaseKind
 from advisor.model.reason import ReasonKind
 from advisor.model.report import Report
@@ -67,7 +66,7 @@ def _began_with_change(report: Report) -> bool:
 
     For a report that has no recommendation, it is enough that the first finding began with a change.
     """
-    return report.change is not None and is_going_back(report, report.change.settings)
+    return report.change is not None and asks_to_go_back(report)
 
 
 def _needs_only_to_end(report: Report) -> bool:
@@ -487,21 +486,17 @@ def is_step_back(report: Report) -> bool:
     return lowers_workers(report.advice) and recommendation is not None and recommendation.met_capacity is not None
 
 
-def is_going_back(report: Report, settings: Iterable[ChangedSetting]) -> bool:
-    """Whether the report recommends undoing a change: each of the changed `settings` is to get its old value again.
+def asks_to_go_back(report: Report) -> bool:
+    """Whether the report's advice is to undo the last change of settings.
 
-    Suppose that a user lowers the concurrency from 4 to 1 while 8 are recommended. The recommendation may then still
-    ask for 8, and the result is False. A changed release is not compared, so a change of only the release gives True.
-    The result is also True for a report that has no recommendation.
+    If the first finding began with that change, each changed setting must be to get its old value again. Suppose that a
+    user lowers the concurrency from 4 to 1 while 8 are recommended. Asking for the 8 is then no way back. A report
+    without a recommendation has no other values to ask for.
     """
+    if report.change is None:
+        return has_state(report, RecommendationState.GOING_BACK)
     if report.recommendation is None:
         return True
     knobs = dict(report.advice.knobs())
-    return all(knobs[changed.setting].value == changed.before for changed in settings if changed.setting in knobs)
-
-
-def asks_to_go_back(report: Report) -> bool:
-    """Whether the report's advice is to undo the last change. A service that keeps no loads stores no state for it."""
-    if report.recommendation is None:
-        return report.change is not None
-    return report.recommendation.state is RecommendationState.GOING_BACK
+    changes = (changed for changed in report.change.settings if changed.setting in knobs)
+    return all(knobs[changed.setting].value == changed.before for changed in changes)

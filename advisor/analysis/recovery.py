@@ -12,12 +12,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.action import is_step_back
-from advisor.advice.action_details import has_state
+from advisor.advice.action import asks_to_go_back, is_step_back
 from advisor.delay.measure import Measure
 from advisor.delay.outlook import is_calm
 from advisor.diagnosis.part_reasons import can_stop_requests
-from advisor.model.advice import RecommendationState
 from advisor.model.reason import Owner
 from advisor.model.report import Report
 from advisor.model.signal import Window
@@ -40,7 +38,8 @@ def mark_recovery(report: Report, measure: Measure | None, unwatched: Sequence[W
     skips_webhook = any(
         calls.can_be_own and measure.now - calls.until < _UNCHECKED_SECONDS for calls in report.unchecked_calls
     )
-    does_harm_go_on = skips_webhook or _has_stated_failure(report) or _is_step_back_pending(report)
+    has_harmful_settings = report.change is not None or asks_to_go_back(report) or is_step_back(report)
+    does_harm_go_on = skips_webhook or _has_stated_failure(report) or has_harmful_settings
     was_blind = any(measure.now - window.end < _BLIND_SECONDS for window in unwatched)
     is_seen_calm = is_calm(measure, ongoing) and not was_blind
     marked = replace(ongoing, is_recovering=is_seen_calm and not does_harm_go_on)
@@ -51,7 +50,3 @@ def _has_stated_failure(report: Report) -> bool:
     """Whether the operator or its writes still fail, for a reason that is not one team's."""
     failures = (reason for reason in report.reasons if reason.is_ongoing and can_stop_requests(reason))
     return any(get_owner(reason) is Owner.PLATFORM for reason in failures)
-
-
-def _is_step_back_pending(report: Report) -> bool:
-    return report.change is not None or is_step_back(report) or has_state(report, RecommendationState.GOING_BACK)

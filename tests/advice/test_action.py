@@ -5,13 +5,14 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from advisor.advice.action import TABLE, decide_action
+from advisor.advice.action import TABLE, asks_to_go_back, decide_action
 from advisor.advice.values import keep_settings
 from advisor.model.action import ActionKind, Situation
 from advisor.model.advice import Recommendation, RolloutTrial, Status, Writes, raise_setting
 from advisor.model.advice import RecommendationState as State
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Incident, Objective
+from advisor.model.inputs.change import CausingChange, ChangedSetting
 from advisor.model.instructions import AdvisedInstruction
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
 from advisor.model.reason import ReasonKind
@@ -106,11 +107,29 @@ def test_operator_that_is_down_after_a_harmful_change_goes_back():
     assert describe_action(report).text == "Go back: set the operator's CPU limit from 0.015 cores to 0.5 cores."
 
 
+@pytest.mark.parametrize(("workers_before", "goes_back"), [(10, True), (4, False)])
+def test_ten_workers_are_the_way_back_only_if_the_harmful_change_began_with_ten(workers_before, goes_back):
+    cut = ChangedSetting("concurrency", workers_before, 2)
+    report = make_report(advice=MORE_WORKERS, state=State.ADVISED, **ASKING)
+    report = replace(report, change=CausingChange(time=0.0, settings=(cut,), severity_before=Severity.INFO))
+    assert asks_to_go_back(report) is goes_back
+    assert decide_action(report).kind is (ActionKind.GO_BACK if goes_back else ActionKind.CHANGE_SETTINGS)
+
+
 def test_settings_for_an_earlier_load_are_called_so_beside_another_action():
     report = make_report(FindingCode.OPERATOR_FAILS, "check its Pod", MORE_WORKERS, state=State.ADVISED, **ASKING)
     step = describe_action(report)
     assert step.text.startswith("Check its Pod. The recommended settings follow from an earlier time")
     assert not step.changes_settings
+
+
+def test_hot_object_is_not_called_beyond_settings_while_a_load_needs_other_settings():
+    alone = make_report(FindingCode.HOT_KEY, "split the group")
+    assert decide_action(alone).is_beyond_settings
+    beside_load = make_report(FindingCode.HOT_KEY, "split the group", MORE_WORKERS, state=State.ADVISED, **ASKING)
+    assert beside_load.recommendation.needed
+    action = decide_action(beside_load)
+    assert (action.situation, action.is_beyond_settings) == (Situation.FINDING_HAS_INSTRUCTION, False)
 
 
 def test_settings_for_the_present_backlog_follow_the_fix_of_a_stated_cause():
