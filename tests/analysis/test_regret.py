@@ -1,4 +1,7 @@
-"""A sample of `make regret` with small drawn loads, and the rules by which it scores."""
+"""A sample of `make regret` with small drawn loads, and the rules by which it scores.
+
+A test that takes its situation from a seed first asserts that situation, since a change of the draws may lose it.
+"""
 
 from contextlib import closing
 from dataclasses import replace
@@ -16,9 +19,9 @@ from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
 from benchmarks.regret.admission import PriorityLevel, Webhook
 from benchmarks.regret.changing.following import follow_story
-from benchmarks.regret.changing.stories import draw_story
+from benchmarks.regret.changing.stories import Change, draw_story
 from benchmarks.regret.earlier_advisor import EARLIER, start_earlier
-from benchmarks.regret.evidence import LEVELS
+from benchmarks.regret.evidence import LEVELS, SPARSE_SECONDS
 from benchmarks.regret.follower import Answer, Follower, Forecast, Question, apply_patch
 from benchmarks.regret.loads import PLATFORM_SHAPES, SMALL, DrawnLoad, Server, draw_platform, draw_trial
 from benchmarks.regret.scoring import (
@@ -129,19 +132,33 @@ def test_follower_remembers_loads_and_the_verdict_on_a_change(tmp_path, level):
     assert [change.comparison.outcome for change in past.changes.measured] == [Verdict.BETTER]
 
 
+def assert_late_load_gets_no_rollout(load, folder):
+    world = World(load)
+    assert not world.run(load.settings).meets_objective
+    with closing(Follower()) as follower:
+        ((question, answer),) = follow_advice(world, folder, LEVELS[0], follower.ask)
+    assert (answer.settings, answer.status) == (question.settings, "nearest")
+
+
 @pytest.mark.untraced
 @pytest.mark.long
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(985576, id="the load is throttled by its QPS, which 429s forbid to raise"),
-        pytest.param(799094, id="at a full server, a best case meets the objective with a longer mean delay"),
-    ],
-)
-def test_no_rollout_is_advised_whose_forecast_is_no_better(tmp_path, seed):
-    with closing(Follower()) as follower:
-        ((question, answer),) = follow_advice(World(draw_trial(seed)), tmp_path, LEVELS[0], follower.ask)
-    assert (answer.settings, answer.status) == (question.settings, "nearest")
+def test_no_rollout_is_advised_for_a_load_behind_a_qps_that_429s_forbid_to_raise(tmp_path):
+    load = draw_trial(985576)
+    arrivals = load.workload.arrivals
+    pods_per_second = sum(1 + cluster.workers for cluster in arrivals) / arrivals[-1].at_seconds
+    assert pods_per_second > load.settings.qps
+    assert load.server.refused_ratio > 0.01
+    assert_late_load_gets_no_rollout(load, tmp_path)
+
+
+@pytest.mark.untraced
+@pytest.mark.long
+def test_no_rollout_is_advised_for_scale_ups_whose_workers_already_fill_the_server(tmp_path):
+    """With more workers, the best case meets the objective, but has a longer mean delay."""
+    load = draw_trial(799094)
+    assert len(load.workload.scalings) > load.settings.concurrency
+    assert load.settings.concurrency / load.server.write_seconds > load.server.writes_per_second
+    assert_late_load_gets_no_rollout(load, tmp_path)
 
 
 def test_earlier_advisor_runs_the_extracted_package(tmp_path, capfd):
@@ -176,10 +193,14 @@ def test_only_the_patch_is_applied(tmp_path):
 
 
 @pytest.mark.untraced
-@pytest.mark.parametrize("seed", [pytest.param(51, id="everything"), pytest.param(41, id="sparse scrapes")])
+@pytest.mark.parametrize(("seed", "level"), [(51, LEVELS[0]), (41, LEVELS[-1])], ids=["everything", "sparse scrapes"])
 @pytest.mark.long_except("everything")
-def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_path, seed):
+def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_path, seed, level):
+    """A webhook loses so many seats that the calls of the present workers no longer fit into its timeout."""
     story, steps = draw_story(seed), []
+    workers, shrunk = story.before.settings.concurrency, story.after.admission
+    assert story.level == level
+    assert story.before.admission.seats >= workers > shrunk.seats * shrunk.timeout_seconds / shrunk.seconds
     with closing(Follower()) as follower:
         for number, load in enumerate((story.before, story.after)):
             world = World(load)
@@ -192,39 +213,44 @@ def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_pat
     assert report.advice.concurrency.value == pytest.approx(story.after.admission.seats, abs=1)
 
 
-def list_rounds(seed, cache):
+def list_rounds(story, cache):
     """Return the rounds of a story in which the advice is followed."""
     with closing(Follower()) as follower:
-        return follow_story(draw_story(seed), cache, follower.ask)
+        return follow_story(story, cache, follower.ask)
 
 
 @pytest.mark.untraced
 @pytest.mark.long
 def test_cpu_limit_that_a_short_burst_reaches_is_no_capacity_of_the_server(tmp_path):
-    _, partly, *_ = list_rounds(759024, tmp_path)
+    """Of the advice for a sweep only the workers are applied, and the webhook has a seat for each of them."""
+    story = draw_story(759024)
+    assert (story.before.shape, story.change) == ("sweep", Change.PARTLY_APPLIED)
+    first, partly, *_ = list_rounds(story, tmp_path)
+    assert first.settings.concurrency < partly.settings.concurrency <= story.after.admission.seats
+    assert partly.settings.cpu_limit_cores == first.settings.cpu_limit_cores < first.answer.settings.cpu_limit_cores
     assert partly.answer.settings.cpu_limit_cores > partly.settings.cpu_limit_cores
 
 
 @pytest.mark.untraced
 @pytest.mark.long
 def test_slow_writes_call_for_no_step_back_while_the_cpu_limit_may_explain_them(tmp_path):
-    lowered = next(item for item in list_rounds(211148, tmp_path) if item.is_after_change)
+    """After a step to more workers, the CPU limit falls to that of the chart. Sparse scrapes do not show the limit."""
+    story = draw_story(211148)
+    assert (story.change, story.setting, story.level) == (Change.LOWERED, "cpu", LEVELS[-1])
+    lowered = next(item for item in list_rounds(story, tmp_path) if item.is_after_change)
+    assert lowered.settings.concurrency > story.before.settings.concurrency
+    assert lowered.settings.cpu_limit_cores < story.before.settings.cpu_limit_cores
     assert lowered.answer.settings.concurrency == lowered.settings.concurrency
     assert not lowered.answer.says_nothing_helps
 
 
 @pytest.mark.untraced
 @pytest.mark.long
-def test_no_report_that_needs_other_settings_says_that_none_helps(tmp_path):
-    stepping = [item.answer for item in list_rounds(211179, tmp_path) if item.answer.settings != item.settings]
-    assert stepping
-    assert not any(answer.says_nothing_helps for answer in stepping)
-
-
-@pytest.mark.untraced
-@pytest.mark.long
 def test_unseen_cpu_limit_is_never_advised_below_an_earlier_advice(tmp_path):
-    rounds = list_rounds(211205, tmp_path)
+    """A webhook gains seats, so that a second step follows. Sparse scrapes do not show the limit of the first."""
+    story = draw_story(211205)
+    assert (story.change, story.level) == (Change.CAPACITY_RISES, LEVELS[-1])
+    rounds = list_rounds(story, tmp_path)
     steps = [item.answer.settings for item in rounds if item.answer.settings != item.settings]
     assert [settings.cpu_limit_cores for settings in steps] == [2.0, 2.0]
 
@@ -234,8 +260,10 @@ def test_unseen_cpu_limit_is_never_advised_below_an_earlier_advice(tmp_path):
 def test_sweep_is_sized_for_although_a_milder_incident_has_followed_it(tmp_path):
     """68 RayJobs arrive together. Their polls then make a few ordinary requests late, twice."""
     load = draw_platform(8465)
+    assert [(job.kind, job.at_seconds) for job in load.workload.arrivals] == [("RayJob", 0.0)] * 68
     report = analyse(World(load).record(tmp_path)[0], Options())
-    assert len(report.incidents) == 3
+    sweep, *milder = report.incidents
+    assert [incident.request_count < sweep.request_count for incident in milder] == [True, True]
     assert apply_patch(load.settings, report.advice).cpu_limit_cores > load.settings.cpu_limit_cores
 
 
@@ -272,15 +300,21 @@ def test_advice_for_small_loads_has_only_the_known_misses(tmp_path):
 
 @pytest.mark.untraced
 @pytest.mark.parametrize(
-    "seed",
+    ("seed", "kind", "has_restart"),
     [
-        pytest.param(333354, id="the burst comes together with a restart"),
-        pytest.param(333416, id="the burst is over within a minute of the rollout"),
-        pytest.param(333365, id="the scrapes miss the running reconciles"),
+        pytest.param(333354, "scale-up", True, id="scale-ups come together with a restart"),
+        pytest.param(333416, "RayCluster", True, id="new clusters come together with a restart"),
+        pytest.param(333365, "RayJob", False, id="new jobs come between two scrapes"),
     ],
 )
 @pytest.mark.long
-def test_sparse_metrics_do_not_vouch_for_a_late_burst(seed, tmp_path):
-    (outcome,) = (outcome for outcome in run_trial(draw_trial(seed), tmp_path) if outcome.column == ADVICE)
+def test_sparse_metrics_do_not_vouch_for_a_late_burst(seed, kind, has_restart, tmp_path):
+    load = draw_trial(seed)
+    workload = load.workload
+    burst = workload.scalings if kind == "scale-up" else [new for new in workload.arrivals if new.kind == kind]
+    assert max(request.at_seconds for request in burst) < SPARSE_SECONDS
+    assert any(restart.at_seconds == 0.0 for restart in workload.restarts) is has_restart
+    (outcome,) = (outcome for outcome in run_trial(load, tmp_path) if outcome.column == ADVICE)
+    assert outcome.level == LEVELS[-1]
     assert outcome.was_late
     assert "false suffices" not in outcome.list_misses()

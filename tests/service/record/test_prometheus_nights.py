@@ -145,11 +145,21 @@ def test_missed_incidents_are_recorded_with_one_summary(night, has_history, kind
     assert night.history.delay.met_ratio == pytest.approx(1 - 23 / 610, abs=0.004)
 
 
-def test_wiped_history_gets_its_recommendation_back(night, tmp_path):
-    """Only the service that has seen the backlog keeps the ten workers of its first step. The load needs eight."""
-    night.watch("backlog", [28, 35, 45, 50])
+def test_wiped_history_gets_the_values_for_a_past_backlog_back(night, tmp_path):
+    """The first service has the backlog in its last hour. The second starts 14 hours later, and has to catch up."""
+    night.watch("backlog", [80, 85])
     needed = night.recommendation.needed
+    assert needed["concurrency"] > 1
     (tmp_path / "history.db").unlink()
     night.watch("backlog", [900, 901])
-    assert needed["concurrency"] == 10
-    assert night.recommendation.needed == needed | {"concurrency": 8}, night.incidents
+    night.assert_incidents(30, 40)
+    assert night.recommendation.needed == needed
+
+
+def test_first_step_for_a_backlog_stays_when_that_is_over(night):
+    night.watch("backlog", [28, 35])
+    first_step = night.recommendation
+    assert first_step.is_provisional
+    night.watch("backlog", [45, 50])
+    assert not night.recommendation.is_provisional
+    assert night.recommendation.needed["concurrency"] == first_step.needed["concurrency"] == 10
