@@ -25,8 +25,7 @@ from advisor.model.finding import Finding
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
 from advisor.model.reason import Owner, Reason, ReasonKind, Statement, StatementSource
-from advisor.reasons.component import Stage
-from advisor.reasons.kinds import PAGES, get_owner
+from advisor.reasons.kinds import PAGES, get_owner, is_failed_request
 from advisor.reasons.matching import find_fault
 
 EXITS: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.OPERATOR_CRASHES)
@@ -45,9 +44,9 @@ def choose_reason(
 
     If the operator was down, only a failure of the operator itself can be the cause, because a failed write holds
     nothing up while nothing runs. It is the first such failure that held at any time during the incident, or in the
-    60 s before it. If the operator was running, the cause is the first failure that stopped the operator or its writes
-    in the middle of the incident. Failing that, it is a loop that made most of the operator's work: all loops together
-    need half of that work, and the failure with the largest share is returned.
+    `RECOVERY_SECONDS` before it. If the operator was running, the cause is the first failure that stopped the operator
+    or its writes in the middle of the incident. Failing that, it is a loop that made most of the operator's work: all
+    loops together need half of that work, and the failure with the largest share is returned.
 
     An exit from which the operator had recovered before the incident is never returned. ``wait_finding`` is the cause
     that the figures alone suggest; a loop is considered only if that finding says that there was too much work: too few
@@ -63,7 +62,7 @@ def choose_reason(
 
 
 def _find_reason_for_downtime(incident: Incident, reasons: Iterable[Reason]) -> Reason | None:
-    """Return the first failure of the operator itself that held during an incident or in the 60 s before it."""
+    """Return the operator's own first failure that held during an incident or in the `RECOVERY_SECONDS` before it."""
     earliest = format_instant(incident.since - RECOVERY_SECONDS)
     latest = format_instant(incident.last_late)
     for reason in reasons:
@@ -77,8 +76,8 @@ def _find_reason_for_downtime(incident: Incident, reasons: Iterable[Reason]) -> 
 def _is_earlier_exit(reason: Reason, incident: Incident, case: Case) -> bool:
     """Whether a stated failure is a kill or crash from which the operator had recovered before an incident began.
 
-    The operator counts as recovered 60 s after its present process started, unless the failure was seen after that.
-    False if it is unknown when the process started.
+    The operator counts as recovered `RECOVERY_SECONDS` after its present process started, unless the failure was seen
+    after that. False if it is unknown when the process started.
     """
     started_at = get_process_start(case)
     if reason.kind not in EXITS or started_at is None:
@@ -95,7 +94,7 @@ def _has_stopped_requests(reason: Reason, incident: Incident) -> bool:
     """
     if not _holds_in_middle(reason, incident):
         return False
-    is_platform_write_failure = PAGES[reason.kind].stage is Stage.REQUEST and get_owner(reason) is Owner.PLATFORM
+    is_platform_write_failure = is_failed_request(reason) and get_owner(reason) is Owner.PLATFORM
     return reason.is_operator or is_platform_write_failure or _is_quoted(reason, incident)
 
 
@@ -163,7 +162,8 @@ def drop_operator_waits(reasons: Iterable[Reason], late: Sequence[LateWait]) -> 
 
     A RayCluster that waits in the operator's queue is not ready, but nothing is wrong with the RayCluster, and its team
     can do nothing. So such a failure is dropped if every object that it names was measured to wait too long for the
-    operator, until at most 80 s before the failure was last seen. A failure with a more specific message is kept.
+    operator, until at most `CALM_SECONDS` before the failure was last seen. A failure with a more specific message is
+    kept.
     """
     return [reason for reason in reasons if not _is_wait_for_operator(reason, late)]
 
@@ -197,8 +197,8 @@ def _has_recovered(reason: Reason, incident: Incident, last_case: Case) -> bool:
     """Whether the operator has recovered from a failure of its own that held during an incident which is now over.
 
     It has recovered from a kill or crash if its present process started during the incident, and so has run ever since.
-    It has recovered from a missing RBAC rule if it was refused neither after the incident nor in the last 60 s of the
-    data, in which it would have tried again. False for any other kind of failure.
+    It has recovered from a missing RBAC rule if it was refused neither after the incident nor in the last
+    `RECOVERY_SECONDS` of the data, in which it would have tried again. False for any other kind of failure.
     """
     if reason.kind is ReasonKind.RBAC_DENIED and reason.is_operator:
         latest_refusal = min(incident.last_late, last_case.episode.window.end - RECOVERY_SECONDS)

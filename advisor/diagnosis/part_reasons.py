@@ -19,8 +19,7 @@ from advisor.diagnosis.incident_reasons import EXITS, RECOVERY_SECONDS, get_proc
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Owner, Reason, ReasonKind
 from advisor.model.signal import Window
-from advisor.reasons.component import Stage
-from advisor.reasons.kinds import PAGES, get_owner
+from advisor.reasons.kinds import PAGES, get_owner, is_failed_request
 
 _MAX_START_SKEW_SECONDS: Final = 10.0
 """An operator process that started up to this long after the start of a part still counts as having run throughout the
@@ -36,9 +35,8 @@ def can_stop_requests(reason: Reason) -> bool:
     """
     if reason.is_operator:
         return True
-    is_failed_api_request = PAGES[reason.kind].stage is Stage.REQUEST
     may_be_platform_fault = get_owner(reason) is Owner.PLATFORM or reason.kind is ReasonKind.ADMISSION_DENIED
-    return is_failed_api_request and may_be_platform_fault
+    return is_failed_request(reason) and may_be_platform_fault
 
 
 def select_reasons(
@@ -91,11 +89,11 @@ def _has_recovered_before(reason: Reason, window: Window, case: Case) -> bool:
     """Whether one operator process ran throughout ``window``, and a failure of the operator was over before that time.
 
     The operator's Pod goes on showing its last exit for minutes, and with it the last error in its log. A kill or crash
-    counts as over if it was last seen no later than 60 s after the present process started. Any other error counts as
-    over if it was last seen before the window, and the operator has reconciled in the window.
+    counts as over if it was last seen no later than `RECOVERY_SECONDS` after the present process started. Any other
+    error counts as over if it was last seen before the window, and the operator has reconciled in the window.
 
-    A process that started up to 10 s into the window counts as having run throughout. False if it started later, or if
-    it is unknown when the process started.
+    A process that started up to `_MAX_START_SKEW_SECONDS` into the window counts as having run throughout. False if it
+    started later, or if it is unknown when the process started.
     """
     started_at = get_process_start(case)
     if started_at is None:

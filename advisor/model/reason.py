@@ -223,6 +223,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     owner: Owner | None = None  # None in reports of older versions
     namespaces: dict[str, int] = {}  # objects by namespace, for those with most
     loops: tuple[Loop, ...] = ()  # those that it drives, of the first few objects
+    is_slowdown: bool = False  # whether the operator only works later, although other reasons of its kind stop it
 
     @property
     def meaning(self) -> str:

@@ -136,6 +136,7 @@ class ClientSignals(msgspec.Struct, frozen=True, kw_only=True):
     # Time of a status update by the times of objects; only for an operator that does not expose request times.
     update_seconds_median: Signal = _unstated(Unit.SECONDS)
     conflicts_since: float | None = None  # Unix time, if the conflicts began within the window
+    conflicts_until: float | None = None  # Unix time, if they ended within the window
 
 
 class ProcessSignals(msgspec.Struct, frozen=True, kw_only=True):

@@ -41,6 +41,7 @@ from advisor.reasons.ranking import rank_hold
 from advisor.reasons.sequences.loops import Loops
 from advisor.reasons.sequences.retries import Retries
 
+_NO_OBJECT: Final = ObjectId("", "", "")
 _OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
 """The operator as a whole, which its log is about."""
 _KIND_BY_CONTROLLER: Final = {spec.controller: spec.key_field for spec in LOGGERS}
@@ -102,7 +103,7 @@ class Judge:
         self._holds: dict[ObjectId, tuple[ObjectId, tuple[Hold, ...]]] = {}  # with the object that they hold up
         self._failures: dict[tuple[str, str, str], _Failure] = {}
         self._deleted: dict[ObjectId, float] = {}  # Ray objects that are gone, and since when
-        self._logged: dict[ReasonKind, Hold] = {}
+        self._logged: dict[tuple[ObjectId, ReasonKind], Hold] = {}
         self.loops = Loops()
         self._retries = Retries()
         self._admissions = Admissions()
@@ -214,21 +215,21 @@ class Judge:
         self._retries.add_start(record.time)
         for failure in self._failures.values():
             failure.next_id, failure.next_seen = _NEW_LEADER, record.time
-        lost = self._logged.get(ReasonKind.LEASE_LOST)
+        lost = self._logged.get((_OPERATOR, ReasonKind.LEASE_LOST))
         if lost is not None and lost.statement.count == 1:
-            self._logged[ReasonKind.LEASE_LOST] = replace(lost, expires=min(lost.expires, record.time))
+            self._logged[_OPERATOR, ReasonKind.LEASE_LOST] = replace(lost, expires=min(lost.expires, record.time))
 
     def _add_operator_failure(self, record: LogRecord) -> None:
         hold = _make_log_hold(_OPERATOR, record, None)
         if hold is None or not (hold.match.stops_operator or hold.match.pattern.slows_operator):
             return
-        subject = _OPERATOR if hold.match.stops_operator else _get_subject(record)
-        before = self._logged.get(hold.match.kind)
+        subject = _OPERATOR if hold.match.stops_operator else _NO_OBJECT
+        before = self._logged.get((subject, hold.match.kind))
         # An operator that exits again and again logs nothing between its starts.
         pause_seconds = BACKOFF_SECONDS if hold.match.kind is ReasonKind.LEASE_LOST else 0.0
         if before is not None and record.time <= before.expires + pause_seconds:
             hold = _make_log_hold(_OPERATOR, record, before) or hold
-        self._logged[hold.match.kind] = replace(hold, subject=subject, expires=record.time + _REPEAT_SECONDS)
+        self._logged[subject, hold.match.kind] = replace(hold, subject=subject, expires=record.time + _REPEAT_SECONDS)
 
     def _end_failure(self, key: tuple[str, str, str], time: float) -> None:
         hold = self._failures.pop(key).hold

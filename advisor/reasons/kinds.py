@@ -5,7 +5,7 @@ from types import MappingProxyType
 from typing import Final
 
 from advisor.model.reason import Owner, Reason, ReasonKind
-from advisor.reasons.component import KindPage
+from advisor.reasons.component import KindPage, Stage
 from advisor.reasons.components import COMPONENTS
 
 _BY_KIND: Final = {kind: page for component in COMPONENTS for kind, page in component.kinds.items()}
@@ -37,3 +37,8 @@ def get_owner(reason: Reason) -> Owner:
     if reason.is_operator or is_policy_outage:
         return Owner.PLATFORM
     return reason.owner or PAGES[reason.kind].owner
+
+
+def is_failed_request(reason: Reason) -> bool:
+    """Whether an API request has failed without which the operator cannot take its step."""
+    return PAGES[reason.kind].stage is Stage.REQUEST and not reason.is_slowdown

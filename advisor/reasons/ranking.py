@@ -41,6 +41,8 @@ def rate_blocked(object_count: float, seconds: float) -> Severity:
 
 def rate_reason(reason: Reason) -> Severity:
     """Return the severity of a reason. An outage blocks whatever comes next, and waiting in a queue is intended."""
+    if reason.is_slowdown:
+        return Severity.WARNING
     if reason.is_operator or (reason.kind in OUTAGES and get_owner(reason) is Owner.PLATFORM):
         return Severity.CRITICAL
     if reason.is_usual:

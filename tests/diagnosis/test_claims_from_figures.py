@@ -24,12 +24,14 @@ def analyse(tmp_path, capsys):
     return run
 
 
-def write_samples(controller="raycluster", *, hangs=False, conflicts_per_second=0.0, errors_per_second=0.0):
+def write_samples(
+    controller="raycluster", *, hangs=False, conflicts_per_second=0.0, errors_per_second=0.0, until_minute=MINUTES
+):
     """Return the samples of one worker with a quick reconcile every second, which gets a fault at `ONSET_MINUTE`."""
     own, queue = f'{{controller="{controller}"}}', f'{{name="{controller}"}}'
     series = {}
     for second in range(0, 60 * MINUTES, 15):
-        fault_seconds = max(0, second - 60 * ONSET_MINUTE)
+        fault_seconds = max(0, min(second, 60 * until_minute) - 60 * ONSET_MINUTE)
         hung_seconds = fault_seconds if hangs else 0
         done, depth = second - hung_seconds, min(40, hung_seconds)
         stray_count = int(second > 300)
@@ -87,6 +89,13 @@ def test_failures_are_dated_by_their_onset_and_not_by_a_stray_one(analyse, fault
     report = analyse("metrics.om", write_samples(**{fault: 0.8}))
     assert report["findings"][0]["code"] == code
     assert report["state"]["since"] == format_instant(START + 60 * ONSET_MINUTE)
+
+
+@pytest.mark.parametrize(("fault", "is_over"), [("conflicts_per_second", True), ("errors_per_second", False)])
+def test_conflicts_end_with_their_counter_but_other_failures_may_wait_in_back_off(analyse, fault, is_over):
+    state = analyse("metrics.om", write_samples(**{fault: 1.0}, until_minute=29))["state"]
+    assert state["since"] == format_instant(START + 60 * ONSET_MINUTE)
+    assert state["until"] == (format_instant(START + 60 * 29) if is_over else None)
 
 
 def test_stated_wait_of_zero_rules_out_the_limiter(analyse):

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.signals.samples.curves import Curve, increase, increases
+from advisor.signals.samples.curves import Curve, find_end, increase, increases
 from tests.signals.builders import every, series
 
 STEPS = st.lists(st.floats(0.5, 100.0), min_size=1, max_size=30)
@@ -166,3 +166,21 @@ class TestProperties:
         time = curve.find_time(total)
         assert curve.times[0] <= time <= curve.times[-1]
         assert all(reached < total for at, reached in zip(curve.times, curve.totals, strict=True) if at < time)
+
+
+@pytest.mark.parametrize(
+    ("counts_by_minute", "end_minute"),
+    [
+        pytest.param([1, 0, 90, 90, 0, 1, 0, 1], 4, id="only stray events follow"),
+        pytest.param([90, 90, 0, 0, 0], 2, id="they began before the window"),
+        pytest.param([0, 0, 90, 90, 20, 20, 20], None, id="they only became fewer"),
+        pytest.param([0, 0, 90, 0, 0, 90, 0, 0, 90, 0, 0], None, id="a pause between equal waves"),
+        pytest.param([0, 0, 90, 0, 0, 20, 0, 0, 20, 0, 0], None, id="a pause between smaller waves"),
+        pytest.param([0, 0, 900, 0, 0, 0, 0, 0, 200], None, id="they have just returned"),
+        pytest.param([0, 0, 0], None, id="there were none"),
+    ],
+)
+def test_events_end_once_they_have_stayed_rare(counts_by_minute: list[int], end_minute: int | None) -> None:
+    curve = Curve(counter(every(60, *accumulate(counts_by_minute, initial=0))))
+    end = find_end([curve], Window(0, 60 * len(counts_by_minute)))
+    assert end == (None if end_minute is None else 60 * end_minute)

@@ -15,6 +15,8 @@ of the updates. There are four reconciles for each write, and two are enough to 
 writes for the same reconciles, the operator's own cache would be blamed.
 """
 
+from msgspec.structs import replace
+
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, get_support
 from advisor.diagnosis.case import Case
@@ -64,7 +66,7 @@ _STALE_CACHE_SUMMARY = (
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return the finding if at least 10% of the updates end in a conflict; None if fewer do, or fewer than five in all.
+    """Return the finding if conflicts reach `thresholds.conflict_ratio` of the updates and are not too few; else None.
 
     The result is also None if the share of conflicts is unknown. If only their number is unknown, the share is enough.
 
@@ -84,7 +86,7 @@ def _examine(case: Case) -> Finding | None:
         instructions.append("check whether two operators watch the same namespaces")
 
     is_harmless = not has_other_writer and _are_conflicts_usual(case)
-    return finding(
+    conflicts = finding(
         case,
         _PAGE,
         severity=Severity.INFO if is_harmless else Severity.WARNING,
@@ -95,6 +97,8 @@ def _examine(case: Case) -> Finding | None:
         next_steps=tuple(instructions),
         lost_seconds=_estimate_lost_seconds(case),
     )
+    # The retry of a conflict reads the object anew. So unlike after other errors, no back-off hides behind a calm.
+    return conflicts if is_harmless else replace(conflicts, until=client.conflicts_until)
 
 
 def _are_conflicts_too_few(case: Case) -> bool:
@@ -149,9 +153,10 @@ def _are_conflicts_usual(case: Case) -> bool:
     If an object changes during its reconcile, it is reconciled again immediately, and the cache may not have the last
     write yet. Any of these is enough for True:
 
-    - Fewer than 10% of the reconciles end in a conflict. Any steady creation of clusters has some conflicts.
-    - The episode is only a part of the observation, and its conflicts cost less than 1 s in all. That happens when the
-      Pods of a few clusters become ready together.
+    - Fewer than `thresholds.conflict_ratio` of the reconciles end in a conflict. Any steady creation of clusters has
+      some conflicts.
+    - The episode is only a part of the observation, and its conflicts cost less than `thresholds.wait_warning_seconds`
+      in all. That happens when the Pods of a few clusters become ready together.
     - The operator is under load: objects wait for a worker, or API requests queue at the API server.
 
     The first two signs need a number of conflicts that is known and above 0. The second sign also needs the workers'
@@ -198,16 +203,17 @@ def _check_own_writes(case: Case, write_count: float) -> Check:
 def _suspect(case: Case) -> Candidate | None:
     """Return write conflicts as a possible cause; None if the log counts them or their share of the updates is decided.
 
-    The share is decided if the figures show that it is at least 10%, or that it is below 10%.
+    The share is decided if the figures show that it is at least `thresholds.conflict_ratio`, or that it is below
+    `thresholds.conflict_ratio`.
 
     If the metrics count any conflicts, and at least one for every 20 reconciles, the weight is LIKELY. An unknown
     number of reconciles counts as 0 here. Otherwise the share of failed reconciles decides, because each conflict fails
     a reconcile:
 
     - No reconcile fails: the result is None.
-    - From 5% to below 50% fail: EVEN.
-    - Fewer than 5% fail: REMOTE, because so few conflicts would not matter.
-    - At least 50% fail: REMOTE, because the retry after a conflict usually succeeds.
+    - From `thresholds.surplus_ratio` to below `causes.MAX_CONFLICT_RATIO` fail: EVEN.
+    - Fewer than `thresholds.surplus_ratio` fail: REMOTE, because so few conflicts would not matter.
+    - At least `causes.MAX_CONFLICT_RATIO` fail: REMOTE, because the retry after a conflict usually succeeds.
     - The share is unknown: SLIGHT, or REMOTE if objects wait for a worker.
     """
     is_ratio_decided = case.ranges["client.conflict_ratio"].at_least(case.thresholds.conflict_ratio) is not None

@@ -234,9 +234,9 @@ _PATTERNS: Final = {
     "kubernetes/apiserver pkg/endpoints/handlers/responsewriters; kubernetes/kubernetes pkg/registry/rbac": (
         # A reflector watches only after its list has succeeded, and lists again after each refusal. So it is no outage.
         Pattern(
-            Kind.OTHER,
+            Kind.RBAC_DENIED,
             rf"{_OWN_USER} cannot watch |Failed to watch(?: \S+)?: unknown \(get ",
-            stage=Stage.REQUEST,
+            stops_operator=False,
             slows_operator=True,
             meaning="the operator may not watch a kind of object, so it sees their changes up to a minute late",
             fix="Add the verb watch for that resource to the operator's RBAC role. If its chart is older than its "

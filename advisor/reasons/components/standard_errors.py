@@ -22,7 +22,7 @@ _make_server_error: Final = partial(
 _FIND_SERVER: Final = "Find the server in the message or in the log's lines before it"
 
 PATTERNS: Final = {
-    "kubernetes/apimachinery pkg/api/errors/errors.go; kubernetes/apiserver pkg/server/filters, pkg/storage": (
+    "kubernetes/apimachinery pkg/api/errors; kubernetes/apiserver pkg/{server,storage}; etcd-io/etcd api/v3rpc": (
         _make_error(
             r"the server has received too many requests|Too many requests(?:: |, please try again later)",
             meaning="the API server refuses requests with 429, because it gets too many",
@@ -73,7 +73,7 @@ PATTERNS: Final = {
             fix="If it repeats, look at the object's managedFields for a second writer.",
         ),
     ),
-    "kubernetes/client-go rest/{request,config}.go; kubernetes-sigs/controller-runtime pkg/cache": (
+    "kubernetes/client-go rest/{request,config}.go, tools/clientcmd; kubernetes-sigs/controller-runtime pkg/cache": (
         _make_error(
             r"client rate limiter Wait returned an error: context deadline exceeded",
             meaning="the deadline of an API request had passed before it was sent",
@@ -95,11 +95,19 @@ PATTERNS: Final = {
             fix="Look for earlier lines about a failed list or watch of that kind. Without any, the objects are too "
             "many, the API server is too slow, or the operator was stopping.",
         ),
-    ),
-    "aws/aws-sdk-go aws/request/retryer.go; googleapis/google-api-go-client googleapi": (
         _make_error(
-            r"\b(?:Throttling|ThrottlingException|RequestLimitExceeded|RequestThrottled|TooManyRequestsException): "
-            r"|\bRate exceeded|googleapi: Error 429|, (?:userR|r)ateLimitExceeded",
+            r"because of unknown namespace for the cache",
+            meaning="the operator reads an object in a namespace that it does not watch",
+            fix="Add that namespace to those that the operator watches, or move the object.",
+        ),
+    ),
+    "aws/aws-sdk-go-v2 aws/retry/standard.go; googleapis/google-api-go-client googleapi": (
+        # AWS also retries LimitExceededException and TransactionInProgressException, which need not be about a rate.
+        _make_error(
+            r"\b(?:(?:Throttling|RequestThrottled)(?:Exception)?|(?:Request|Bandwidth)LimitExceeded|SlowDown"
+            r"|(?:(?:EC2)?Throttled|TooManyRequests|ProvisionedThroughputExceeded)Exception|PriorRequestNotComplete): "
+            r"|\bRate exceeded|googleapi: (?:Error|got HTTP response code) 429"
+            r"|(?:,|Reason:) (?:userR|r)ateLimitExceeded",
             meaning="a service outside Kubernetes refuses calls, because it gets too many",
             fix="Raise the quota at that service, or make fewer calls, as with fewer reconcile workers or a longer "
             "resync period. The QPS of the Kubernetes client does not limit these calls.",
@@ -112,18 +120,21 @@ PATTERNS: Final = {
             fix=f"{_FIND_SERVER}. Raise its quota, or call it less often.",
         ),
         _make_error(
-            r"(?i:service unavailable|bad gateway|gateway time-?out|500 internal server error|status ?code:? 5\d\d\b)",
+            r"(?i:service unavailable|bad gateway|gateway time-?out|500 internal server error|status ?code:? 5\d\d\b)"
+            r"|googleapi: (?:Error|got HTTP response code) 5\d\d\b",
             meaning="a server, or a proxy before it, fails to serve a request",
             fix=f"{_FIND_SERVER}, and check its load and health.",
         ),
         _make_error(
-            r"context deadline exceeded|Client\.Timeout exceeded|i/o timeout|TLS handshake timeout",
+            r"context deadline exceeded|Client\.Timeout exceeded|i/o timeout|TLS handshake timeout"
+            r"|timeout awaiting response headers",
             meaning="a call gets no answer in time",
             fix=f"{_FIND_SERVER}, and check its load and the network to it.",
         ),
         _make_error(
             r"connect: (?:connection refused|no route to host|network is unreachable)|: no such host"
-            r"|read: connection reset by peer|http2: (?:client connection lost|server sent GOAWAY)",
+            r"|: server misbehaving|connect: connection timed out|(?:read|write): connection reset by peer"
+            r"|http2: (?:client connection lost|server sent GOAWAY)",
             meaning="a call does not reach its server, or loses the connection",
             fix=f"{_FIND_SERVER}. Check that it runs, and the DNS and network policies on the way.",
         ),

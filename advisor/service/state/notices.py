@@ -28,8 +28,7 @@ from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 from advisor.model.server_failures import UncheckedCalls
 from advisor.model.signal import Window
-from advisor.reasons.component import Stage
-from advisor.reasons.kinds import PAGES
+from advisor.reasons.kinds import is_failed_request
 from advisor.report.summary.server_failures import AUDIT, describe_own_failures, describe_unchecked, group_by_webhook
 from advisor.service.state.change_log import Change
 from advisor.service.state.freshness import Outdated
@@ -170,7 +169,7 @@ def _is_new_outage(sent: SentNotice | None, problem: Problem) -> bool:
     """Whether the operator or its writes have stopped again since the end of that was announced."""
     if sent is None or sent.is_open or sent.ended_at is None or problem.owner is not Owner.PLATFORM:
         return False
-    outages = (reason for reason in problem.reasons if reason.is_operator or PAGES[reason.kind].stage is Stage.REQUEST)
+    outages = (reason for reason in problem.reasons if reason.is_operator or is_failed_request(reason))
     # The end of an incident has no object count, and its reason may outlast it.
     return any(sent.object_count is not None or reason.first_seen > format_instant(sent.ended_at) for reason in outages)
 

@@ -17,7 +17,7 @@ from advisor.model.signals import UNSTATED, ClientSignals, VerbSignals
 from advisor.signals.metrics.congestion import measure_queueing_seconds
 from advisor.signals.metrics.pod_creations import find_pod_bound, select_pods
 from advisor.signals.metrics.server_parts import OPERATIONS, ByOperation, Calls, sum_by_operation
-from advisor.signals.samples.curves import Curve, find_onset, increase, increases
+from advisor.signals.samples.curves import Curve, find_end, find_onset, increase, increases
 from advisor.signals.samples.instances import Histogram, Instances
 from advisor.signals.samples.signal_factory import SignalFactory
 
@@ -151,6 +151,7 @@ class ClientSeries:
         ]
         return ClientSignals(
             conflicts_since=find_onset(conflicts, window),
+            conflicts_until=find_end(conflicts, window),
             **self._count_requests(make),
             requests_per_second_by_code={
                 code: make.rate(

@@ -20,7 +20,10 @@ LONGEST_PAUSE = 3.0
 _MIN_ONSET_FACTOR = 4.0
 """Events have an onset if they are this many times as frequent after it as before. The value is assumed."""
 _MIN_CALM_SECONDS = 60.0
-"""A shorter time before an onset may be only the usual pause between two events."""
+"""A shorter time before an onset, or after an end, may be only the usual pause between two events."""
+_MIN_END_FACTOR = 10.0
+"""Events are rare again if they were this many times as frequent at their peak. The value is assumed. It is higher than
+that for an onset, because a false end would hide a warning."""
 
 
 class Curve:
@@ -168,6 +171,24 @@ def find_onset(curves: Sequence[Curve], window: Window) -> float | None:
     count_before = curve.get(onset) - curve.get(window.start)
     rate_after = (total - count_before) / (window.end - onset)
     return onset if rate_after >= _MIN_ONSET_FACTOR * count_before / calm_seconds else None
+
+
+def find_end(curves: Sequence[Curve], window: Window) -> float | None:
+    """Return the sample time since which counted events have been rare again; None if they may go on.
+
+    The calm must have lasted as long as the events did. Otherwise events that come in waves would end after each wave.
+    """
+    if not increase(curves, window):
+        return None
+    start = find_onset(curves, window) or window.start
+    curve = Curve.merge(curves)
+    times = (time for time in curve.times if start <= time <= window.end)
+    # The events of the time after each sample. A single interval would make one stray event look frequent.
+    counts = {time: curve.get(min(window.end, time + _MIN_CALM_SECONDS)) - curve.get(time) for time in times}
+    rare_count = max(counts.values(), default=0.0) / _MIN_END_FACTOR
+    ends = (following for time, following in pairwise(counts) if counts[time] > rare_count)
+    end = max(ends, default=window.end)
+    return end if window.end - end >= max(_MIN_CALM_SECONDS, end - start) else None
 
 
 def increases(curves: Sequence[Curve], times: Sequence[float]) -> list[float | None]:

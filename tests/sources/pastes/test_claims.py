@@ -1,14 +1,17 @@
 """A logged error is called harmless, or a stop of the operator, only if the input shows that."""
 
 import json
+from itertools import product
 
 import pytest
 
+from advisor.diagnosis.part_reasons import can_stop_requests
 from advisor.model.incident import Blame
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import Statement, StatementSource
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import find_fault
+from advisor.reasons.ranking import rate_reason
 from tests.sources.pastes.pasting import read
 
 REFUSED = "the server has received too many requests and has asked us to try again later"
@@ -48,14 +51,25 @@ def test_429_yields_to_the_figures_and_is_not_the_fault_of_the_team():
     assert find_fault(Statement(source=StatementSource.LOG, message=REFUSED)).blame is Blame.OPERATOR
 
 
+def judge_denials(*verbs):
+    """Return the reasons of a live log, in which a verb is denied every 40 s."""
+    judge = Judge()
+    unnamed = dict.fromkeys(("controller", "namespace", "name", "reconcile_id"), "")
+    for time, verb in product((1000.0, 1040.0), verbs):
+        judge.add_record(LogRecord(time=time, subject=Subject.FAILURE, detail=DENIED.format(verb), **unnamed))
+    return judge.list_reasons(0.0, 1050.0)
+
+
 @pytest.mark.parametrize(("verb", "is_outage"), [("list", True), ("watch", False)])
 def test_denied_list_stops_the_operator_but_a_denied_watch_does_not(verb, is_outage):
-    live = Judge()
-    unnamed = dict.fromkeys(("controller", "namespace", "name", "reconcile_id"), "")
-    for time in (1000.0, 1040.0):
-        live.add_record(LogRecord(time=time, subject=Subject.FAILURE, detail=DENIED.format(verb), **unnamed))
-    reasons = (*live.list_reasons(0.0, 1050.0), *read(DENIED.format(verb)).reasons)
-    assert [reason.is_operator for reason in reasons] == [is_outage, is_outage]
+    for (reason,) in (judge_denials(verb), read(DENIED.format(verb)).reasons):
+        assert (reason.kind, reason.owner) == ("rbac-denied", "platform")
+        assert (reason.is_operator, can_stop_requests(reason)) == (is_outage, is_outage)
+        assert rate_reason(reason) == ("critical" if is_outage else "warning")
+
+
+def test_denied_watch_does_not_hide_a_denied_list():
+    assert [reason.is_operator for reason in judge_denials("list", "watch")] == [True, False]
 
 
 @pytest.mark.parametrize(
