@@ -113,7 +113,7 @@ def _find_begin(wait: Wait, attribution: Attribution, worked_at: float) -> float
       counts from its first failure.
     - A wait that is the operator's fault counts from its first failure or from the operator's last work for any object
       (``worked_at``), whichever is earlier, but not from before the step became due. The operator's last work is
-      ignored if the due time is unknown, or if that work came more than five minutes after the due time.
+      ignored if the due time is unknown, or if that work came more than `MIN_OBSERVED_SECONDS` after the due time.
     """
     due_at = wait.owed.due_at
     if not wait.owed.is_certain:

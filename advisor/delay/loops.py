@@ -121,8 +121,8 @@ class Run(Generic[_Evidence]):
         An occurrence within `Correction.round_seconds` of the latest round's begin joins that round. For a later
         occurrence, the age of the corrected object decides. If the object was created since the latest round began, or
         if its age is unknown, a new round begins. If the object is older than the whole run, the occurrence is ignored.
-        Otherwise the occurrence joins the latest round. In both comparisons, the object counts as created 2 s later
-        than its timestamp says, because timestamps are inexact.
+        Otherwise the occurrence joins the latest round. In both comparisons, the object counts as created
+        `_SKEW_SECONDS` later than its timestamp says, because timestamps are inexact.
         """
         latest_round = self._rounds[-1]
         made_at = repeat.made_at + _SKEW_SECONDS
@@ -153,9 +153,9 @@ class Run(Generic[_Evidence]):
     def expires(self) -> float:
         """The Unix time at which the loop counts as ended, unless the correction occurs again before.
 
-        That is three average rounds after the latest occurrence, but at least 60 s after it. The pause is capped at
-        `Correction.max_pause_seconds`, and then extended to `Correction.silent_seconds` if that is longer. If the
-        object was deleted earlier, the loop ends with the deletion.
+        That is three average rounds after the latest occurrence, but at least `_MIN_CALM_SECONDS` after it. The pause
+        is capped at `Correction.max_pause_seconds`, and then extended to `Correction.silent_seconds` if that is longer.
+        If the object was deleted earlier, the loop ends with the deletion.
         """
         mean_round_seconds = (self._rounds[-1].time - self._rounds[0].time) / max(1, len(self._rounds) - 1)
         calm_seconds = max(_MIN_CALM_SECONDS, _CALM_ROUNDS * mean_round_seconds)
@@ -235,8 +235,8 @@ class LoopFinder(Generic[_Evidence]):
     def end(self, key: ObjectId, time: float) -> None:
         """End the runs of an object that was deleted at ``time``.
 
-        A run with an occurrence more than 2 s after the deletion is kept, since it belongs to a new object that has the
-        same name.
+        A run with an occurrence more than `_SKEW_SECONDS` after the deletion is kept, since it belongs to a new object
+        that has the same name.
         """
         runs = self._runs.get(key, {})
         ended_corrections = [correction for correction, run in runs.items() if run.last <= time + _SKEW_SECONDS]

@@ -164,10 +164,10 @@ class Measure:
 
     @property
     def is_down(self) -> bool:
-        """Whether the operator is down now, and has been for at least 60 s, which is more than a rollout takes.
+        """Whether the operator is down now, and has been for `_MIN_INCIDENT_SECONDS`: longer than a rollout takes.
 
-        Only the latest downtime is looked at. It counts as going on if its recorded end is less than 15 s before
-        `now`.
+        Only the latest downtime is looked at. It counts as going on if its recorded end is less than
+        `_MAX_SCRAPE_AGE_SECONDS` before `now`.
         """
         latest = max(self.downtimes, key=attrgetter("end"), default=None)
         if latest is None:
@@ -229,10 +229,10 @@ class Measure:
     def group_incidents(self, waits: Iterable[LateWait]) -> list[list[LateWait]]:
         """Divide late waits into groups, and return the groups that are incidents, in order of time.
 
-        A new group begins after a calm time (`calm_seconds`, usually 80 s) without a late request. A gap in the data
-        does not count as calm, so an incident goes on across the gap, for up to six hours after its last late request.
-        But waits that were no incident before a gap are not joined to the waits after it. Otherwise one slow request
-        would set the begin of an incident hours later.
+        A new group begins after a calm time (`calm_seconds`, usually `CALM_SECONDS`) without a late request. A gap in
+        the data does not count as calm, so an incident goes on across the gap, for up to six hours after its last late
+        request. But waits that were no incident before a gap are not joined to the waits after it. Otherwise one slow
+        request would set the begin of an incident hours later.
         """
         groups: list[list[LateWait]] = []
         late_until = -math.inf
@@ -247,9 +247,9 @@ class Measure:
     def has_ended(self, last_late: float, time: float) -> bool:
         """Whether an incident is over at ``time``, if no request was seen to be late since ``last_late``.
 
-        The incident is over after `calm_seconds` (usually 80 s) of observed time, so a gap in the data does not count.
-        Six hours after ``last_late``, the incident is over even without any data. If `observed` is empty, all time
-        counts as observed.
+        The incident is over after `calm_seconds` (usually `CALM_SECONDS`) of observed time, so a gap in the data does
+        not count. Six hours after ``last_late``, the incident is over even without any data. If `observed` is empty,
+        all time counts as observed.
         """
         seconds = time - last_late
         if self.observed and seconds < MAX_BLIND_SECONDS:
@@ -293,8 +293,9 @@ class Measure:
         The objective allows a share of the requests to be late, by default 5%. A wait counts if that share was exceeded
         in the five minutes up to when the wait became late. The share compares the requests that became late in those
         five minutes with the requests that began in them. A wait also counts if the share was exceeded when another
-        wait became late, less than `calm_seconds` (usually 80 s) later, so that an incident includes its first late
-        requests. Starts, repairs and clean-ups are judged separately, so many quick repairs cannot hide late starts.
+        wait became late, less than `calm_seconds` (usually `CALM_SECONDS`) later, so that an incident includes its
+        first late requests. Starts, repairs and clean-ups are judged separately, so many quick repairs cannot hide late
+        starts.
         """
         counting = (wait for category in Category for wait in self._select_counting_of(category))
         return sorted(counting, key=attrgetter("late_at"))
@@ -374,9 +375,10 @@ def _overlaps(wait: LateWait, incident: Incident) -> bool:
 def _is_incident(group: Sequence[LateWait]) -> bool:
     """Whether a group of late waits, in the order in which they became late, is serious enough to be an incident.
 
-    Either the group has more than one request, and they exceed their limits by at least 60 s in all: for example, two
-    requests that each wait 40 s where 10 s are allowed. Or it has at least five requests, and the last became late at
-    least 60 s after the first began. A single request is never an incident, however long it waits.
+    Either the group has more than one request, and they exceed their limits by at least `_MIN_INCIDENT_SECONDS` in all:
+    for example, two requests that each wait 40 s where 10 s are allowed. Or it has at least five requests, and the last
+    became late at least `_MIN_INCIDENT_SECONDS` after the first began. A single request is never an incident, however
+    long it waits.
     """
     count = _sum_weights(group)
     excess_seconds = sum(wait.weight * (wait.seconds - wait.allowed_seconds) for wait in group)

@@ -44,8 +44,8 @@ def make_outlook(measure: Measure, phases: Sequence[IncidentPhase]) -> Outlook |
     """Return the outlook of an ongoing incident, by the last of its phases.
 
     The result is None if no request waits. Unless the operator is down or the requests await their retries, it is also
-    None during the first 30 s of the phase, and if none of the waiting requests is late. An end is predicted only for a
-    backlog that drains.
+    None during the first `_MIN_RATE_SECONDS` of the phase, and if none of the waiting requests is late. An end is
+    predicted only for a backlog that drains.
     """
     now = measure.now
     present = phases[-1]
@@ -114,11 +114,11 @@ def _find_trend(measure: Measure, present: IncidentPhase, work: Work) -> Backlog
     request was served in the last minute. Otherwise it awaits retries if the phase is one of failing writes or of their
     back-off.
 
-    In all other cases the result is None if the phase is younger than 30 s, or if no late request is waiting. Otherwise
-    the backlog drains if serving exceeds arriving by more than chance, grows if arriving exceeds serving by more than
-    chance, and is steady in between. If an estimate from metrics shows that the regular reconciles of running objects
-    alone need more workers than there are, the backlog is steady instead of draining. That exception does not apply to
-    observed requests.
+    In all other cases the result is None if the phase is younger than `_MIN_RATE_SECONDS`, or if no late request is
+    waiting. Otherwise the backlog drains if serving exceeds arriving by more than chance, grows if arriving exceeds
+    serving by more than chance, and is steady in between. If an estimate from metrics shows that the regular reconciles
+    of running objects alone need more workers than there are, the backlog is steady instead of draining. That exception
+    does not apply to observed requests.
     """
     last_minute = Window(measure.now - MINUTE_SECONDS, measure.now)
     is_still_down = present.kind is PhaseKind.DOWN and not measure.measure_work(last_minute, None).served_count
@@ -138,11 +138,11 @@ def _find_trend(measure: Measure, present: IncidentPhase, work: Work) -> Backlog
 
 
 def _measure_before_rollout(measure: Measure, phases: Sequence[IncidentPhase]) -> float | None:
-    """Return how many requests a minute the operator served in the five minutes before a recent rollout.
+    """Return how many requests a minute the operator served in the `_RATE_SECONDS` before a recent rollout.
 
-    The result is None unless the present phase began with a rollout within the last ten minutes. It is also None unless
-    the phase before it was a backlog in the work queue that lasted at least 30 s, and in which requests were served. If
-    that phase was shorter than five minutes, only its own time is measured.
+    The result is None unless the present phase began with a rollout within the last `_RECENT_ROLLOUT_SECONDS`. It is
+    also None unless the phase before it was a backlog in the work queue that lasted at least `_MIN_RATE_SECONDS`, and
+    in which requests were served. If that phase was shorter than `_RATE_SECONDS`, only its own time is measured.
     """
     *earlier, present = phases
     if not earlier or not present.is_rollout:

@@ -95,8 +95,8 @@ class PolicyOutages:
 
         A policy stops the platform in two cases. Either it refuses at least two namespaces, and the step has succeeded
         for no object since those waits began. Or it refuses at least two RayClusters whose Pod templates were admitted
-        before, one of them for two minutes, and no Pod has been created since from those templates or in another
-        namespace. Only the waits that fulfil these conditions are returned.
+        before, one of them for `_MIN_ONE_TEAM_SECONDS`, and no Pod has been created since from those templates or in
+        another namespace. Only the waits that fulfil these conditions are returned.
 
         Each policy and each operator step is judged by itself, so two teams that break two different policies are no
         outage.
@@ -144,7 +144,8 @@ class PolicyOutages:
     def _select_admitted_before(self, waits: Sequence[Wait], now: float) -> list[Wait]:
         """Return the refused waits for Pods whose unchanged templates were admitted before.
 
-        The result is empty unless those waits are of at least two RayClusters, and one of them has lasted two minutes.
+        The result is empty unless those waits are of at least two RayClusters, and one of them has lasted
+        `_MIN_ONE_TEAM_SECONDS`.
         """
         admitted_before = [wait for wait in waits if self._was_admitted_before(wait)]
         has_lasted = any(now - _get_begin(wait) >= _MIN_ONE_TEAM_SECONDS for wait in admitted_before)

@@ -184,7 +184,7 @@ def measure_work(requests: Sequence[Request], window: Window, worker_time: Worke
 
     A request counts as served if its first turn ended in the window, and the request was not cancelled. The rate of
     serving leaves out the idle time at the window's start (see `_skip_idle_time`). The rate of arriving is measured
-    over at most the last two minutes before the window's end, which may reach back before the window.
+    over at most the last `TRIAL_SECONDS` before the window's end, which may reach back before the window.
 
     Args:
         requests: all observed requests. Starts, repairs and clean-ups all count, since they share the workers.
@@ -240,8 +240,9 @@ def count_starved(requests: Sequence[Request], started_at: float, now: float) ->
     while new objects fill the workers, a request that already waited at the restart is not served. A request whose
     writes fail waits for its retry instead, and does not count.
 
-    The result is 0 in the first 90 s after the restart. Later it is 0 unless the old requests that were served in the
-    last 90 s are fewer than the new requests that were served, and also fewer than the old requests that still wait.
+    The result is 0 in the first `STARVED_SECONDS` after the restart. Later it is 0 unless the old requests that were
+    served in the last `STARVED_SECONDS` are fewer than the new requests that were served, and also fewer than the old
+    requests that still wait.
     """
     if now - started_at < STARVED_SECONDS:
         return 0
@@ -259,8 +260,9 @@ def count_starved(requests: Sequence[Request], started_at: float, now: float) ->
 def _find_prices(requests: Iterable[Request], worker_time: WorkerTime | None) -> _Prices:
     """Return the worker-seconds of a new Pod and of any other write, from ``worker_time`` as far as it has them.
 
-    Without a measured time, a Pod takes 1 s, and another write takes 5% of the time for all Pods of a usual request.
-    For a controller that creates no Pods, a Pod takes no time, and each write takes 1 s, whatever was measured.
+    Without a measured time, a Pod takes 1 s, and another write takes `USUAL_STATUS_SHARE` of the time for all Pods of a
+    usual request. For a controller that creates no Pods, a Pod takes no time, and each write takes 1 s, whatever was
+    measured.
     """
     # A RayJob that has no RayCluster yet does not show how many Pods it will need, so it gets the median of the others.
     pod_counts = [request.pod_count for request in requests if request.pod_count]
@@ -312,9 +314,9 @@ def _is_within(time: float, window: Window) -> bool:
 def _skip_idle_time(window: Window, served_times: Sequence[float]) -> Window:
     """Return the window without the idle time at its start, in which the operator was down or restarting.
 
-    The result begins 15 s before the first request was served, or at the window's own start if that is later or if
-    nothing was served. The result is always at least 15 s long, so for a shorter window it begins before the window
-    does.
+    The result begins `_LEAD_SECONDS` before the first request was served, or at the window's own start if that is later
+    or if nothing was served. The result is always at least `_LEAD_SECONDS` long, so for a shorter window it begins
+    before the window does.
     """
     first_served_at = min(served_times, default=window.start)
     start = max(window.start, first_served_at - _LEAD_SECONDS)

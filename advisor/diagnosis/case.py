@@ -78,7 +78,7 @@ class Case:
 
     @property
     def too_few_scrapes(self) -> bool:
-        """Whether the metrics were read fewer than 4 times, so that rates and means are unreliable.
+        """Whether there are fewer scrapes than `thresholds.fewest_scrapes`, so that rates and means are unreliable.
 
         False for facts, such as the figures of a facts file, which have no number of scrapes.
         """
@@ -105,7 +105,7 @@ class Case:
 
     @property
     def keeps_restarting(self) -> bool:
-        """Whether the operator restarted at least 3 times in the entire observation, not only in this episode.
+        """Whether the operator restarted `MANY_RESTARTS` times in the entire observation, not only in this episode.
 
         That is more often than rollouts and drains of its node explain. False if the restarts are unknown.
         """
@@ -181,7 +181,7 @@ class Case:
 
     @property
     def is_usual_rollout(self) -> bool:
-        """Whether the episode is the start-up after a change of settings, took at most 120 s, and had no restart.
+        """Whether the episode is the start-up after a rollout, within `_MAX_ROLLOUT_SECONDS` and without a restart.
 
         A new process reconciles every existing object once, so waits are to be expected in such an episode. An unknown
         number of restarts counts as none.
@@ -248,8 +248,9 @@ class Case:
 
         Those figures cover the writes of all clients. A worker has at most one API request in flight. So if 10 workers
         are busy, at least 5 writes must be in flight for the API server to hold half of them. The result is None if
-        fewer are in flight, if a write takes less than 30 ms, or if the API server's metrics were not read. It is also
-        None if the number of writes in flight is unknown. An unknown time of a write is no obstacle.
+        fewer are in flight, if a write takes less than `thresholds.usual_write_seconds`, or if the API server's metrics
+        were not read. It is also None if the number of writes in flight is unknown. An unknown time of a write is no
+        obstacle.
         """
         server = self.signals.api_server
         if server is None:
@@ -261,7 +262,7 @@ class Case:
 
     @property
     def has_slow_untimed_writes(self) -> bool:
-        """Whether the operator does not time its writes, and its workers' busy time implies 0.1 s or more for each.
+        """Whether writes are not timed, and the workers' busy time implies `thresholds.slow_write_seconds` for each.
 
         Such a write may wait at the API server or in the operator's own rate limiter; the busy time does not say which.
         """
@@ -272,7 +273,7 @@ class Case:
 
     @property
     def has_fairness_queue(self) -> bool:
-        """Whether API requests wait 30 ms or more on average in the queues of API Priority and Fairness.
+        """Whether the mean wait in the queues of API Priority and Fairness reaches `thresholds.usual_write_seconds`.
 
         The wait is that of the operator's priority level. False if the API server's metrics were not read.
         """
@@ -333,8 +334,9 @@ class Case:
     def has_backlog(self, controller: ControllerSignals) -> bool:
         """Whether at least one key of a controller waited, at some time, because all its workers were busy.
 
-        If that was not measured, it is assumed when keys waited 1 s or more on average and the workers were at least
-        70% busy. False for a controller whose workers have never started.
+        If that was not measured, it is assumed when keys waited `thresholds.wait_warning_seconds` or more on average
+        and the workers were at least `thresholds.target_utilisation` busy. False for a controller whose workers have
+        never started.
         """
         if controller in self.unserved:
             return False
@@ -379,14 +381,15 @@ class Case:
     def harm_of(self, controller: ControllerSignals) -> Severity:
         """Return how severe the queue wait of one controller is.
 
-        A mean wait of 5 s or more is critical. A mean wait of 1 s or more is a warning, and so is a single wait of 5 s.
-        A lasting backlog whose wait is unknown is a warning too. A backlog is lasting if the episode takes at least
-        5 s, and at least one key waits for a worker on average, or at the peak if the mean is unknown. Anything else is
-        only information.
+        A mean wait of `thresholds.wait_target_seconds` or more is critical. A mean wait of
+        `thresholds.wait_warning_seconds` or more is a warning, and so is a single wait of
+        `thresholds.wait_target_seconds`. A lasting backlog whose wait is unknown is a warning too. A backlog is lasting
+        if the episode takes at least `thresholds.wait_target_seconds`, and at least one key waits for a worker on
+        average, or at the peak if the mean is unknown. Anything else is only information.
 
         Waits for the operator's start are always only information, however long they are, because no setting shortens
-        them. They are the waits in the start-up after a rollout, if that takes at most 120 s and has no restart, and
-        the waits for workers that had not started.
+        them. They are the waits in the start-up after a rollout, if that takes at most `_MAX_ROLLOUT_SECONDS` and has
+        no restart, and the waits for workers that had not started.
         """
         is_wait_for_start = self.is_usual_rollout or controller in self.unserved or self.waited_for_start(controller)
         if is_wait_for_start:
@@ -411,8 +414,8 @@ class Case:
 
         The metrics count a key's wait only when a worker takes the key. Samples over minutes see most waits end, so
         their mean wait is trusted. A saved scrape does not: after 8 waits of 0.8 s, 100 keys may still be queued. So in
-        saved scrapes, a mean wait below 1 s is trusted only if the queue is short too. A short queue has fewer than 10
-        keys, for which the workers need less than 5 s.
+        saved scrapes, a mean wait below `thresholds.wait_warning_seconds` is trusted only if the queue is short too. A
+        short queue has fewer than `_FEW_OBJECTS` keys, which the workers soon finish.
 
         False unless the mean length of the queue, or the mean or the peak of the backlog, is known to be at least 1.
         """
@@ -427,7 +430,7 @@ class Case:
         return not self._is_queue_short(controller)
 
     def _is_queue_short(self, controller: ControllerSignals) -> bool:
-        """Whether fewer than 10 keys are queued, and the workers need less than 5 s for all of them.
+        """Whether fewer than `_FEW_OBJECTS` keys are queued, and all are done within `thresholds.wait_target_seconds`.
 
         The number of keys is the peak of the queue, or its mean if the peak is unknown. If the number of workers is
         unknown, one worker is assumed. False if the duration of a reconcile is unknown.
@@ -458,10 +461,10 @@ class Case:
     def cannot_queue(self, controller: ControllerSignals) -> bool:
         """Whether a controller has so few objects that they cannot wait noticeably for each other.
 
-        That is so if there is a worker for each object, or if the workers can reconcile all objects in less than 1 s.
-        For example, 2 workers need 0.4 s for 8 objects of 0.1 s each. An unknown number of workers counts as one. If
-        the duration of a reconcile is unknown, only a worker for each object gives True. False if the number of objects
-        is unknown or 0.
+        That is so if there is a worker for each object, or if the workers can reconcile all objects in less than
+        `thresholds.wait_warning_seconds`. For example, 2 workers need 0.4 s for 8 objects of 0.1 s each. An unknown
+        number of workers counts as one. If the duration of a reconcile is unknown, only a worker for each object gives
+        True. False if the number of objects is unknown or 0.
         """
         stated_key_count = controller.distinct_keys.or_else(0.0) if self.scrapes is None else 0.0
         objects = self.signals.demand.objects.get(controller.controller)
@@ -482,8 +485,8 @@ class Case:
         """Whether any figure suggests that the operator delays its objects.
 
         One of these is enough: a queue wait is worth a warning (`harm`), keys wait for a free worker, a batch of
-        objects takes 5 s or more, a controller's workers are at least 70% busy, or keys are queued for an unknown time.
-        The last two do not count for a controller whose workers have never started.
+        objects takes `thresholds.wait_target_seconds` or more, a controller's workers are at least 70% busy, or keys
+        are queued for an unknown time. The last two do not count for a controller whose workers have never started.
         """
         has_waiting_keys = self.harm is not Severity.INFO or self.backlogged
         is_batch_slow = self.signals.demand.drain_seconds.at_least(self.thresholds.wait_target_seconds)
@@ -505,7 +508,7 @@ class Case:
 
     @cached_property
     def may_be_loaded(self) -> bool:
-        """Whether the operator may have much to do. That is assumed unless it seems idle or has fewer than 10 objects.
+        """Whether the operator may have much to do: it neither seems idle nor has fewer than `_FEW_OBJECTS` objects.
 
         The objects of all kinds and those of a stated batch are counted together, and a count of 0 means unknown. The
         result is True if nothing is known about the load.
@@ -552,7 +555,7 @@ class Case:
         """Whether the mean queue wait is known, and can stand for the keys that are still queued.
 
         Saved scrapes that lack ``workqueue_depth`` do not show whether many keys are still queued. Their mean wait is
-        trusted only if it is 1 s or more, which shows a delay in any case.
+        trusted only if it is `thresholds.wait_warning_seconds` or more, which shows a delay in any case.
         """
         mean_wait = controller.queue_wait_seconds_mean
         saved_metrics = self.signals.saved_metrics
@@ -578,7 +581,7 @@ class Case:
 
         If the advisor's profile of the operator says whether a controller makes such calls, the profile decides. Any
         other controller is included if the figures have a time or timeouts of such calls, or if its reconciles may
-        hang. They may hang if one has run for ten minutes, or if none has ended, which is also true of a controller
+        hang. They may hang if one has run for `STUCK_SECONDS`, or if none has ended, which is also true of a controller
         that is merely idle.
         """
         return tuple(filter(self._makes_external_calls, self.signals.controllers))
@@ -633,7 +636,7 @@ class Case:
 
     @property
     def has_uncounted_conflicts(self) -> bool:
-        """Whether at least 10% of the updates have a conflict, but the number of conflicts a second is unknown.
+        """Whether conflicts reach `thresholds.conflict_ratio` of the updates, but their number a second is unknown.
 
         That rate is needed to subtract the conflicts from the failed reconciles, which may therefore look too many.
         """
@@ -753,5 +756,5 @@ def _has_unmeasured_work(controller: ControllerSignals) -> bool:
 
 
 def _may_hang(controller: ControllerSignals) -> bool:
-    """Whether no reconcile of a controller has ended, or one reconcile has been running for ten minutes or more."""
+    """Whether no reconcile of a controller has ended, or one reconcile has been running for `STUCK_SECONDS` or more."""
     return controller.reconciles_per_second.value == 0.0 or controller.longest_running_seconds.at_least(STUCK_SECONDS)

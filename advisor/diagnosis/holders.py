@@ -48,8 +48,9 @@ def find_holders(case: Case, controller_name: str) -> Sequence[KeyLoad]:
     """Return the few objects that occupy a controller's workers while other objects wait, the busiest first.
 
     The result is the smallest group of at most 8 objects that together take half of the workers' busy time, and each of
-    which takes at least 4 times as long as any object outside of the group. It is empty if there is no such group, if
-    no other objects wait for a worker, or if the group may merely be the first of many similar objects to be served.
+    which takes at least `_MIN_HOLDER_FACTOR` times as long as any object outside of the group. It is empty if there is
+    no such group, if no other objects wait for a worker, or if the group may merely be the first of many similar
+    objects to be served.
 
     The group may merely be the first if it has several RayClusters, or if the log shows no other object of the
     controller. It is then returned only if it consists of a few large scale-ups (`_is_few_large_scale_ups`).
@@ -78,7 +79,7 @@ def find_holders(case: Case, controller_name: str) -> Sequence[KeyLoad]:
 
 
 def _is_few_large_scale_ups(holders: Sequence[KeyLoad], case: Case) -> bool:
-    """Whether each of these RayClusters scales up by 30 Pods or more, and few other RayClusters are of a similar size.
+    """Whether each of these RayClusters scales up by `MANY_WRITES` Pods or more, and few others are of a similar size.
 
     The size of a scale-up is the Pods that were created plus those that are still missing. Each of these RayClusters
     must also have got more Pods than it had reconciles. Another RayCluster is similar if it lacks at least a quarter as

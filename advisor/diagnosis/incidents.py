@@ -315,8 +315,8 @@ def _has_lost_lease(incident: Incident, case: Case, possible_causes: Sequence[Fi
     fitting time while the operator was down, or while its writes failed for most of the incident. The failed writes are
     then not the cause: without the lease, the operator would do nothing even if they succeeded.
 
-    If the operator was down, a fitting time is from 60 s before the incident to its last late request. If only its
-    writes failed, it is the first half of the incident.
+    If the operator was down, a fitting time is from `RECOVERY_SECONDS` before the incident to its last late request. If
+    only its writes failed, it is the first half of the incident.
     """
     if any(finding.code is FindingCode.NOT_LEADER for finding in possible_causes):
         return True

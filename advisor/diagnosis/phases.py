@@ -111,8 +111,8 @@ def join_parts(phases: Sequence[IncidentPhase], parts: Iterable[JudgedPart]) -> 
     A stop is a time in which the operator is down, its writes fail, or objects await the retry of failed writes.
 
     A part that would begin a phase corrects the last phase instead if it begins no later than that phase. It also does
-    so if the last phase is a queue that began less than 90 s before the part, unless ``phases`` already has that queue
-    with its cause. The corrected phase keeps its start.
+    so if the last phase is a queue that began less than `LASTING_SECONDS` before the part, unless ``phases`` already
+    has that queue with its cause. The corrected phase keeps its start.
     """
     joined = list(phases)
     reported_causes = {(phase.since, phase.cause) for phase in phases if phase.cause is not None}
@@ -144,8 +144,8 @@ def _can_begin_phase(present: IncidentPhase, part: JudgedPart) -> bool:
 
     A rollout always does. A stop, in which the operator is down, its writes fail or objects await their retry, does so
     however short it is, unless it continues the same stop. A part in which objects merely queue has to last, usually
-    for 90 s. After a stop, it must also show that the stop is over (`_has_stop_ended`). After another queue, it must
-    show that the cause has changed (`_has_other_cause`).
+    for `LASTING_SECONDS`. After a stop, it must also show that the stop is over (`_has_stop_ended`). After another
+    queue, it must show that the cause has changed (`_has_other_cause`).
     """
     new = part.phase
     if new.is_rollout:
@@ -260,7 +260,7 @@ def _rank_downtime(phase: IncidentPhase) -> int:
 
 
 def _is_lead_in(present: IncidentPhase, new: IncidentPhase) -> bool:
-    """Whether the present phase is a queue that began less than 90 s before the new phase.
+    """Whether the present phase is a queue that began less than `LASTING_SECONDS` before the new phase.
 
     Such a queue may have had the cause of the new phase already, which only took some time to show in the data.
     """
@@ -271,8 +271,8 @@ def _is_pause(earlier: IncidentPhase, present: IncidentPhase, new: IncidentPhase
     """Whether the present phase is only a pause between two stops with the same cause, as between two crashes.
 
     A stop is a time in which the operator is down or its writes fail. The pause must be a queue or a wait for retries,
-    and shorter than 300 s, which is the kubelet's longest back-off. Neither the pause nor the new stop may begin with a
-    rollout.
+    and shorter than `BACKOFF_SECONDS`, which is the kubelet's longest back-off. Neither the pause nor the new stop may
+    begin with a rollout.
     """
     if present.is_rollout or new.is_rollout:
         return False
@@ -283,7 +283,7 @@ def _is_pause(earlier: IncidentPhase, present: IncidentPhase, new: IncidentPhase
 
 
 def limit_phases(phases: Sequence[IncidentPhase]) -> tuple[IncidentPhase, ...]:
-    """Return at most 30 phases, so that the record of an incident stays small even if it lasts for days.
+    """Return at most `_MAX_PHASES` phases, so that the record of an incident stays small even if it lasts for days.
 
     While there are more, the phase in which jobs waited least is merged into the phase before it, which takes over its
     time and its waiting. The first and the last phase are never removed.

@@ -98,8 +98,8 @@ def is_about_waits(finding: Finding) -> bool:
 def is_during_incident(finding: Finding, incidents: Sequence[Incident]) -> bool:
     """Whether any of the incidents is still going on, or the finding ended during one of them.
 
-    For this purpose, an incident reaches to 80 s after its last late request. If all incidents are over and the
-    finding has not ended, the result is False.
+    For this purpose, an incident reaches to `CALM_SECONDS` after its last late request. If all incidents are over and
+    the finding has not ended, the result is False.
     """
     finding_end = finding.until or 0.0
     for incident in incidents:

@@ -243,9 +243,9 @@ def check(
 def describe_throttling(case: Case) -> Evidence:
     """Return the evidence with which a check answers whether the CPU limit holds the operator back.
 
-    The evidence is the share of throttled CPU periods, or the CPU use if that share is unknown. If 25% or more of the
-    periods are throttled and the use is known, the text also gives the use and the limit. The reader needs both,
-    because short peaks can throttle a process that uses little of its limit.
+    The evidence is the share of throttled CPU periods, or the CPU use if that share is unknown. If
+    `thresholds.cpu_throttled_ratio` or more of the periods are throttled and the use is known, the text also gives the
+    use and the limit. The reader needs both, because short peaks can throttle a process that uses little of its limit.
     """
     process = case.signals.process
     used = evidence("CPU used", process.cpu_cores)

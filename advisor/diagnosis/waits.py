@@ -264,8 +264,8 @@ def _describe_queue(cause: Finding | None, time: WorkerTime, case: Case, *, is_o
 def _is_filled_by_polls(time: WorkerTime, case: Case) -> bool:
     """Whether polls alone would make objects queue. A poll is a reconcile that asks a running job for its state.
 
-    That is so if the polls need at least 70% of the controller's workers, unless reconciles for other purposes
-    certainly took half of the busy time or more. False if nothing is known about polls.
+    That is so if the polls need at least `thresholds.target_utilisation` of the controller's workers, unless reconciles
+    for other purposes certainly took half of the busy time or more. False if nothing is known about polls.
     """
     if time.polls is None:
         return False
@@ -350,7 +350,8 @@ def _is_borne_out(finding: Finding, time: WorkerTime, case: Case) -> bool:
 
     - A slow API server is not borne out if external calls can have taken half of the time. Nor is it if polls fill the
       workers, unless API requests certainly took half of the time.
-    - Slow external calls are borne out unless polls fill the workers, take less than 0.1 s on average, and do not hang.
+    - Slow external calls are borne out unless polls fill the workers, take less than `thresholds.slow_write_seconds` on
+      average, and do not hang.
     - A sort of reconcile is not borne out if the finding is about another controller. Otherwise that sort must be able
       to have taken half of the time, which is assumed if the purposes of the reconciles are unknown.
     """
@@ -382,8 +383,9 @@ def _is_borne_out(finding: Finding, time: WorkerTime, case: Case) -> bool:
 def _has_hanging_polls(time: WorkerTime, case: Case) -> bool:
     """Whether some objects of a controller have slow reconciles, although the average poll of a job's state is quick.
 
-    With the operator's log, objects whose reconciles take 0.1 s or more on average must account for half of the busy
-    time. Without the log, it is enough that any reconcile was seen to run for 1 s.
+    With the operator's log, objects whose reconciles take `thresholds.slow_write_seconds` or more on average must
+    account for half of the busy time. Without the log, it is enough that any reconcile was seen to run for
+    `thresholds.wait_warning_seconds`.
     """
     signals = case.signals
     keys = [key for key in signals.keys if key.controller == time.controller]

@@ -57,8 +57,8 @@ class Demand(NamedTuple):
 
         - The workers for the lasting work, at the policy's target utilisation. The lasting work is the work that keeps
           arriving, or the polls of running objects if these need more workers. The two are not added.
-        - The workers that clear the waiting work within two minutes, but at most one worker for each waiting object.
-          This part is 0 if polls alone need more workers than the controller has.
+        - The workers that clear the waiting work within `_CLEARING_SECONDS`, but at most one worker for each waiting
+          object. This part is 0 if polls alone need more workers than the controller has.
         """
         work = self.work
         lasting_workers = max(work.arriving_workers, work.polling_workers) / policy.target_utilisation

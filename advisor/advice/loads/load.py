@@ -263,7 +263,7 @@ def _has_queue_at_server(case: Case, points: Iterator["OperatingPoint"]) -> bool
 
 
 def _is_short_backlog(case: Case) -> bool:
-    """Whether samples show that objects waited for a worker, in an episode of less than five minutes."""
+    """Whether samples show that objects waited for a worker, in an episode of less than `_MAX_BURST_SECONDS`."""
     has_samples = case.scrapes is not None
     return has_samples and case.backlogged and case.episode.window.seconds < _MAX_BURST_SECONDS
 
@@ -284,8 +284,8 @@ def _is_beginning_missing(case: Case) -> bool:
 def _has_just_begun(case: Case, queues: Sequence[Queue]) -> bool:
     """Whether an episode is a short backlog that began within the data, and is still there when the data ends.
 
-    Short means less than five minutes. `_ends_with_backlog` says whether the backlog is still there. The result is
-    false for an episode that covers all of the data, and for figures from a facts file.
+    Short means less than `_MAX_BURST_SECONDS`. `_ends_with_backlog` says whether the backlog is still there. The result
+    is false for an episode that covers all of the data, and for figures from a facts file.
     """
     is_cut_at_end = _is_last_episode(case) and not _is_first_episode(case)
     return _is_short_backlog(case) and is_cut_at_end and _ends_with_backlog(case, queues)

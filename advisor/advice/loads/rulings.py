@@ -174,9 +174,10 @@ def has_queued_without_warning(diagnosis: Diagnosis) -> bool:
     A request passes the queues several times, so waits that are too short for a warning can add up to seconds. Only a
     simulation can show whether other settings would save that time.
 
-    The RayClusters must have waited 30 s in total, and either 0.1 s on average or 1 s at the longest. The period must
-    also be calm (`is_calm`), so the result is false if its first finding is a note on a hot object, for example. It is
-    also false for the operator's start, for a resync, and for figures from a facts file.
+    The RayClusters must have waited `_MIN_TOTAL_WAIT_SECONDS` in total, and either `_MIN_MEAN_WAIT_SECONDS` on average
+    or `_MIN_PEAK_WAIT_SECONDS` at the longest. The period must also be calm (`is_calm`), so the result is false if its
+    first finding is a note on a hot object, for example. It is also false for the operator's start, for a resync, and
+    for figures from a facts file.
     """
     clusters = diagnosis.case.signals.controller("raycluster")
     if clusters is None or diagnosis.case.scrapes is None:

@@ -318,8 +318,8 @@ class SimulatedLoad:
     def get_capacity_if_reached(self, sizing: Sizing) -> float | None:
         """Return the writes a second that the simulated API server can handle, if these settings use it fully.
 
-        The number is rounded to two significant digits. The result is None if the server is busy for less than 70% of
-        the load's time, if the simulated server has no limit, or if the load has polls.
+        The number is rounded to two significant digits. The result is None if the server is busy for less than
+        `_MIN_FULL_SERVER_RATIO` of the load's time, if the simulated server has no limit, or if the load has polls.
         """
         result = self._run_reduced(sizing)
         seconds_per_write = self.calibration.world.server_work_seconds
@@ -357,9 +357,9 @@ class SimulatedLoad:
         return replace(whole_forecast, estimates=tuple(estimates))
 
     def _count_draws(self, sizing: Sizing) -> int:
-        """Return the number of runs for the intervals of a forecast: from 4 for a long run to 12 for a short one.
+        """Return the number of runs for a forecast's intervals: `_MIN_DRAWS` if they are long, up to `_MAX_DRAWS`.
 
-        It is 120,000 divided by the events of a reduced run, rounded down and kept within these bounds. It is always 4
+        Within these bounds, the reduced runs together have at most `_MAX_INTERVAL_EVENTS` events. It is `_MIN_DRAWS`
         if the reduced load has fewer polled RayJobs than the whole load.
         """
         event_count = max(1, self._run_reduced(sizing).events)

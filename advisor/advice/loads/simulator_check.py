@@ -44,10 +44,10 @@ def reproduces_work(run: RunResult, point: OperatingPoint) -> bool:
 
     If polled RayJobs or RayServices suffer most, their controller is compared: its queue wait within a half, and the
     time of a reconcile within a quarter. Otherwise the RayCluster controller is compared: its total queue wait within
-    70%, and its busy time and the time until ready within a quarter.
+    `_CLUSTER_WAIT_RATIO`, and its busy time and the time until ready within a quarter.
 
-    A queue wait or a time until ready may always differ by 0.2 s. The time until ready is not compared if the load was
-    rebuilt from metrics, or if RayJobs or RayServices arrive in it.
+    A queue wait or a time until ready may always differ by `_NOISE_SECONDS`. The time until ready is not compared if
+    the load was rebuilt from metrics, or if RayJobs or RayServices arrive in it.
 
     The result is false if the workers' busy time was not measured, even if polls are compared, and if the run lacks the
     compared controller. Any other figure that was not measured is ignored.
@@ -73,7 +73,7 @@ def reproduces_work(run: RunResult, point: OperatingPoint) -> bool:
 
 
 def reproduces_delay(run: RunResult, delays: Sequence[float]) -> bool:
-    """Whether the requests of a simulated run wait at least half as long as the measured ``delays``, less 0.2 s.
+    """Whether simulated requests wait at least half as long as the measured ``delays``, less `_NOISE_SECONDS`.
 
     The run may include quiet time around the measured period, whose quick requests would lower its mean. So if 60
     delays were measured, only the 60 slowest requests of the run count. A run is never rejected for waiting too long.

@@ -35,8 +35,8 @@ def estimate_stretch(case: Case, workers: float) -> float:
     """Return the factor by which waits for the client limiter and the CPU quota lengthen a reconcile.
 
     It is 1 if neither holds the workers up, 2 if one of them takes half of the workers' time, and 4 if both do. The
-    client limiter counts with at most 99% of the time and the CPU quota with at most 75%. So the CPU quota alone gives
-    at most 4.
+    client limiter counts with at most `_MAX_LIMITER_SHARE` of the time and the CPU quota with at most
+    `_MAX_STOPPED_SHARE`. So the CPU quota alone gives at most 4.
     """
     limiter_share = min(_MAX_LIMITER_SHARE, _estimate_limiter_share(case, workers))
     stopped_share = min(_MAX_STOPPED_SHARE, _estimate_stopped_share(case))

@@ -67,10 +67,10 @@ class SlowPart(NamedTuple):
 def find_slow_part(case: Case) -> SlowPart | None:
     """Return the admission webhooks or the priority level in which the operator's API requests spend most time.
 
-    The part must take at least 30 ms, and at least 40% of the time of those requests. Several webhooks count together
-    as one part. Return None if no part takes that much, or if the API server's metrics were not read. If the operator
-    does not time its writes, the result is also None unless the API server's writes can be what its workers wait for
-    (`Case.holding_server`).
+    The part must take at least `thresholds.usual_write_seconds`, and at least `_MIN_PART_SHARE` of the time of those
+    requests. Several webhooks count together as one part. Return None if no part takes that much, or if the API
+    server's metrics were not read. If the operator does not time its writes, the result is also None unless the API
+    server's writes can be what its workers wait for (`Case.holding_server`).
 
     A priority level that sheds the operator's load comes first, whatever its share. Its cost is the client's pause
     before each retry, which no series of the API server contains.
@@ -91,10 +91,10 @@ def find_slow_part(case: Case) -> SlowPart | None:
 def list_suspect_parts(case: Case) -> frozenset[str] | None:
     """Return the names of the admission webhooks and priority levels that may be what makes API requests slow.
 
-    A part of the API server is cleared, and left out, if it takes less than 30 ms, or less than 40% of the time of a
-    write. If the time of a write is unknown, only the 30 ms count. An empty set means that all parts are cleared. None
-    means that no part was measured, and none is cleared. Each name is a `SlowPart.subject`, such as "the priority level
-    workload-low", and several webhooks are one part with one name.
+    A part of the API server is cleared, and left out, if it takes less than `thresholds.usual_write_seconds`, or less
+    than `_MIN_PART_SHARE` of the time of a write. If the time of a write is unknown, no share is checked. An empty set
+    means that all parts are cleared. None means that no part was measured, and none is cleared. Each name is a
+    `SlowPart.subject`, such as "the priority level workload-low", and several webhooks are one part with one name.
 
     This test is weaker than that of `find_slow_part`, which estimates a part's share of the operator's own requests.
     That estimate drops when other clients call the same webhook, although the webhook is as slow as before. An incident
@@ -200,10 +200,11 @@ def is_api_slow(case: Case) -> bool | None:
     2. The operator's CPU limit binds, or its rate limiter binds and that wait is not measured separately: False,
        because either makes every API request look slow.
     3. Writes are slow, but the figures cannot tell the server from the rate limiter (`cause_hidden`): None.
-    4. The time of a write is unknown: True if other figures show that an API request takes at least 0.1 s, False if
-       they show that it takes less, and otherwise None.
-    5. Otherwise, the answer is whether a write takes 0.1 s or more, and API requests take at least half of the workers'
-       busy time. An unmeasured share counts as enough, unless calls to other services are shown to take the time.
+    4. The time of a write is unknown: True if other figures show that an API request takes at least
+       `thresholds.slow_write_seconds`, False if they show that it takes less, and otherwise None.
+    5. Otherwise, the answer is whether a write takes `thresholds.slow_write_seconds` or more, and API requests take at
+       least half of the workers' busy time. An unmeasured share counts as enough, unless calls to other services are
+       shown to take the time.
     """
     if server_sheds_load(case):
         return True
@@ -237,9 +238,9 @@ def cause_hidden(case: Case) -> bool:
     """Whether writes are slow, and the figures cannot tell the API server from the operator's own rate limiter.
 
     This happens with releases that do not time their API requests, where only the workers' busy time shows the slow
-    writes, of 0.1 s or more each. So the result is always False for an operator that times its writes. It is also False
-    if the API server's own metrics or the CPU limit explain the slow writes, or if other figures prove or exclude the
-    rate limiter.
+    writes, of `thresholds.slow_write_seconds` or more each. So the result is always False for an operator that times
+    its writes. It is also False if the API server's own metrics or the CPU limit explain the slow writes, or if other
+    figures prove or exclude the rate limiter.
     """
     if not case.has_slow_untimed_writes:
         return False
@@ -261,11 +262,11 @@ def write_seconds(case: Case) -> float | None:
 
 
 def excess_share(case: Case) -> float:
-    """Return the share of the workers' busy time that would be saved if a write took the usual 30 ms.
+    """Return the share of the workers' busy time that writes of `thresholds.usual_write_seconds` would save.
 
     If API requests take 80% of the busy time and a write takes 120 ms, three quarters of their time would be saved, so
-    the result is 0.6. It is 0 if writes take 30 ms or less, or if their time is unknown. If the share of API requests
-    is not measured, all busy time that is not known to be computing counts for them.
+    the result is 0.6. It is 0 if writes take `thresholds.usual_write_seconds` or less, or if their time is unknown. If
+    the share of API requests is not measured, all busy time that is not known to be computing counts for them.
     """
     seconds = write_seconds(case)
     usual_seconds = case.thresholds.usual_write_seconds
@@ -278,7 +279,7 @@ def excess_share(case: Case) -> float:
 
 
 def server_sheds_load(case: Case) -> bool:
-    """Whether the API server answers at least 5% of the operator's API requests with 429.
+    """Whether at least `thresholds.too_many_requests_ratio` of the operator's API requests are answered with 429.
 
     Fewer than 5 such answers in the episode are noise, and give False. If the rate of requests is unknown, the share
     alone decides. False if the share is unknown.
@@ -322,12 +323,13 @@ def is_congested(case: Case) -> bool | None:
 
     The first of these rules that applies decides:
 
-    1. The server's metrics show a mean wait of 30 ms or more in the queues of API Priority and Fairness: True.
+    1. The server's metrics show a mean wait of `thresholds.usual_write_seconds` or more in the queues of API Priority
+       and Fairness: True.
     2. The operator's CPU limit or its rate limiter binds, and so distorts the times: None.
     3. Sampled metrics show that a single worker does the work (`has_single_worker`): False.
     4. It is known how much longer a request takes while many are in flight: True if that is at least half of the time
-       of a write and at least 30 ms, and otherwise False.
-    5. An update takes less than half of the time of a write, or less than 30 ms: False.
+       of a write and at least `thresholds.usual_write_seconds`, and otherwise False.
+    5. An update takes less than half of the time of a write, or less than `thresholds.usual_write_seconds`: False.
     6. Otherwise the figures do not say: None.
     """
     if case.has_fairness_queue:

@@ -31,10 +31,11 @@ cut."""
 def is_cpu_bound(case: Case) -> bool | None:
     """Whether the operator's CPU limit holds it back; None if the figures leave that open.
 
-    False if there is no limit, or if fewer than 25% of the CPU periods are throttled. Otherwise, if both the use and
-    the limit are known, the answer is whether the operator uses at least 80% of its limit. If either is unknown, 25% or
-    more throttled periods give True, however low the use is. If the throttled periods are unknown too, a use below 0.08
-    cores gives False, because any realistic limit allows that, and anything else gives None.
+    False if there is no limit, or if fewer than `thresholds.cpu_throttled_ratio` of the CPU periods are throttled.
+    Otherwise, if both the use and the limit are known, the answer is whether the operator uses at least
+    `thresholds.cpu_used_ratio` of its limit. If either is unknown, `thresholds.cpu_throttled_ratio` or more throttled
+    periods give True, however low the use is. If the throttled periods are unknown too, a use below 0.08 cores gives
+    False, because any realistic limit allows that, and anything else gives None.
     """
     process = case.signals.process
     thresholds = case.thresholds

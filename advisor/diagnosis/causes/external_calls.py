@@ -92,8 +92,8 @@ def _is_callers_time_unexplained(case: Case) -> bool:
     """Whether writes and CPU explain less than half of the busy time of the controllers that call other services.
 
     To be safe, all of the operator's writes and all its CPU time are counted for these controllers, and each write is
-    taken to need 0.1 s, or longer if other figures show slower writes. An unknown CPU time counts as 0. False if the
-    number of writes is unknown.
+    taken to need `thresholds.slow_write_seconds`, or longer if other figures show slower writes. An unknown CPU time
+    counts as 0. False if the number of writes is unknown.
     """
     client = case.signals.client
     writes_per_second = client.write_requests_per_second.value

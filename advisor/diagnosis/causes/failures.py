@@ -22,7 +22,7 @@ a status update, which succeed. So even if all creations fail, only a third of t
 
 
 def errors_dominate(case: Case) -> bool | None:
-    """Whether at least 20% of the reconciles fail, not counting write conflicts and errors that only requeue an object.
+    """Whether `thresholds.error_ratio` of the reconciles fail, apart from conflicts and errors that only requeue.
 
     None if the share is unknown, or if it is below a half and may consist of conflicts that could not be subtracted.
     That is so if at least 10% of the updates have a conflict, but the rate of conflicts is unknown.
@@ -52,8 +52,8 @@ def _is_wait_unrelated_to_failures(case: Case) -> bool:
 
     Each controller has its own workers. The RayService controller, for example, fails until a new head Pod answers, but
     that does not make RayClusters queue. Failing writes do concern all controllers. So the result is True only if
-    sampled metrics show three shares below 20%: the waiting controller's failed reconciles, the refused API requests,
-    and the API requests with a server error. False if any of the three is unknown.
+    sampled metrics show three shares below `thresholds.error_ratio`: the waiting controller's failed reconciles, the
+    refused API requests, and the API requests with a server error. False if any of the three is unknown.
 
     The waiting controller is the one with the largest sum of queue waits. False if its wait is not worth a warning.
     """
@@ -70,7 +70,8 @@ def retries_dominate(case: Case) -> bool | None:
     """Whether retries make a large part of the operator's load; None if the figures leave that open.
 
     True if another client writes to the same objects, and there are at least 5 conflicts, and one for every five
-    reconciles. Otherwise the answer is that of `errors_dominate`, which asks whether 20% of the reconciles fail.
+    reconciles. Otherwise the answer is that of `errors_dominate`, which asks whether `thresholds.error_ratio` of the
+    reconciles fail.
     """
     thresholds = case.thresholds
     min_conflicts = max(thresholds.fewest_errors, thresholds.error_ratio * case.reconciles)
@@ -82,9 +83,9 @@ def retries_dominate(case: Case) -> bool | None:
 def writes_mostly_fail(case: Case) -> bool:
     """Whether the operator's API requests are mostly attempts at writes that keep failing.
 
-    If the response codes are known, at least 25% of the API requests must be refused or get a server error. Otherwise
-    more than half of the reconciles must fail, and `errors_dominate` must be True, which it is not for fewer than 5
-    failures. False if neither is known.
+    If the response codes are known, at least `_MIN_FAILING_WRITES_RATIO` of the API requests must be refused or get a
+    server error. Otherwise more than half of the reconciles must fail, and `errors_dominate` must be True, which it is
+    not for fewer than 5 failures. False if neither is known.
     """
     client = case.signals.client
     if client.refused_ratio.known and client.server_error_ratio.known:

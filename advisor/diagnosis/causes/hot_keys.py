@@ -47,8 +47,8 @@ def find_hot_key(case: Case) -> KeyLoad | None:
     with the most reconciles in that time is returned.
 
     Some input has only totals, such as a facts file or a piece of a log. There the busiest object is hot if it has half
-    of the total load, or is reconciled at least 5 times a second. This second rule does not apply to a log beside
-    sampled metrics, because its objects were followed over time.
+    of the total load, or is reconciled at least `thresholds.hot_key_loop_per_second` times a second. This second rule
+    does not apply to a log beside sampled metrics, because its objects were followed over time.
     """
     thresholds = case.thresholds
     hot_keys = [key for key in case.signals.keys if _was_hot(key, thresholds)]
@@ -87,8 +87,8 @@ def _is_blocked_by_one_key(controller: ControllerSignals, thresholds: Thresholds
     """Whether a controller's metrics, which name no object, show one long reconcile with its own key queued behind it.
 
     At half of the scrapes or more, a key must have been queued although a worker was idle. At most 1.5 workers may be
-    busy on average, and a reconcile must have run for at least 5 s. If the busy workers are unknown, the other two
-    conditions decide.
+    busy on average, and a reconcile must have run for at least `thresholds.wait_target_seconds`. If the busy workers
+    are unknown, the other two conditions decide.
     """
     is_mostly_blocked = controller.blocked_ratio.at_least(thresholds.hot_key_share)
     is_one_worker_busy = controller.busy_workers_mean.or_else(0.0) <= 1.0 + thresholds.idle_workers
@@ -113,12 +113,12 @@ def get_key_rate(case: Case, key: KeyLoad) -> float:
     """Return how often an object was reconciled per second while it was hot.
 
     For example, 1,200 reconciles in two minutes give 10 a second, even if the episode lasted an hour. The reconciles
-    are spread over at least 60 s, or over the whole episode if that is shorter, so that a few reconciles in quick
-    succession do not look like a loop.
+    are spread over at least `MIN_LOOP_SECONDS`, or over the whole episode if that is shorter, so that a few reconciles
+    in quick succession do not look like a loop.
 
     The result is the mean over the whole episode if it is unknown when the object was hot, or if its new Pods explain
-    its reconciles, at up to 20 reconciles for each Pod. New Pods trigger many reconciles in a short time too, but they
-    are no lasting load.
+    its reconciles, at up to `_MAX_RECONCILES_PER_POD` reconciles for each Pod. New Pods trigger many reconciles in a
+    short time too, but they are no lasting load.
     """
     window = case.signals.window
     is_due_to_new_pods = key.reconciles <= _MAX_RECONCILES_PER_POD * key.pods_created

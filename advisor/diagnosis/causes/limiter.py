@@ -43,13 +43,15 @@ def is_limiter_bound(case: Case) -> bool | None:
 
     The first of these rules that applies decides:
 
-    1. The limiter is switched off, or its mean wait is above 0 but below 0.5 ms and nothing shows that 2% of the
-       requests wait or that some wait long: False.
-    2. The limiter's share of the workers' busy time is measured: True from 30%, or from less with further signs
-       (`_is_measured_share_large`), and otherwise False.
+    1. The limiter is switched off, or its mean wait is above 0 but below `_NEGLIGIBLE_WAIT_SECONDS` and nothing shows
+       that `_NEGLIGIBLE_SHARE` of the requests wait or that some wait long: False.
+    2. The limiter's share of the workers' busy time is measured: True from `thresholds.limiter_share`, or from less
+       with further signs (`_is_measured_share_large`), and otherwise False.
     3. API requests wait long in the limiter, such as 1 s on average, and the workers are not idle: True.
-    4. Fewer than 5% of the API requests wait, or by an estimate less than 2% of the busy workers do: False.
-    5. By that estimate, at least 30% of the busy workers wait, and the workers are not idle: True.
+    4. Fewer than 5% of the API requests wait, or by an estimate less than `_NEGLIGIBLE_SHARE` of the busy workers do:
+       False.
+    5. By that estimate, at least `thresholds.limiter_share` of the busy workers wait, and the workers are not idle:
+       True.
     6. QPS explains a slow batch, or the rate of API requests is within 15% of QPS while objects wait for a worker:
        True.
     7. The rate of API requests in the busiest bucket is less than 85% of QPS: False. Otherwise: None.
@@ -78,18 +80,19 @@ def is_limiter_bound(case: Case) -> bool | None:
 def do_requests_hardly_wait(case: Case) -> bool:
     """Whether the figures show that waits in the rate limiter are too short or too rare to matter; False if unknown.
 
-    Too short is a mean above 0 but below 0.5 ms, if nothing shows that 2% of the API requests wait or that some wait
-    long. Too rare means that fewer than 5% of the API requests wait, or less than 2% of the busy workers.
+    Too short is a mean above 0 but below `_NEGLIGIBLE_WAIT_SECONDS`, if nothing shows that `_NEGLIGIBLE_SHARE` of the
+    API requests wait or that some wait long. Too rare means that fewer than 5% of the API requests wait, or less than
+    `_NEGLIGIBLE_SHARE` of the busy workers.
     """
     return _is_wait_negligible(case) or _is_waiting_rare(case)
 
 
 def _is_wait_negligible(case: Case) -> bool:
-    """Whether API requests pass the rate limiter in less than 0.5 ms on average, and hardly any of them waits longer.
+    """Whether the mean wait in the rate limiter is below `_NEGLIGIBLE_WAIT_SECONDS`, and hardly any wait is longer.
 
     Such a wait can still be a large share of the busy time if the workers have almost nothing else to do, but it holds
-    nothing back. "Hardly any" means that no figure shows that 2% or more of the requests wait, or that some wait long.
-    False if the mean wait is unknown or exactly 0; other figures decide then.
+    nothing back. "Hardly any" means that no figure shows that `_NEGLIGIBLE_SHARE` or more of the requests wait, or that
+    some wait long. False if the mean wait is unknown or exactly 0; other figures decide then.
     """
     client = case.signals.client
     is_mean_short = 0.0 < client.limiter_wait_seconds_mean.or_else(0.0) < _NEGLIGIBLE_WAIT_SECONDS
@@ -100,9 +103,9 @@ def _is_wait_negligible(case: Case) -> bool:
 def _is_measured_share_large(case: Case) -> bool:
     """Whether the workers spend enough of their busy time in the rate limiter for the limiter to be the cause.
 
-    A share of 30% is enough. So is 10%, if at least a quarter of the API requests had to wait. A share that may reach
-    30% at the upper end of its range is enough if the rate of API requests also stays within 15% of QPS while objects
-    wait for a worker.
+    A share of `thresholds.limiter_share` is enough. So is `thresholds.limiter_noticed_share`, if at least a quarter of
+    the API requests had to wait. A share that may reach `thresholds.limiter_share` at the upper end of its range is
+    enough if the rate of API requests also stays within 15% of QPS while objects wait for a worker.
     """
     share = case.signals.budget.client_limiter
     thresholds = case.thresholds
@@ -120,8 +123,9 @@ def _is_measured_share_large(case: Case) -> bool:
 def _has_long_waits(case: Case) -> bool:
     """Whether API requests wait long in the rate limiter. Always False if the workers are idle.
 
-    The waits are long if their mean is 1 s or more, if their 0.99 quantile is 5 s or more, or if the log reports them
-    for a tenth of the episode (`throttled_in_log`). A single log line with a wait of 5 s is enough only if, for some
+    The waits are long if their mean is `thresholds.wait_warning_seconds` or more, if their 0.99 quantile is
+    `thresholds.wait_target_seconds` or more, or if the log reports them for a tenth of the episode
+    (`throttled_in_log`). A single log line with a wait of `thresholds.wait_target_seconds` is enough only if, for some
     controller, nothing says how long objects wait in the queue.
     """
     if case.idle:
@@ -149,7 +153,7 @@ def throttled_in_log(case: Case) -> bool:
 
 
 def _is_waiting_rare(case: Case) -> bool:
-    """Whether fewer than 5% of the API requests wait in the rate limiter, or less than 2% of the busy workers do.
+    """Whether API requests rarely wait in the rate limiter, or less than `_NEGLIGIBLE_SHARE` of the busy workers do.
 
     A mean wait of 0 shows that too. False if none of these figures is known.
     """
@@ -181,11 +185,11 @@ def batch_seconds_at_qps(case: Case) -> float | None:
 
     For example, 500 objects with 4 API requests each, at a QPS of 20 and a Burst of 200, need (2,000 - 200) / 20 =
     90 s. That explains the batch if it is at least 60% of the time that the batch really took. If that time is unknown,
-    the result must be at least 60 s, and the API requests must not be known to go out at less than 85% of QPS. An
-    unknown Burst counts as 0.
+    the result must be at least `thresholds.batch_seconds`, and the API requests must not be known to go out at less
+    than 85% of QPS. An unknown Burst counts as 0.
 
-    Return None if QPS does not explain the batch, if the result is below 5 s, or if the figures describe no batch. Also
-    return None if QPS is unknown, or is not a positive number.
+    Return None if QPS does not explain the batch, if the result is below `thresholds.wait_target_seconds`, or if the
+    figures describe no batch. Also return None if QPS is unknown, or is not a positive number.
     """
     demand = case.signals.demand
     settings = case.signals.settings
@@ -212,7 +216,7 @@ def batch_seconds_at_qps(case: Case) -> float | None:
 
 
 def _is_rate_capped_at_qps(case: Case) -> bool:
-    """Whether objects wait for a worker while API requests go out at the rate that QPS allows, give or take 15%.
+    """Whether objects wait for a worker while the rate of API requests is within `thresholds.plateau_tolerance` of QPS.
 
     Any other bottleneck would give just that rate only by chance. False if no objects wait, or if QPS is unknown or not
     positive.

@@ -73,7 +73,8 @@ def are_workers_held(case: Case, controller: ControllerSignals) -> bool:
 
     Another worker would then let the waiting objects pass. All of these must hold:
 
-    - A reconcile has run for at least 5 s, and for at least as long as 30 API requests take.
+    - A reconcile has run for at least `thresholds.wait_target_seconds`, and for at least as long as `MANY_WRITES` API
+      requests take.
     - That is at least half of the longest queue wait, so objects wait for single reconciles and not for many in a row.
     - The queued objects wait for a free worker, and not for their own running reconcile.
     - The busy workers spend most of their time creating or deleting objects, so they do not hang.

@@ -51,11 +51,12 @@ def is_periodic_backlog(case: Case, controller: ControllerSignals) -> bool | Non
     """Whether a controller's objects wait only for a wave of reconciles that change nothing, and that drains by itself.
 
     True if sampled metrics show such a wave (`is_wave_without_writes`). Otherwise the result is False if no objects
-    wait for a worker, if their wait is not worth a warning, or if the workers are at least 90% busy.
+    wait for a worker, if their wait is not worth a warning, or if the workers are at least `_MAX_DRAINING_UTILISATION`
+    busy.
 
     If the user has stated the period of the resync, the result is True if that resync explains most reconciles, and the
-    workers are shown to be less than 90% busy. Without a stated period, only a facts file can give True, and it must
-    also show that the queue fills in waves (`_has_waves`).
+    workers are shown to be less than `_MAX_DRAINING_UTILISATION` busy. Without a stated period, only a facts file can
+    give True, and it must also show that the queue fills in waves (`_has_waves`).
 
     None if the input is a facts file that fits a resync, but lacks a figure to prove it. If that file describes a batch
     of new objects or a growing queue, the result is False instead, as it is for any other input that lacks a figure.
@@ -121,10 +122,10 @@ def describe_timer_demand(case: Case) -> str:
     """Return sentences that say how many workers the periodic resync needs, if it alone fills a controller's workers.
 
     For example, 4,000 objects that take 0.6 s each, every 120 s, need 20 workers. That holds whatever makes a reconcile
-    slow. The sentences are about the first controller whose resync needs at least 90% of its workers; an unknown number
-    of workers counts as one. A controller is passed over if the number of its own objects or the duration of its
-    reconciles is unknown. Without such a controller, the sentences only say whether the resync is most of the load.
-    The result is "" if it is not, or if the user has stated no period.
+    slow. The sentences are about the first controller whose resync needs at least `_MAX_DRAINING_UTILISATION` of its
+    workers; an unknown number of workers counts as one. A controller is passed over if the number of its own objects or
+    the duration of its reconciles is unknown. Without such a controller, the sentences only say whether the resync is
+    most of the load. The result is "" if it is not, or if the user has stated no period.
     """
     period_seconds = case.signals.demand.resync_seconds.value
     if not period_seconds:
@@ -164,11 +165,12 @@ def _is_resync_most_of_load(case: Case, controller: ControllerSignals) -> bool |
     """Whether the periodic resync explains most reconciles of a controller; None if the figures do not say.
 
     A resync of 3,000 objects every 300 s makes 10 reconciles a second. That explains a measured rate from 6 to about
-    16.7 a second: the smaller of the two rates must be at least 60% of the larger.
+    16.7 a second: the smaller of the two rates must be at least `_MIN_RESYNC_SHARE` of the larger.
 
     If one of the two rates is missing, the peak of the queue can still give True, but never False. Without the measured
-    rate, the peak must be at least 80% of the objects. Without the number of objects, it must be at least 60% of the
-    reconciles of one period, and the user must have stated that period. Without any period, the result is None.
+    rate, the peak must be at least `thresholds.initial_list_ratio` of the objects. Without the number of objects, it
+    must be at least `_MIN_RESYNC_SHARE` of the reconciles of one period, and the user must have stated that period.
+    Without any period, the result is None.
     """
     period_seconds = get_period_seconds(case, controller)
     if not period_seconds:
@@ -196,10 +198,11 @@ def _has_waves(case: Case, controller: ControllerSignals) -> bool | None:
     True if KubeRay's default period explains most reconciles, and at least half of all objects were queued together. So
     only the RayCluster controller, which has such a default, can give True.
 
-    False if a figure contradicts a resync: a queue of fewer than 10 keys, a peak below half of the objects, or a rate
-    of reconciles that does not fit the period. Writes contradict it only for the RayCluster controller. If the peak
-    cannot be compared with a number of objects, the result is False unless the queue is often empty (its mean is below
-    35% of its peak) or the workers are less than 90% busy. None if the figures fit a resync without proving it.
+    False if a figure contradicts a resync: a queue of fewer than `thresholds.initial_list_keys` keys, a peak below half
+    of the objects, or a rate of reconciles that does not fit the period. Writes contradict it only for the RayCluster
+    controller. If the peak cannot be compared with a number of objects, the result is False unless the queue is often
+    empty (its mean is below 35% of its peak) or the workers are less than `_MAX_DRAINING_UTILISATION` busy. None if the
+    figures fit a resync without proving it.
     """
     period_seconds = get_period_seconds(case, controller)
     reconciles_per_second = controller.reconciles_per_second.value
@@ -250,7 +253,7 @@ def _has_few_writes(case: Case) -> bool | None:
 
 
 def has_just_started(case: Case) -> bool:
-    """Whether the operator process started during the episode, or less than 60 s before it; False if unknown."""
+    """Whether the process is known to have started in the episode, or less than `_MAX_START_SECONDS` before it."""
     return case.signals.process.uptime_seconds.below(case.signals.window.seconds + _MAX_START_SECONDS)
 
 
@@ -258,13 +261,13 @@ def is_wave_without_writes(case: Case, controller: ControllerSignals) -> bool:
     """Whether sampled metrics show that objects waited in a wave of reconciles that hardly wrote, as in a resync.
 
     There may be at most one write for every five reconciles (`_has_few_writes`). The waits must be worth a warning,
-    such as 1 s on average, and the wave must have at least 10 keys. If the number of objects and the period of the
-    resync are known, the resync must explain at least 60% of those keys, must need less than 90% of the workers' time,
-    and must have come as a wave. Each of three signs shows that. The keys are at least half of the objects, and 1.3
-    times as many as an even resync would give. Or half of the objects were queued together. Or the mean wait is at
-    least a quarter of the time that the workers need for all objects. If the number of objects or the period is
-    unknown, the episode must be shorter than the period, or than 300 s without one, and come at the time of a start or
-    a resync.
+    such as 1 s on average, and the wave must have at least `thresholds.initial_list_keys` keys. If the number of
+    objects and the period of the resync are known, the resync must explain at least `_MIN_RESYNC_SHARE` of those keys,
+    must need less than `_MAX_DRAINING_UTILISATION` of the workers' time, and must have come as a wave. Each of three
+    signs shows that. The keys are at least half of the objects, and `_MIN_WAVE_RATE_FACTOR` times as many as an even
+    resync would give. Or half of the objects were queued together. Or the mean wait is at least a quarter of the time
+    that the workers need for all objects. If the number of objects or the period is unknown, the episode must be
+    shorter than the period, or than 300 s without one, and come at the time of a start or a resync.
 
     False for single figures such as those of a facts file, for a controller that polls other services, and if the
     operator's writes are unknown.
@@ -306,9 +309,9 @@ def _is_time_for_a_wave(case: Case, period_seconds: float | None) -> bool:
     """Whether an episode is shorter than the period of the resync, and lies where a wave of reconciles is expected.
 
     The first wave follows the start of the process, and the others come whole periods later. The episode fits if such a
-    time lies in it, or less than 60 s before it. With a period of 300 s, an episode of 40 s fits if it ends 650 s after
-    the start, but not if it ends 800 s after the start. If the period is unknown, the episode must be shorter than
-    300 s, and only the first wave counts. False if it is unknown when the process started.
+    time lies in it, or less than `_MAX_START_SECONDS` before it. With a period of 300 s, an episode of 40 s fits if it
+    ends 650 s after the start, but not if it ends 800 s after the start. If the period is unknown, the episode must be
+    shorter than 300 s, and only the first wave counts. False if it is unknown when the process started.
     """
     episode_seconds = case.signals.window.seconds
     if episode_seconds >= (period_seconds or DEFAULT_RESYNC_SECONDS):

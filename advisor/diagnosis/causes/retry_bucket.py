@@ -28,10 +28,10 @@ def is_retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | N
     Always False with the priority queue, which has no such limit. Also False if the workers are known to be at least
     half busy, or if at least one key waits for a worker on average.
 
-    Otherwise True if keys are added to the queue at that rate, give or take 15%, and retries are shown to make up at
-    least 85% of the limit, that is, 8.5 a second. If the rate of adds is unknown, the rate of reconciles stands in for
-    it. None if the adds of a controller that the advisor does not know are within 5% of the limit, and may be retries.
-    False in any other case.
+    Otherwise True if keys are added to the queue at that rate, give or take `thresholds.retry_bucket_tolerance`, and
+    retries are shown to make up at least 85% of the limit, that is, 8.5 a second. If the rate of adds is unknown, the
+    rate of reconciles stands in for it. None if the adds of a controller that the advisor does not know are within
+    `_CLOSE_RATE_TOLERANCE` of the limit, and may be retries. False in any other case.
     """
     has_bucket = case.signals.queue != "priority"
     are_workers_busy = controller.backlog_mean.at_least(1.0) or controller.utilisation.at_least(_MAX_IDLE_UTILISATION)

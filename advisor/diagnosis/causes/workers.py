@@ -39,8 +39,9 @@ def more_workers_are_slower(case: Case) -> bool:
 def best_workers(controller: ControllerSignals, thresholds: Thresholds) -> float | None:
     """Return the number of workers with the highest measured throughput, if that is fewer workers than there are now.
 
-    Return None if the present throughput is within 10% of the highest, or if there are no measurements. Measurements
-    with more workers than there are now are ignored. Of two equally good numbers, the smaller is returned.
+    Return None if the present throughput is within `thresholds.slower_with_more_ratio` of the highest, or if there are
+    no measurements. Measurements with more workers than there are now are ignored. Of two equally good numbers, the
+    smaller is returned.
 
     The present throughput is that of the remaining measurement with the most workers, even if those are fewer than
     there are now. The result is None if the present number of workers is unknown.
@@ -119,7 +120,7 @@ def peak_workers(controller: ControllerSignals, thresholds: Thresholds) -> float
     """Return the most workers of a controller that were busy at the same time; None if that is unknown.
 
     A measured peak is raised to the mean if it is lower, because scrapes can miss every busy moment. Without a measured
-    peak, the result is 4 times the mean.
+    peak, the result is `thresholds.peak_of_mean` times the mean.
     """
     peak = controller.active_workers_peak.value
     mean = controller.busy_workers_mean.value
@@ -138,8 +139,8 @@ def count_unfinished_workers(controller: ControllerSignals) -> float:
     at least 10 times the mean, and 0 if it has not. If that time is unknown, the unexplained workers count if they are
     at least a quarter of the busy workers.
 
-    If no reconcile ends at all, all busy workers count, and at least 1 if a reconcile has run for ten minutes. If the
-    rate of reconciles is unknown, the result is 1 if a reconcile has run for ten minutes, and 0 otherwise.
+    If no reconcile ends at all, all busy workers count, and at least 1 if a reconcile has run for `STUCK_SECONDS`. If
+    the rate of reconciles is unknown, the result is 1 if a reconcile has run for `STUCK_SECONDS`, and 0 otherwise.
 
     If reconciles end, but the busy workers are unknown or 0, the result is 0. If only the mean duration is unknown, it
     is at most the busy workers divided by the rate. The result is then 1 if a reconcile has run for 10 times that long,

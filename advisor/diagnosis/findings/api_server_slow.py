@@ -154,8 +154,8 @@ def _rate_severity(case: Case) -> Severity:
        5 s. A single wait of 5 s, or a lasting backlog whose wait is unknown, is a warning too. Waits for the operator's
        start do not count (`Case.harm_of`).
     3. The server sheds load: a warning, even though no object waits.
-    4. The workers of a controller are at least 70% busy, and it is unknown how long objects wait or whether writes
-       queue at the server: a warning, because the server may be full.
+    4. The workers of a controller are at least `thresholds.target_utilisation` busy, and it is unknown how long objects
+       wait or whether writes queue at the server: a warning, because the server may be full.
     5. Otherwise: information.
 
     The server sheds load if it refuses at least 5% of the API requests, and at least five, with 429. If the number of
@@ -362,10 +362,11 @@ def _weigh_suspicion(case: Case) -> tuple[float, str]:
     If objects wait for a worker, and no controller with such a backlog is known to have more than one worker, the
     weight is REMOTE whatever else is seen, because a second worker would help even with slow answers.
 
-    Otherwise the weight is LIKELY if API requests take at least 0.1 s on average, or at least 1 s at the 0.99 quantile.
-    It is also LIKELY if at least three controllers each have ten or more queued keys on average. It is EVEN if only the
-    duration of the reconciles suggests 0.1 s or more for each API request, and the operator does not seem idle. In all
-    other cases it is SLIGHT.
+    Otherwise the weight is LIKELY if API requests take at least `thresholds.slow_write_seconds` on average, or at least
+    `thresholds.wait_warning_seconds` at the 0.99 quantile. It is also LIKELY if at least three controllers each have
+    ten or more queued keys on average. It is EVEN if only the duration of the reconciles suggests
+    `thresholds.slow_write_seconds` or more for each API request, and the operator does not seem idle. In all other
+    cases it is SLIGHT.
     """
     client = case.signals.client
     thresholds = case.thresholds

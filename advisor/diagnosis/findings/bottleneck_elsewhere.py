@@ -111,7 +111,7 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _examine_facts(case: Case) -> Finding | None:
-    """Return the finding if a facts file says that Pods or clusters have been pending for at least 60 s; else None.
+    """Return the finding if a facts file has Pods or clusters pending for `thresholds.elsewhere_seconds`; else None.
 
     A pending Pod already exists, so the operator has done its part. For pending Pods it is therefore enough that the
     queue wait is known to be short, or that no figure shows a delay in the operator. A pending cluster may still wait
@@ -196,8 +196,9 @@ def _is_stuck_elsewhere(case: Case, group: UnreadyGroup) -> bool:
     """Whether a group of RayClusters that wait for the same thing is stuck for a reason outside the operator.
 
     The clusters must have been in their present phase of the start for longer than usual, and at least one of them must
-    have been not ready for 60 s or more. They must also wait for a Pod that exists, or have no Pod at all although the
-    operator is idle. Clusters whose status says that the operator failed to create a Pod never count.
+    have been not ready for `thresholds.elsewhere_seconds` or more. They must also wait for a Pod that exists, or have
+    no Pod at all although the operator is idle. Clusters whose status says that the operator failed to create a Pod
+    never count.
     """
     if not group.is_stuck or group.is_refused:
         return False
@@ -210,7 +211,7 @@ def _is_stuck_elsewhere(case: Case, group: UnreadyGroup) -> bool:
 
 
 def _was_slow_elsewhere(case: Case, start: ClusterStart) -> bool:
-    """Whether one unusually slow phase outside the operator took at least 60 s, and at least half of a finished start.
+    """Whether an unusually slow phase elsewhere took `thresholds.elsewhere_seconds`, and half of a finished start.
 
     An image pull of 700 s counts in a start of 1,000 s, but not in a start of 2,000 s.
     """

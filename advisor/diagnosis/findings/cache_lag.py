@@ -69,7 +69,8 @@ def _find_skipped_groups(case: Case) -> Finding | None:
     If half a reconcile worker or more is busy on average in all controllers together, the result is None, because the
     operator may simply not have reached the clusters yet. If the RayClusters and their Pods were observed, they decide,
     even against the log (`_do_missing_pods_show_skips`). If they were not observed, the log decides: it must show a
-    worker group that was skipped for at least 30 s, and that is enough even if many reconciles fail.
+    worker group that was skipped for at least `thresholds.blocked_group_seconds`, and that is enough even if many
+    reconciles fail.
 
     The finding is always a warning. Its confidence is high if the log shows such a skip, and medium otherwise. The
     summary calls the operator free of errors only if the figures rule out that many reconciles fail.
@@ -119,10 +120,11 @@ def _find_skipped_groups(case: Case) -> Finding | None:
 def _do_missing_pods_show_skips(case: Case, unexplained_seconds: float) -> bool:
     """Whether RayClusters lacked Pods for so long that the operator must have skipped their worker groups.
 
-    The time without an explanation must add up to at least 60 s. But every start and every scale-up lacks Pods for a
-    moment, and on a busy platform these moments add up too. So the answer is False if no single cluster lacked a Pod
-    for 30 s; if the longest lack is unknown, the total is enough. The answer is also False if at least 20% of the
-    reconciles fail (`causes.errors_dominate`), or if there is no figure of any controller.
+    The time without an explanation must add up to at least `thresholds.elsewhere_seconds`. But every start and every
+    scale-up lacks Pods for a moment, and on a busy platform these moments add up too. So the answer is False if no
+    single cluster lacked a Pod for `thresholds.blocked_group_seconds`; if the longest lack is unknown, the total is
+    enough. The answer is also False if at least 20% of the reconciles fail (`causes.errors_dominate`), or if there is
+    no figure of any controller.
     """
     thresholds = case.thresholds
     is_total_long = unexplained_seconds >= thresholds.elsewhere_seconds
@@ -185,7 +187,7 @@ def _list_evidence_of_skips(case: Case, *, is_skip_logged: bool) -> tuple[Eviden
 
 
 def _find_surplus_creations(case: Case) -> Finding | None:
-    """Return the finding if the operator created over 5% more objects than a batch needs; otherwise None.
+    """Return the finding if the surplus of objects created for a batch exceeds `thresholds.surplus_ratio`; else None.
 
     Suppose that a batch of 100 items needs one creation for each item, and is done after 20 s. If the API server
     answered "201 Created" ten times a second, then 200 objects were created, where 100 were needed.

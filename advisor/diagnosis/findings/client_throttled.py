@@ -130,12 +130,13 @@ def _examine(case: Case) -> Finding | None:
 def _rate_severity(case: Case, limiter_share: float) -> Severity:
     """Return the severity of a rate limiter that takes `limiter_share` of the reconcile workers' busy time.
 
-    If objects wait noticeably in the work queue, that wait decides: a mean of 1 s is a warning, and a mean of 5 s is
-    critical. If the wait is unknown and the operator is not idle, the result is a warning (`Case.effect`).
+    If objects wait noticeably in the work queue, that wait decides: a mean of `thresholds.wait_warning_seconds` is a
+    warning, and a mean of 5 s is critical. If the wait is unknown and the operator is not idle, the result is a warning
+    (`Case.effect`).
 
     Without such a wait, the result is still a warning if half a worker or more is busy on average, or if the limiter
-    adds at least 1 s to the longest reconcile, or to the 0.99 quantile if that is longer. For example, a share of 40%
-    adds 2 s to a reconcile of 5 s. Otherwise the result is information.
+    adds at least `thresholds.wait_warning_seconds` to the longest reconcile, or to the 0.99 quantile if that is longer.
+    For example, a share of 40% adds 2 s to a reconcile of 5 s. Otherwise the result is information.
     """
     if case.effect is not Severity.INFO:
         return case.effect
@@ -251,9 +252,9 @@ def _describe_strongest_sign(case: Case) -> str:
     """Say what points to the rate limiter, if the mean wait in the limiter is unknown.
 
     Only the first available sign is named. The order is: the 0.99 quantile of the wait, the longest wait in the log,
-    any throttling line in the log, a rate of Pods or of API requests within 15% of QPS, and finally slow writes. A
-    figure that is 0 is no sign. Slow writes are named whenever no earlier sign is available; their time is not checked
-    here.
+    any throttling line in the log, a rate of Pods or of API requests within `thresholds.plateau_tolerance` of QPS, and
+    finally slow writes. A figure that is 0 is no sign. Slow writes are named whenever no earlier sign is available;
+    their time is not checked here.
     """
     signals = case.signals
     quantile_seconds = signals.client.limiter_wait_seconds_p99.value
@@ -296,9 +297,9 @@ def _suspect(case: Case) -> Candidate | None:
     """Return the rate limiter as a possible cause; None if the figures already prove it or rule it out.
 
     If QPS is known, the weight grows with the rate of API requests that the workers could send. If QPS is unknown or 0,
-    the weight is SLIGHT where reconciles take less than 0.1 s for each API request, and EVEN where they take 0.1 s or
-    more, or their time is unknown. The slowest controller counts, and an unknown number of API requests in a reconcile
-    counts as five.
+    the weight is SLIGHT where reconciles take less than `thresholds.slow_write_seconds` for each API request, and EVEN
+    where they take `thresholds.slow_write_seconds` or more, or their time is unknown. The slowest controller counts,
+    and an unknown number of API requests in a reconcile counts as five.
     """
     if causes.is_limiter_bound(case) is not None:
         return None

@@ -85,13 +85,13 @@ def _list_contended_controllers(case: Case) -> list[tuple[ControllerSignals, flo
 
 
 def _suspect(case: Case) -> Candidate | None:
-    """Return contention as a slightly possible cause if a controller has several workers and reconciles take 10 s.
+    """Return contention as slightly possible if several workers of a controller take `LONG_RECONCILE_SECONDS` each.
 
-    That controller's reconciles must take at least 10 s on average, and an unknown number of workers counts as one. The
-    first such controller is named. Without such a controller, the result is None. It is also None if the time of calls
-    to other services is known, since such calls can explain long reconciles. A controller whose throughput was measured
-    with different numbers of workers is passed over, because those measurements already prove contention or rule it
-    out.
+    That controller's reconciles must take at least `LONG_RECONCILE_SECONDS` on average, and an unknown number of
+    workers counts as one. The first such controller is named. Without such a controller, the result is None. It is also
+    None if the time of calls to other services is known, since such calls can explain long reconciles. A controller
+    whose throughput was measured with different numbers of workers is passed over, because those measurements already
+    prove contention or rule it out.
     """
     if case.signals.external.call_seconds_mean.known:
         return None

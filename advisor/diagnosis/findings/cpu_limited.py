@@ -144,8 +144,9 @@ def _suspect(case: Case) -> Candidate | None:
 def _weigh_suspicion(case: Case, limit_cores: float | None) -> float:
     """Return how likely CPU throttling is, from 0 to 1, if it is not measured. `limit_cores` is None if unknown.
 
-    Reconciles are slow if they take at least 0.1 s for each of their API requests. Their time is unexplained if they
-    take at least 0.5 s, and API requests explain less than half of that. The first of these rules that applies decides.
+    Reconciles are slow if they take at least `thresholds.slow_write_seconds` for each of their API requests. Their time
+    is unexplained if they take at least 0.5 s, and API requests explain less than half of that. The first of these
+    rules that applies decides.
 
     1. The API server seems to answer slowly (`causes.is_api_slow`), and does not shed load with 429: EVEN (0.5). A
        throttled process reads its answers late, so it measures the same slow API requests.

@@ -124,13 +124,14 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _is_failing(case: Case, controller: ControllerSignals) -> bool:
-    """Whether at least 20% of a controller's reconciles fail, and the failures are too many to be chance.
+    """Whether at least `thresholds.error_ratio` of a controller's reconciles fail, and too many to be chance.
 
-    Five failures are enough, and so is an unknown number. If at least 95% of the reconciles fail, even one failure is
-    enough: the pauses between retries keep growing, so an object that always fails is seldom reconciled.
+    Five failures are enough, and so is an unknown number. If at least `_MIN_ALL_FAIL_RATIO` of the reconciles fail,
+    even one failure is enough: the pauses between retries keep growing, so an object that always fails is seldom
+    reconciled.
 
-    If at least 10% of the updates end in a conflict and the conflicts cannot be counted, 50% of the reconciles must
-    fail instead of 20%. Conflicts alone can explain up to that share.
+    If at least 10% of the updates end in a conflict and the conflicts cannot be counted, `causes.MAX_CONFLICT_RATIO` of
+    the reconciles must fail instead of `thresholds.error_ratio`. Conflicts alone can explain up to that share.
 
     The share of failures is that of `_estimate_failed_ratio`, which leaves out harmless errors such as counted
     conflicts. If the controller's errors are unknown, the answer is False.
@@ -158,9 +159,9 @@ def _estimate_failed_ratio(case: Case, controller: ControllerSignals) -> float:
     example, 100 errors in 200 reconciles with 30 conflicts give 35%. If the number of reconciles is unknown or 0, no
     conflict is subtracted. The result is never below 0.
 
-    A retry after a conflict usually succeeds. So if at least 95% of this controller's reconciles fail before conflicts
-    are subtracted, the conflicts probably belong to other controllers. Only the conflicts that exceed the other
-    controllers' errors are subtracted then.
+    A retry after a conflict usually succeeds. So if at least `_MIN_ALL_FAIL_RATIO` of this controller's reconciles fail
+    before conflicts are subtracted, the conflicts probably belong to other controllers. Only the conflicts that exceed
+    the other controllers' errors are subtracted then.
     """
     error_ratio = controller.error_ratio_net.or_else(controller.error_ratio.or_else(0.0))
     reconcile_count = controller.reconciles.value
@@ -281,9 +282,9 @@ def _suspect(case: Case) -> Candidate | None:
 def _describe_sign_of_failures(case: Case) -> str:
     """Say what suggests that many reconciles fail, although their share is unknown.
 
-    The signs are at least five errors in a saved scrape that lacks the total of reconciles, or at least 20% of API
-    requests that were refused (403, 422) or failed (5xx), both added up. If both signs are there, only the first is
-    named. The result is "" without such a sign, and also if the share is known.
+    The signs are at least five errors in a saved scrape that lacks the total of reconciles, or at least
+    `thresholds.error_ratio` of API requests that were refused (403, 422) or failed (5xx), both added up. If both signs
+    are there, only the first is named. The result is "" without such a sign, and also if the share is known.
     """
     if case.failed_ratio is not None:
         return ""

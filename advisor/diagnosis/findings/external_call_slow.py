@@ -178,7 +178,7 @@ def _suspect(case: Case) -> Candidate | None:
     The result is None if the cause is proven, if the calls' share of the workers' time is known, or if there is no
     controller that may call anything but the API server. Otherwise the weight is LIKELY if the user has stated the time
     of such calls, however short. Failing that, it is EVEN if such a controller's mean reconcile, 0.99 quantile or
-    longest running reconcile takes 10 s or more, and REMOTE without any sign.
+    longest running reconcile takes `LONG_RECONCILE_SECONDS` or more, and REMOTE without any sign.
     """
     signals = case.signals
     possible_callers = [
@@ -202,7 +202,7 @@ def _suspect(case: Case) -> Candidate | None:
 
 
 def _has_long_reconciles(controller: ControllerSignals) -> bool:
-    """Whether the mean reconcile, the 0.99 quantile or the longest running reconcile takes at least 10 s."""
+    """Whether the mean reconcile, the 0.99 quantile or the longest running one reaches `LONG_RECONCILE_SECONDS`."""
     durations = (controller.work_seconds_mean, controller.reconcile_seconds_p99, controller.longest_running_seconds)
     return any(duration.at_least(LONG_RECONCILE_SECONDS) for duration in durations)
 

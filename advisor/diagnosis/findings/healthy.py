@@ -194,9 +194,10 @@ def _suspect(case: Case) -> Candidate | None:
 def _describe_sign_of_health(case: Case, controller: ControllerSignals) -> str:
     """Say what suggests that a controller keeps up, although its queue wait is unknown; "" if nothing does.
 
-    Workers that are less than 70% busy are always such a sign. Two weaker signs count only if no figure shows a delay
-    and the operator has not restarted: too few objects to form a queue, or less than one reconcile in 20 s while the
-    time of a reconcile is unknown. A rate of exactly 0 is no such sign. Only the first sign that applies is named.
+    Workers that are less than `thresholds.target_utilisation` busy are always such a sign. Two weaker signs count only
+    if no figure shows a delay and the operator has not restarted: too few objects to form a queue, or less than one
+    reconcile in 20 s while the time of a reconcile is unknown. A rate of exactly 0 is no such sign. Only the first sign
+    that applies is named.
     """
     if controller.utilisation.below(case.thresholds.target_utilisation):
         return f"reconcile workers of {controller.controller} are idle for much of the time"

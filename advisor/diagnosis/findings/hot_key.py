@@ -103,8 +103,9 @@ def _find_one_hot_object(case: Case) -> Finding | None:
     figure of any controller. `_rate_severity` decides whether a hot object is harmless.
 
     The finding names the object if the log shows which object it is. If only metrics show that some object waits for
-    its own reconcile, the finding names no object and has medium confidence. If the object's load ended more than 60 s
-    before the end of the episode, the finding is marked as over at the time at which that load ended.
+    its own reconcile, the finding names no object and has medium confidence. If the object's load ended more than
+    `causes.MIN_LOOP_SECONDS` before the end of the episode, the finding is marked as over at the time at which that
+    load ended.
     """
     if not case.signals.controllers or not causes.one_key_decides(case):
         return None
@@ -155,9 +156,10 @@ def _rate_severity(case: Case, key: KeyLoad) -> Severity | None:
     1. Queue waits are long enough for a warning, and some of that time is spent waiting for an object's own running
        reconcile: a warning. No other object waits for the hot object, so this is critical only if the mean wait is at
        least 5 s and the object got more Pods than reconciles. It is then scaling up, and its own Pods are late.
-    2. The object was reconciled at least 20 times, and at least once a second: a warning. The rate must be five a
-       second in the two cases that `_choose_min_hot_rate` names.
-    3. Its load lasted for at least 60 s of the episode, or kept half a worker busy on average: information.
+    2. The object was reconciled at least `thresholds.fewest_reconciles` times, and at least once a second: a warning.
+       The rate must be five a second in the two cases that `_choose_min_hot_rate` names.
+    3. Its load lasted for at least `causes.MIN_LOOP_SECONDS` of the episode, or kept half a worker busy on average:
+       information.
     4. Otherwise: None.
     """
     is_waiting_for_itself = case.blocked_key_seconds > 0 and case.harm is not Severity.INFO
@@ -334,11 +336,11 @@ def _is_looping(case: Case, controller: ControllerSignals) -> bool:
     five. So 30 reconciles a second are a loop for 10 objects, but not for 100 objects. A resync period below 1 s can
     raise the limit, to two reconciles for each period.
 
-    The answer is False if the number of objects is unknown or 0, or if the episode is shorter than 60 s. It is also
-    False if something else explains frequent reconciles: objects wait for a worker of this controller, the operator is
-    creating objects, or at least 20% of this controller's reconciles return an error. The operator is creating objects
-    if it created any Pod, if a batch is stated, or if it sends at least one POST request for every ten reconciles of
-    this controller.
+    The answer is False if the number of objects is unknown or 0, or if the episode is shorter than
+    `causes.MIN_LOOP_SECONDS`. It is also False if something else explains frequent reconciles: objects wait for a
+    worker of this controller, the operator is creating objects, or at least `thresholds.error_ratio` of this
+    controller's reconciles return an error. The operator is creating objects if it created any Pod, if a batch is
+    stated, or if it sends at least one POST request for every ten reconciles of this controller.
     """
     demand = case.signals.demand
     object_count = _count_objects(case, controller)

@@ -55,7 +55,7 @@ _KEEP_WORKERS = "each busy reconcile worker needs memory of its own; raise the m
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return a critical finding after a kill for memory, a warning from 90% of the memory limit, and otherwise None.
+    """Return a critical finding after a kill for memory, a warning from `thresholds.memory_used_ratio`, or else None.
 
     The figures are those of the whole observation, not only of this episode. A kill counts whatever the use is. There
     is no warning if the container has no limit, or if the limit or the use is unknown.
@@ -98,8 +98,9 @@ def _examine(case: Case) -> Finding | None:
 def _suspect(case: Case) -> Candidate | None:
     """Return the memory limit as a possible cause; None if the number of kills for memory is known, even if it is 0.
 
-    If both the limit and the use are known, they decide: the cause is likely from 80% of the limit, and the result is
-    None below that. If either is unknown, or the container has no limit, `_suspect_from_indirect_signs` decides.
+    If both the limit and the use are known, they decide: the cause is likely from `_MIN_SUSPICIOUS_USED_RATIO` of the
+    limit, and the result is None below that. If either is unknown, or the container has no limit,
+    `_suspect_from_indirect_signs` decides.
     """
     process = case.signals.process
     if process.oom_kills.known:

@@ -72,7 +72,7 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _find_harmless_limiter_waits(case: Case) -> _Misreading | None:
-    """Return a misreading if at least 25% of the API requests wait in the rate limiter while the workers are idle.
+    """Return a misreading if workers are idle while `thresholds.limited_requests_share` of API requests are throttled.
 
     The workers are idle if less than half a worker is busy on average in all controllers together, and no object is
     known to wait for a worker. They do not count as idle if the busy workers are unknown for every controller, or for a
@@ -88,7 +88,7 @@ def _find_harmless_limiter_waits(case: Case) -> _Misreading | None:
 
 
 def _find_inflated_quantile(case: Case, controller: ControllerSignals) -> _Misreading | None:
-    """Return a misreading if the 0.99 quantile of a controller's queue wait is at least 1 s and three times the mean.
+    """Return a misreading if the 0.99 quantile of a controller's queue wait is long, and far above the mean.
 
     Otherwise the result is None. It is also None if either figure is unknown, if the mean is 0, or if the quantile is
     above the histogram's last bucket, which ends at 1,000 s.

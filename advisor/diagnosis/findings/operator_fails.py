@@ -60,7 +60,7 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _find_ongoing_restarts(case: Case) -> Finding | None:
-    """Return a warning if the operator restarted at least three times in the last hour of the data; otherwise None.
+    """Return a warning if the operator restarted `MANY_RESTARTS` times in the last hour of the data; otherwise None.
 
     Rollouts are not counted as restarts. The result is also None in these cases:
 

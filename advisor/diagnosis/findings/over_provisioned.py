@@ -58,16 +58,18 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return the finding if a controller has at least 16 workers, and no controller ever used over a quarter as many.
+    """Return the finding if a controller has `thresholds.over_provisioned_workers`, and none ever used over a quarter.
 
     The peak of each controller over the whole observation (`_find_peak_workers`) is compared with the highest number of
-    workers that any controller has. Exactly a quarter still gives the finding. An analysis raises the limit of 16 above
-    any number of workers that the advisor may itself recommend, and so by default to at least 33.
+    workers that any controller has. Exactly a quarter still gives the finding. An analysis raises the limit of
+    `thresholds.over_provisioned_workers` above any number of workers that the advisor may itself recommend, and so by
+    default to at least 33.
 
     With fewer workers or a higher peak, the result is None. It is also None if the queue wait of this episode is worth
-    a warning (`Case.harm`), or if any controller's mean queue wait over the whole observation is 1 s or more. And it is
-    None if all controllers together are known to have had fewer than 20 reconciles, or if the input is a saved scrape
-    or a log, which shows no peak of busy workers.
+    a warning (`Case.harm`), or if any controller's mean queue wait over the whole observation is
+    `thresholds.wait_warning_seconds` or more. And it is None if all controllers together are known to have had fewer
+    than `thresholds.fewest_reconciles` reconciles, or if the input is a saved scrape or a log, which shows no peak of
+    busy workers.
     """
     thresholds = case.thresholds
     controllers = case.whole.controllers
@@ -143,9 +145,9 @@ def _lower_workers(case: Case, current_workers: float | None, policy: Policy) ->
     The peak is the highest of any one controller over the whole observation, and the result is rounded up. If only a
     controller's mean is known, its peak is taken to be four times that mean.
 
-    The setting is kept if the observation is shorter than 30 minutes, or if the peak is below one worker: such an
-    observation has probably missed the real load. It is also kept if the present number is unknown, or is not above the
-    number that would be recommended.
+    The setting is kept if the observation is shorter than `thresholds.lowering_seconds`, or if the peak is below one
+    worker: such an observation has probably missed the real load. It is also kept if the present number is unknown, or
+    is not above the number that would be recommended.
     """
     thresholds = case.thresholds
     peaks = [causes.peak_workers(controller, thresholds) or 0.0 for controller in case.whole.controllers]

@@ -45,9 +45,10 @@ _PAGE = Page(
 def _examine(case: Case) -> Finding | None:
     """Return the finding for the first controller that has objects waiting at both priority 0 and -100; else None.
 
-    On average, at least one object must wait at each priority. A controller whose workers are known to be less than 70%
-    busy is passed over. During the operator's start-up the result is always None, because all objects are then queued
-    at -100 as a matter of course. The finding is at least a warning, even if the measured queue wait is short.
+    On average, at least one object must wait at each priority. A controller whose workers are known to be less than
+    `thresholds.target_utilisation` busy is passed over. During the operator's start-up the result is always None,
+    because all objects are then queued at -100 as a matter of course. The finding is at least a warning, even if the
+    measured queue wait is short.
     """
     if case.episode.kind is EpisodeKind.STARTUP:
         return None

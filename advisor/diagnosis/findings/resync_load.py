@@ -166,8 +166,8 @@ def _has_initial_list(case: Case, controller: ControllerSignals) -> bool:
     Either of two signs is enough. The first is that the process started during the episode or less than 60 s before it,
     and samples of the metrics show that objects wait while many reconciles make hardly a write
     (`causes.is_wave_without_writes`). The second is that the operator was restarted or rolled out, and the controller's
-    queue at its peak held at least 80% of the objects, and at least ten. The second sign needs the number of objects to
-    be known.
+    queue at its peak held at least `thresholds.initial_list_ratio` of the objects, and at least ten. The second sign
+    needs the number of objects to be known.
     """
     if causes.has_just_started(case) and causes.is_wave_without_writes(case, controller):
         return True
@@ -239,11 +239,12 @@ def _find_late_resyncs(case: Case) -> Finding | None:
     """Return a warning if objects are reconciled less often than their resync period demands, despite free workers.
 
     For example, 6,000 objects with a period of 60 s need 100 reconciles a second. The finding is made if the needed
-    rate is more than 20% above the real rate, as with 80 reconciles a second. Otherwise the result is None.
+    rate is more than `thresholds.late_periods_ratio` above the real rate, as with 80 reconciles a second. Otherwise the
+    result is None.
 
     The result is also None if the period is not stated, or if objects of any controller wait for a worker. A controller
-    is passed over if its workers are at least 70% busy, if it reconciles nothing, or if its objects or reconciles are
-    not counted. If several controllers are late, the finding is about the first of them.
+    is passed over if its workers are at least `thresholds.target_utilisation` busy, if it reconciles nothing, or if its
+    objects or reconciles are not counted. If several controllers are late, the finding is about the first of them.
     """
     period_seconds = case.signals.demand.resync_seconds.value
     if not period_seconds or case.backlogged:

@@ -136,7 +136,8 @@ def _has_lasting_backlog(case: Case, controller: ControllerSignals) -> bool:
     """Whether objects waited for a controller's workers for more than a moment.
 
     That is so if at least one object waited on average. A backlog at only some times is enough too, unless the workers
-    are known to be less than 70% busy. So one short burst in an otherwise quiet time does not count.
+    are known to be less than `thresholds.target_utilisation` busy. So one short burst in an otherwise quiet time does
+    not count.
     """
     if not case.has_backlog(controller):
         return False
@@ -310,8 +311,8 @@ def _weigh_suspicion(case: Case, controller: ControllerSignals | None) -> tuple[
     """Return how likely it is that a controller has too few workers, from 0 to 1, and the reason for that weight.
 
     The weight is 0.8 for one worker or an unknown number, 0.4 for five workers, and 0.2 for thirteen. But if no backlog
-    is seen in any controller, and this controller's workers are known to be less than 70% busy, the weight is SLIGHT
-    (0.2) for any number of workers.
+    is seen in any controller, and this controller's workers are known to be less than `thresholds.target_utilisation`
+    busy, the weight is SLIGHT (0.2) for any number of workers.
     """
     workers = None if controller is None else controller.max_concurrent_reconciles.value
     further_workers = max(0.0, (workers or 1.0) - 1.0)
