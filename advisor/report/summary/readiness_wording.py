@@ -111,7 +111,9 @@ def describe_assumptions(recommendation: Recommendation) -> str:
             f"fails open after {ASSUMED_WEBHOOK.timeout_seconds:g} s."
         )
     if readiness.is_assumed and recommendation.preparation is not None:
-        sentences.append("Slower Pods may allow fewer workers, so let a few clusters start before you apply this.")
+        sentences.append(
+            "Slower Pods may allow fewer reconcile workers, so let a few clusters start before you apply this."
+        )
     return " ".join(sentences)
 
 
