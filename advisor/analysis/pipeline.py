@@ -216,7 +216,8 @@ def _needs_earlier_loads(inputs: AdviceInputs, past: Past) -> bool:
     last = past.changes.recommendation
     if last is None or not last.is_provisional or inputs.findings.is_behind:
         return False
-    return bool(select_unapplied(list_needed(last), inputs.present))
+    is_from_before_rollout = last.since < inputs.findings.window.start
+    return is_from_before_rollout and bool(select_unapplied(list_needed(last), inputs.present))
 
 
 def _add_capacity(inputs: AdviceInputs, standing: "Standing") -> AdviceInputs:
