@@ -1,8 +1,9 @@
 """Watches a simulated healthy platform with the service's own checks, analyses, store and notifier, in virtual time.
 
-    python -m tests.service.demo.ordinary_week [--hours 168] [--seed 1] [--rollout-hours 12]
+    python -m tests.service.demo.ordinary_week [--hours 168] [--seed 1] [--rollout-hours 12] [--unprepared]
 
-One run feeds two sources: a sidecar, and the operator's metrics alone.
+One run feeds two sources: a sidecar, and the operator's metrics alone. The usual operator needs no preparation. With
+``--unprepared`` it has the defaults of KubeRay's chart, and no sweeps come.
 """
 
 import argparse
@@ -56,6 +57,8 @@ _DOWN_SECONDS: Final = (15.0, 25.0)
 _SETTINGS: Final = OperatorSettings(concurrency=4, qps=100.0, burst=200, cpu_limit_cores=1.0)
 _RATES: Final = Rates(sweeps=0.5, full_pools=0.2, wrong_images=0.5, off_hours_share=0.1)
 """Nights are part of the trial: with few requests, a single slow one is a large share."""
+_CHART_SETTINGS: Final = OperatorSettings(cpu_limit_cores=0.1)
+_RATES_WITHOUT_SWEEPS: Final = Rates(sweeps=0.0, full_pools=0.2, wrong_images=0.5, off_hours_share=0.1)
 _WORLD: Final = WorldParameters(
     request_seconds={"POST Pod": 0.04, "POST": 0.012, "PUT": 0.012, "PATCH": 0.012, "DELETE": 0.012},
     request_spread=(0.5, 0.7, 0.9, 1.0, 1.1, 1.3, 1.5),
@@ -76,6 +79,7 @@ class Plan:
     seed: int = 1
     rates: Rates = _RATES
     rollout_hours: float = 12.0  # between two rollouts
+    settings: OperatorSettings = _SETTINGS
 
 
 @dataclass(slots=True)
@@ -127,7 +131,7 @@ def _make_operator(plan: Plan) -> DemoOperator:
         for number in range(round(plan.hours / plan.rollout_hours))
     )
     workload = Workload(existing=EXISTING, restarts=rollouts, limit_seconds=2 * plan.hours * _HOUR_SECONDS)
-    simulated = make_operator(WorkloadFile(workload, _WORLD, _SETTINGS, plan.seed), DEFAULT_START, has_details=True)
+    simulated = make_operator(WorkloadFile(workload, _WORLD, plan.settings, plan.seed), DEFAULT_START, has_details=True)
     OrdinaryLife(simulated, plan.rates, plan.seed)
     return DemoOperator("sidecar", simulated)
 
@@ -230,7 +234,11 @@ def main() -> int:
     parser.add_argument("--hours", type=float, default=Plan().hours)
     parser.add_argument("--seed", type=int, default=Plan().seed)
     parser.add_argument("--rollout-hours", type=float, default=Plan().rollout_hours)
-    outcomes = watch_platform(Plan(**vars(parser.parse_args())))
+    parser.add_argument("--unprepared", action="store_true")
+    given = vars(parser.parse_args())
+    if given.pop("unprepared"):
+        given |= {"settings": _CHART_SETTINGS, "rates": _RATES_WITHOUT_SWEEPS}
+    outcomes = watch_platform(Plan(**given))
     for source, outcome in outcomes.items():
         notices = [f"notice: {notice.verdict}" for notice in outcome.platform_notices]
         summary = f"{source}: platform OK for {outcome.ok_share:.2%}; notices to it: {len(notices)}"
