@@ -76,7 +76,7 @@ def draw_burst_curve(recommendation: Recommendation, readiness: Readiness, recen
     labels = "; ".join(f"{line.name}: {line.label}" for line in lines)
     spoken = f"Predicted operator delay of {readiness.burst_count:,} {costs.kind}s; {labels}."
     picture = element("svg", blocks(parts), class_="chart", role="img", aria_label=spoken)
-    title = element("span", "Predicted mean operator delay of a burst", class_="legend")
+    title = element("span", "Predicted mean operator delay; some objects wait longer", class_="legend")
     legend = element("figcaption", title, *map(_draw_legend, lines))
     return element("figure", legend, element("div", picture, class_="curve"))
 

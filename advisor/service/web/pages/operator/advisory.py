@@ -57,7 +57,7 @@ def summarise_recommendation(recommendation: Recommendation | None) -> str:
     if recommendation.preparation is not None:
         return f"To prepare for a burst, {_describe_step(recommendation.preparation)}"
     if recommendation.status is Status.UNKNOWN and get_quiet_readiness(recommendation) is not None:
-        return "Nothing to change"
+        return _SUMMARIES[Status.SUFFICES]
     if recommendation.state is RecommendationState.HELD and recommendation.status is not Status.CHANGE:
         return "Keep the settings for now: a finding forbids the needed values"
     if recommendation.awaits_backlog and recommendation.status is not Status.CHANGE:

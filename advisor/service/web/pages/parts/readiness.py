@@ -2,17 +2,14 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
-from typing import Final
 
 from advisor.model.advice import Recommendation, RecommendationState, Status
 from advisor.model.incident import LoadDelay
 from advisor.model.readiness import Readiness
-from advisor.report.document_model import Block, Chart, Paragraph, Section, View
+from advisor.report.document_model import Block, Chart, Paragraph, Section
 from advisor.report.summary import readiness_wording as wording
 from advisor.report.summary.burst_curve import draw_burst_curve
 from advisor.service.web.pages.components import make_tile, use_arrows
-
-_ABOUT_CHART: Final = "Some objects wait longer than the mean, so a burst is late before its line meets the objective."
 
 
 def get_quiet_readiness(recommendation: Recommendation) -> Readiness | None:
@@ -62,11 +59,12 @@ def explain_readiness(
     recommendation: Recommendation, readiness: Readiness, recent: Sequence[LoadDelay]
 ) -> Iterator[Block]:
     """Yield the sentences that `analyze` also prints, and the chart."""
-    yield Paragraph(wording.describe_capability(recommendation))
+    is_kept = recommendation.preparation is None and not readiness.is_assumed
+    opening = "No load needs a change. " if is_kept else ""
+    yield Paragraph(opening + wording.describe_capability(recommendation))
     sentences = (wording.describe_preparation(recommendation), wording.describe_prepared(recommendation))
     yield Paragraph(" ".join(filter(None, sentences)))
     if recommendation.preparation is not None and not readiness.is_final:
         yield Paragraph("These values may still change, once a few more starts have been measured.")
     yield Chart(partial(draw_burst_curve, recommendation, readiness, recent))
-    yield Paragraph(_ABOUT_CHART, is_note=True, views=View.HTML)
     yield Paragraph(wording.describe_assumptions(recommendation), is_note=True)
