@@ -33,6 +33,8 @@ from advisor.signals.requests.periods import skip_handover
 from advisor.signals.samples.curves import select_scrapes
 
 _ROW_SECONDS: Final = 60.0
+_JITTER_SECONDS: Final = 1.0
+"""Real scrapes come a little earlier or later than their interval says."""
 _MIN_AGE_SECONDS: Final = 20.0
 _MAX_PAUSE_SECONDS: Final = 30.0
 """A backlog goes on through a rollout if the workers were free for at most this long around it."""
@@ -239,11 +241,12 @@ def _make_rows(stretch: Sequence[PodSpan], workers: float) -> Iterator[Row]:
     """Yield the rows of one run of spans. They end on the clock, and a short piece joins its neighbour."""
     pressure = _get_pressure(stretch[0])
     row_seconds = NEAR_SECONDS / 2.0 if pressure is Pressure.CALM else _ROW_SECONDS
+    short_seconds = row_seconds / 2.0 + _JITTER_SECONDS
     pieces: list[list[PodSpan]] = []
     for _, group in groupby(stretch, lambda span: span.window.start // row_seconds):
         piece = list(group)
-        is_short_end = piece[-1] is stretch[-1] and _measure_seconds(piece) <= row_seconds / 2.0
-        if pieces and (is_short_end or _measure_seconds(pieces[-1]) <= row_seconds / 2.0):
+        is_short_end = piece[-1] is stretch[-1] and _measure_seconds(piece) <= short_seconds
+        if pieces and (is_short_end or _measure_seconds(pieces[-1]) <= short_seconds):
             pieces[-1] += piece
         else:
             pieces.append(piece)

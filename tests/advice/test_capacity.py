@@ -200,6 +200,12 @@ def test_only_a_higher_rate_replaces_the_rows_of_a_capacity(later, workers):
     assert count_workers(ONE, FULL, *later) == workers
 
 
+def test_estimated_rate_of_a_backlogs_end_does_not_lift_a_capacity_with_failures():
+    full = make_pods(5, 2.2)
+    end = replace(make_pods(5, 3.6), count=full.count)
+    assert learn(ONE, TIMING_OUT, full, end, full).has_failures
+
+
 def test_as_many_workers_without_failures_replace_the_rows_that_failed():
     assert not learn(ONE, TIMING_OUT, make_pods(10, 2.0)).has_failures
 

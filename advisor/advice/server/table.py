@@ -81,7 +81,8 @@ def _gets_more_through(new: Row, rows: Sequence[Row], capacity: Capacity) -> boo
     """Whether a row got more Pods through than the full server has, as after a webhook was given more replicas.
 
     A webhook wastes work on the calls that time out, so a rate beside timeouts is too low to compare with. After
-    timeouts, only the later backlogs without any show what the full server gets through.
+    timeouts, only the later backlogs without any show what the full server gets through. And only a counted rate
+    lifts such a capacity: the estimate for a backlog that ends between two scrapes can be far too high.
     """
     if new.pods.failed_count or SAME_FACTOR * new.pods.per_second < capacity.after.per_second:
         return False
@@ -90,7 +91,10 @@ def _gets_more_through(new: Row, rows: Sequence[Row], capacity: Capacity) -> boo
     rates = [pods.per_second for pods in full]
     if not capacity.has_failures or SAME_FACTOR * new.pods.parallel >= capacity.after.parallel:
         rates.append(capacity.after.per_second)
-    return bool(rates) and new.pods.per_second >= SAME_FACTOR * max(rates)
+    per_second = new.pods.per_second
+    if capacity.has_failures and new.until > new.since:
+        per_second = min(per_second, new.pods.count / (new.until - new.since))
+    return bool(rates) and per_second >= SAME_FACTOR * max(rates)
 
 
 def _drop_repeats(rows: Sequence[Row], capacity: Capacity | None) -> list[Row]:
