@@ -20,7 +20,7 @@ from advisor.analysis.comparing.quantities import compare_quantities
 from advisor.analysis.comparing.report_pair import ReportFigures, ReportPair, compare_load
 from advisor.analysis.options import ComparisonRules
 from advisor.diagnosis.leading import get_measured_period
-from advisor.model.advice import RolloutTrial
+from advisor.model.advice import Capacity, RolloutTrial
 from advisor.model.incident import LoadDelay, RequestKind
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, DelayChange, Outcome, Quantity, SettingChange, Side, Trend
@@ -60,7 +60,8 @@ def make_verdict(
     if isinstance(evidence, DelayVerdict):
         comparison = _compare_delays(pair, evidence, rules)
     elif isinstance(evidence, RolloutTrial):
-        comparison = replace(with_outcome(_compare_figures(pair, rules), *_judge_rate(evidence)), trial=evidence)
+        by_rate = _judge_rate(evidence, _get_capacity(after))
+        comparison = replace(with_outcome(_compare_figures(pair, rules), *by_rate), trial=evidence)
     else:
         comparison = _compare_figures(pair, rules)
 
@@ -107,7 +108,11 @@ def _compare_delays(pair: ReportPair, verdict: DelayVerdict, rules: ComparisonRu
     )
 
 
-def _judge_rate(trial: RolloutTrial) -> tuple[Outcome, str]:
+def _get_capacity(report: Report) -> Capacity | None:
+    return None if report.recommendation is None else report.recommendation.capacity
+
+
+def _judge_rate(trial: RolloutTrial, capacity: Capacity | None) -> tuple[Outcome, str]:
     """Judge a change during a backlog by its Pods. The delay cannot, since requests have waited before it too."""
     old, new = trial.before.per_second, trial.after.per_second
     rates = f"{60.0 * old:,.0f} Pods a minute before the change, and {60.0 * new:,.0f} after it"
@@ -116,9 +121,13 @@ def _judge_rate(trial: RolloutTrial) -> tuple[Outcome, str]:
         reason += ", not counting the unchecked ones"
     if new >= SAME_FACTOR * old:
         return Outcome.BETTER, reason
-    if old >= SAME_FACTOR * new:
-        return Outcome.WORSE, reason
-    return Outcome.NO_CLEAR_CHANGE, reason
+    if old < SAME_FACTOR * new:
+        return Outcome.NO_CLEAR_CHANGE, reason
+    is_still_full = capacity is not None and capacity.tried_workers == trial.workers < trial.workers_before
+    if is_still_full:
+        doubt = "but Pods still queue at the API server, so check whether the earlier ones skipped a webhook"
+        return Outcome.NO_CLEAR_CHANGE, f"{reason}; {doubt}"
+    return Outcome.WORSE, reason
 
 
 def _judge_failures(before: Report, after: Report, comparison: Comparison) -> tuple[Outcome, str] | None:
@@ -130,7 +139,7 @@ def _judge_failures(before: Report, after: Report, comparison: Comparison) -> tu
     trial = comparison.trial
     if trial is not None and trial.workers < trial.workers_before and has_more_failures(trial.before, trial.after):
         return Outcome.BETTER, f"{describe_failures(trial.before)} before, and {trial.after.failed_count:,} afterwards"
-    capacity = None if after.recommendation is None else after.recommendation.capacity
+    capacity = _get_capacity(after)
     old_workers, new_workers = (report.settings.concurrency.value for report in (before, after))
     if capacity is None or not capacity.has_failures or not old_workers or not new_workers:
         return None

@@ -50,3 +50,6 @@ def test_step_back_from_an_overload_is_never_taken_back(name: str) -> None:
     ]
     assert any(workers < 10 for time, workers in orders if time < stepped_back_at)
     assert all(workers < 10 for time, workers in orders if time > stepped_back_at)
+    outcomes = [line.body.get("outcome") for line in said if line.channel == "notice" and line.time > stepped_back_at]
+    assert any(outcomes)
+    assert "worse" not in outcomes
