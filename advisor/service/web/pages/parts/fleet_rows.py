@@ -121,7 +121,7 @@ class FleetRows:
         collecting = find_collecting(self._service, statuses)
         for status in statuses:
             if status.operator in collecting:
-                rows.append(_render_collecting(status.operator))
+                rows.append(_render_collecting(status))
                 continue
             if status.report is None:
                 rows.append(_render_without_report(status))
@@ -212,9 +212,12 @@ def _render_without_report(status: OperatorStatus) -> Row:
     return [name, make_health_badge(state.health), why, _link_source(status.operator), *_NO_FIGURES]
 
 
-def _render_collecting(name: str) -> Row:
+def _render_collecting(status: OperatorStatus) -> Row:
+    """Return the row of a new operator. It keeps the source's error, since a wrong address looks like a slow start."""
+    name = status.operator
+    text = COLLECTING if status.failure is None else f"{COLLECTING}. So far: {status.failure.failure.error}"
     answer = Span("see a first answer", href=url_for("pages.advisory", name=name))
-    return [_link_operator(name), COLLECTING_BADGE, COLLECTING, answer, *_NO_FIGURES]
+    return [_link_operator(name), COLLECTING_BADGE, text, answer, *_NO_FIGURES]
 
 
 def _format_share(delay: Delay | None) -> Line:
