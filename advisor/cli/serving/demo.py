@@ -95,11 +95,11 @@ def _make_document(judged: "Sequence[Judgement]") -> Document:
 def _run(port: int | None, *, opens: bool, seconds: float | None) -> int:
     from advisor.cli.serving.live_demo import LiveDemo
     from advisor.service.demo.demo_operator import WatchIntervals
-    from advisor.service.demo.story import Story
+    from advisor.service.demo.story import LIVE_CHAPTERS, Story
     from advisor.sources.net.interruption import first_signal
 
     log_to_stderr()
-    stop, story = threading.Event(), Story()
+    stop, story = threading.Event(), Story(LIVE_CHAPTERS)
     end = None if seconds is None else time.monotonic() + seconds
     with first_signal(stop.set):
         live = LiveDemo(_free_port() if port is None else port, story, WatchIntervals())

@@ -178,12 +178,14 @@ CHAPTERS: Final = (
             f"The namespace {FULL_NAMESPACE} has used up its quota, so its new RayClusters get no Pods. "
             "The operator itself is fine."
         ),
-        seconds=300.0,  # on a slow machine, the replay of the earlier chapters takes minutes
+        seconds=300.0,
         expected=FindingCode.ERROR_RETRIES,
         clusters_per_second=0.4,
         is_over_quota=True,
     ),
 )
+LIVE_CHAPTERS: Final = (*CHAPTERS[:-1], replace(CHAPTERS[-1], seconds=900.0))
+"""The closing chapter already runs while the earlier ones are replayed, which takes minutes on a busy machine."""
 PAST_BURST: Final = (
     replace(CHAPTERS[0], settings=None, seconds=90.0),
     Chapter(
