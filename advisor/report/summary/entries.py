@@ -272,18 +272,21 @@ def _make_change(report: Report) -> Iterator[Block]:
     yield Entry("Then", _make_further_instruction(report), rank=USEFUL_RANK)
 
 
-def _make_readiness(report: Report) -> Iterator[Block]:
-    """Yield what the operator can take, and its preparation.
+def can_show_readiness(report: Report) -> bool:
+    """Whether a diagnosis may also say what the operator can take, and how to prepare it.
 
-    Beside a problem or other values, they would distract from the action. Only a stated burst is shown then.
+    Beside a problem or other values, that would distract from the action. Only a stated burst is shown then.
     """
+    is_calm = report.findings[0].severity is Severity.INFO and not describe_changes(report)
+    return is_calm or report.preparation == report.advice
+
+
+def _make_readiness(report: Report) -> Iterator[Block]:
+    """Yield what the operator can take, and its preparation."""
     recommendation = report.recommendation
-    if recommendation is None or recommendation.readiness is None:
+    if recommendation is None or recommendation.readiness is None or not can_show_readiness(report):
         return
     preparation = recommendation.preparation
-    is_calm = report.findings[0].severity is Severity.INFO and not describe_changes(report)
-    if not is_calm and preparation != report.advice:
-        return
     yield Entry("Ready", [Paragraph(readiness_wording.describe_capability(recommendation))], rank=IMPORTANT_RANK)
     if decide_action(report).changes_settings:
         yield Entry("Why", [Paragraph(readiness_wording.describe_burst(recommendation))])

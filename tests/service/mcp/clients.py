@@ -83,10 +83,10 @@ def connect_http(url: str, token: str, mode: str = "auto") -> Iterator[Agent]:
         yield Agent(portal, client)
 
 
-def make_operators(**source: object) -> LocalOperators:
+def make_operators(options: Options | None = None, **source: object) -> LocalOperators:
     """One operator with a source as in a fleet file."""
     entry = FleetEntry(name="one", **{key: str(value) for key, value in source.items()})
-    return LocalOperators(lambda: {"one": entry}, Options(), wait_seconds=None)
+    return LocalOperators(lambda: {"one": entry}, options or Options(), wait_seconds=None)
 
 
 @contextmanager

@@ -12,10 +12,11 @@ import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
-from advisor.analysis import analyse
+from advisor.analysis import Options, analyse
 from advisor.diagnosis.causes.api_server import SHOW_WEBHOOK_RULES
 from advisor.diagnosis.findings.api_server_slow import SHOW_SLOW_PARTS_COMMAND
 from advisor.model.formatting import get_setting_name
+from advisor.model.inputs.policy import Policy
 from advisor.report.rendering.json_report import render_json
 from advisor.service.mcp.answer_text import DATA_NOTICE, MAX_BYTES, NAME_BYTES, format_command, join_answer, quote
 from advisor.service.mcp.answers import describe_diagnosis, describe_starts
@@ -46,7 +47,9 @@ def test_one_call_gives_finding_and_setting_for_each_verdict(shared):
     smallest = {key["primary"]: folder for folder, key in keys.items() if key.get("primary")}
     assert len(smallest) >= 10
     for verdict, folder in smallest.items():
-        with connect(create_server(partial(call_tool, make_operators(recording=folder)))) as agent:
+        # A key is about the recorded load. Without a problem, the answer would have the values of a preparation.
+        options = Options(policy=Policy(planned_burst=0)) if verdict == "healthy" else Options()
+        with connect(create_server(partial(call_tool, make_operators(options, recording=folder)))) as agent:
             text = agent.call("diagnose")
         assert re.search(r"^Finding: (\S+)", text, re.MULTILINE)[1] in (verdict, *keys[folder]["also_accept"])
         advice = dict(re.findall(r"^- ([\w ]+): ([a-z-]+),", text, re.MULTILINE))
