@@ -102,7 +102,10 @@ def _find_worker_time(phases: Sequence[IncidentPhase]) -> WorkerTime | None:
 def _count_per_minute(workers: float, work: Work) -> float:
     """Convert a rate of work, given in busy workers, to a number of usual requests a minute.
 
-    If a usual request takes 4 worker-seconds, two workers make 30 requests a minute.
+    If a usual request takes 4 worker-seconds, two workers make 30 requests a minute:
+
+    >>> _count_per_minute(2.0, Work(unit_seconds=4.0))
+    30.0
     """
     return round(MINUTE_SECONDS * workers / work.unit_seconds, 1)
 
