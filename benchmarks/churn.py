@@ -22,9 +22,9 @@ from advisor.service.configuration.settings import load_config
 from advisor.sidecar.export.metrics_collector import SidecarCollector
 from advisor.sidecar.export.server import ServedData, Server
 from advisor.sidecar.process import resident_bytes
-from tests.lab.shift.replay import serve_virtually
-from tests.reasons.cluster import NOW
-from tests.sidecar.churning import ChurningSidecar
+from fakes.kubernetes.objects import NOW
+from fakes.sidecar.churning import ChurningSidecar
+from lab.shift.replay import serve_virtually
 
 _HOUR_SECONDS: Final = 3600
 _DAY_SECONDS: Final = 24 * _HOUR_SECONDS

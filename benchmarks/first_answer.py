@@ -17,14 +17,8 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.material import log_lines
-from tests.sources.kubernetes.fake_api_server import TOKEN, ApiServer, owned_by, raw, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import (
-    POD,
-    format_time,
-    get_metrics_path,
-    install_operator,
-    read_idle_metrics,
-)
+from fakes.kubernetes.api_server import TOKEN, ApiServer, owned_by, raw, served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import POD, format_time, get_metrics_path, install_operator, read_idle_metrics
 
 PODS = 10_000
 _CLUSTER_PODS = 10

@@ -23,11 +23,11 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.workload import Arrival, Restart, Slowdown, Workload
 from advisor.sources.files.workload_file import WorkloadFile
 from benchmarks.regret.earlier_advisor import extract_earlier
-from tests.lab.processes import Process
-from tests.lab.runner import PROGRAM
-from tests.ports import free_ports
-from tests.service.standing.watching import NAME, ONE_WORKER, WORLD
-from tests.support import ROOT
+from fakes.paths import ROOT
+from fakes.ports import free_ports
+from fakes.processes import Process
+from fakes.service.watching import NAME, ONE_WORKER, WORLD
+from lab.runner import PROGRAM
 
 _EARLIER: Final = "01e563f"
 """The last commit at which an incident had one cause."""

@@ -8,7 +8,7 @@ from typing import Final
 
 from advisor.sidecar.export.metrics_collector import make_families
 from advisor.sidecar.process import resident_bytes
-from tests.sidecar.looping import LoopingSidecar
+from fakes.sidecar.looping import LoopingSidecar
 
 _SCRAPE_SECONDS: Final = 30
 _MAX_GROWTH: Final = 1.05

@@ -20,8 +20,8 @@ from advisor.model.signal import Window
 from advisor.service.state.load_history import LoadHistory
 from advisor.service.store.retention import DAY, HOUR
 from advisor.service.store.store import Store
-from tests.service.web.drawn_history import add_recommendation, add_requests, add_samples, explain_incidents
-from tests.service.web.running_service import NOW, World
+from fakes.service.drawn_history import add_recommendation, add_requests, add_samples, explain_incidents
+from fakes.service.running_service import NOW, World
 
 _NAME = "prod"
 _REQUESTS_PER_DAY = 100_000

@@ -11,9 +11,11 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.prometheusserver.server import create_tsdb, running
-from tests.prometheusserver.synthetic import Week
-from tests.prometheusserver.tools import MissingToolError, Tool, find
+from fakes.programs import MissingToolError
+from fakes.prometheus.server import create_tsdb, running
+from fakes.prometheus.synthetic import Week
+from fakes.prometheus.tools import Tool
+from lab.prometheus_builds import find
 
 RUNS = 5
 _OURS = """

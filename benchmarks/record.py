@@ -23,8 +23,8 @@ from advisor.service.store.store import Store
 from advisor.sources.recordings.sidecar import RecentRequests
 from benchmarks.pages import fill_history
 from benchmarks.serviceload import PROGRAM, Readers, cpu_seconds, report, resident_bytes, started
-from tests.ports import free_port
-from tests.service.web.running_service import NOW, World
+from fakes.ports import free_port
+from fakes.service.running_service import NOW, World
 
 _NAME = "prod"
 _PAUSE_SECONDS = DAY / 100_000

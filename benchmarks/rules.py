@@ -13,11 +13,11 @@ from pathlib import Path
 import httpx
 import yaml
 
-from tests.prometheusserver.server import create_tsdb, running
-from tests.prometheusserver.synthetic import Fleet
-from tests.prometheusserver.tools import find
-from tests.rules.replaying import inlined
-from tests.support import ROOT
+from fakes.paths import ROOT
+from fakes.prometheus.server import create_tsdb, running
+from fakes.prometheus.synthetic import Fleet
+from lab.prometheus_builds import find
+from scripts.rules.replaying import inlined
 
 OPERATORS = 1000
 RUNS = 5

@@ -12,10 +12,10 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from advisor.sidecar.server_scraper import BUSY_PAUSE_SECONDS
-from tests.analysis.server_scrapes import read_server_scrapes
-from tests.lab.sidecar_run import read_footprint
-from tests.sidecar.processes import operator, sidecar
-from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
+from fakes.kubernetes.api_server import ApiServer, raw, served, write_kubeconfig
+from fakes.kubernetes.server_scrapes import read_server_scrapes
+from fakes.sidecar.processes import operator, sidecar
+from lab.sidecar_run import read_footprint
 
 _SIZE_BYTES: Final = 5_000_000
 _BUCKETS: Final = 24

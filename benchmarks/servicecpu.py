@@ -24,12 +24,12 @@ from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
 from advisor.service.store.store import Store
 from advisor.simulator.workload import Workload
 from advisor.sources.specs import PrometheusSpec, SidecarSpec
-from tests.lab.shift.driver import read_shift
-from tests.lab.shift.exports import format_prometheus_samples
-from tests.lab.shift.replayed_sidecar import ReplayedSidecar
-from tests.prometheusserver.server import create_tsdb, running
-from tests.prometheusserver.tools import system_tool
-from tests.service.standing.watching import NAME, STEP_SECONDS, Watcher, make_sweep, open_platform
+from fakes.prometheus.server import create_tsdb, running
+from fakes.prometheus.tools import system_tool
+from fakes.service.watching import NAME, STEP_SECONDS, Watcher, make_sweep, open_platform
+from lab.shift.driver import read_shift
+from lab.shift.exports import format_prometheus_samples
+from lab.shift.replayed_sidecar import ReplayedSidecar
 
 _HOUR_SECONDS = 3600
 _SWEEP_SECONDS = 720

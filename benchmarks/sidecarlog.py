@@ -20,13 +20,14 @@ from advisor.sidecar.log.log_reader import LogReader
 from advisor.sidecar.process import CpuBudget
 from advisor.sidecar.shadow.observer import Observer, ObserverSettings
 from benchmarks.material import log_lines
+from fakes.sidecar import log_writer
 
 LINES = 120_000
 RUNS = 5
 TORTURE_MEGABYTES = 2_000
 ROTATIONS = 20
 LINE_BYTES = 400
-_WRITER = Path(__file__).resolve().parent.parent / "tests" / "sidecar" / "followwriter.py"
+_WRITER = Path(log_writer.__file__)
 
 
 def _polled(path: Path) -> Iterable[list[bytes]]:

@@ -16,9 +16,9 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final, NamedTuple
 from urllib.request import urlopen
 
-from tests.sidecar.processes import line, operator, sidecar, value
-from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
-from tests.support import HANG_SECONDS, until
+from fakes.kubernetes.api_server import ApiServer, owned_by, raw, served, write_kubeconfig
+from fakes.sidecar.processes import line, operator, sidecar, value
+from fakes.waiting import HANG_SECONDS, until
 
 _LOST_SHARE: Final = 2 / 15
 _PHASE_SECONDS: Final = 45

@@ -16,7 +16,7 @@ from prometheus_client.metrics_core import Metric
 
 from advisor.sidecar.export.metric_families import ALL
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView, make_families
-from tests.sidecar.sidecar_views import KUBERAY, worst_case
+from fakes.sidecar.views import KUBERAY, worst_case
 
 RUNS = 50
 _MANY = (*KUBERAY, "raycronjob", "networkpolicy", "raycluster-mtls")

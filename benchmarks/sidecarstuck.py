@@ -11,8 +11,8 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final
 from urllib.request import urlopen
 
-from tests.sidecar.processes import line, operator, samples, sidecar
-from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
+from fakes.kubernetes.api_server import ApiServer, owned_by, raw, served, write_kubeconfig
+from fakes.sidecar.processes import line, operator, samples, sidecar
 
 _PODS_PER_CLUSTER: Final = 10
 _HISTORY: Final = 20_000

@@ -19,7 +19,7 @@ from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.simulation import Simulation
 from advisor.simulator.workload import Arrival, Workload
 from benchmarks.builds import run_on_each_build
-from tests.simulator.oracles.simpy_operator import SimpyOperator
+from fakes.simulator.simpy_operator import SimpyOperator
 
 CLUSTERS, WORKERS = 50, 8
 SIZES = (100, 1_000, 10_000)

@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import format_time
+from fakes.kubernetes.api_server import ApiServer, owned_by, raw, served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import format_time
 
 PODS = 1000
 _LOG_LINES = 5000

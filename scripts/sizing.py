@@ -70,7 +70,7 @@ CPU is the mean over the load. Memory is for Pods of unknown size, and encloses 
 
 ## Compared with the real operator
 
-Each row is one run of the real KubeRay 1.8.0 in [the lab](../tests/lab/trials.md), with three worker Pods a cluster.
+Each row is one run of the real KubeRay 1.8.0 in [the lab](../lab/trials.md), with three worker Pods a cluster.
 The lab's API server is real too, but slow, because it shares two cores with the operator. So the simulated columns use
 options that imitate it: the column "created a second" as `--per-second`, and
 `--request-ms {request_ms} --api-writes-per-second {capacity} --pod-start {pod_start:g}s --pod-bytes {pod_bytes}`.

@@ -5,29 +5,28 @@ import gc
 import importlib
 import os
 import signal
-import sys
 from collections.abc import Generator, Iterator
 from pathlib import Path
-from types import ModuleType
 from typing import Final
 
 import hypothesis
 import pytest
 
 from advisor.simulator.simulation import Simulation
+from fakes.http.servers import FastClock
+from fakes.paths import ROOT
 from tests.long_cases import mark_long_cases
 from tests.shards import SHARD, has_tests_of_shard
 from tests.simulation_cache import CALLERS, simulate_once
-from tests.sources.servers import FastClock
 from tests.support import (
     EXTERNAL,
     FAST_GO,
     MISSING_PROGRAM,
     PATIENT_SCRAPES,
-    ROOT,
     SHARED,
     Golden,
     golden_from,
+    leaving_out_missing_programs,
     link_entries,
 )
 from tests.tracing import PROCESS_COVERAGE, untraced, without_tracing
@@ -51,11 +50,6 @@ _LEAKING: Final = frozenset(
     }
 )
 _LEAKING_PREFIXES: Final = ("AWS_", "KUBERAY_ADVISOR_", "KUBERNETES_")
-
-# Makes these importable, and nothing else of the source tree: the product is still the installed one.
-for _name in {"benchmarks", "scripts"} - sys.modules.keys():
-    sys.modules[_name] = ModuleType(_name)
-    sys.modules[_name].__path__ = [str(ROOT / _name)]
 
 # A shell that runs the tests in the background leaves SIGINT ignored, and what tests start would ignore it too.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
@@ -117,6 +111,20 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
         if not item.get_closest_marker("release") and not item.path.is_relative_to(ROOT / "tests" / "lab"):
             for name, value in FAST_GO.items():
                 patch.setenv(name, value)
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_setup() -> Generator[None, object, object]:
+    """Leave a test out if one of its fixtures starts a server that is not installed."""
+    with leaving_out_missing_programs():
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call() -> Generator[None, object, object]:
+    """Leave a test out if it starts a server that is not installed."""
+    with leaving_out_missing_programs():
         return (yield)
 
 

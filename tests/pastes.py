@@ -13,7 +13,8 @@ from advisor.analysis.pipeline import make_report
 from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
 from advisor.sources.forms import FileSpec, open_files
-from tests.support import ROOT, UNSIMULATED
+from fakes.paths import ROOT
+from fakes.reports import UNSIMULATED
 
 EXAMPLE: Final = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 STARTED: Final = 1795980668.24

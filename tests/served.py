@@ -5,7 +5,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Final
 
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 OPERATOR_METRICS: Final = b"""\
 controller_runtime_active_workers{controller="raycluster"} 1

@@ -1,35 +1,29 @@
-"""Shared helpers: paths, golden files and waiting."""
+"""Shared helpers: shared data, golden files and skipping."""
 
+import contextlib
 import dataclasses
 import difflib
 import importlib.util
 import os
 import re
-import shutil
 import sys
-import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from types import ModuleType
 from typing import Final, NoReturn
 
 import pytest
 
-from advisor.analysis import Options
 from advisor.cli import main
-from advisor.model.inputs.policy import Policy
+from fakes.paths import ROOT
+from fakes.programs import MissingToolError, find_program
 
-ROOT: Final = Path(__file__).resolve().parent.parent
 SHARED: Final = ROOT / "tests" / "shared"
 EXTERNAL: Final = [Path(folder)] if (folder := os.environ.get("ADVISOR_SHARED")) else []
 """The folder with further data that the caller names, if any; see tests/shared/README.md."""
 MISSING_PROGRAM: Final = "missing program"
-HANG_SECONDS: Final = 240.0
-"""Limit of every wait that should succeed. It only ends a hang, so it allows for a very busy machine."""
 FAST_GO: Final = {"GOGC": "800", "GOMAXPROCS": "1"}
 """Environment in which short-lived Go programs, such as promtool and helm, need a third less CPU time."""
-UNSIMULATED: Final = Options(policy=Policy(most_simulated_pods=0))
-"""Advice from formulas alone, which saves the simulator's time where a test is not about the advice."""
 UNSIMULATED_FLAG: Final = "--set=policy.most_simulated_pods=0"
 PATIENT_SCRAPES: Final = {"_LATE_SECONDS": 60.0, "_TIMEOUT_SHARE": 1000.0}
 """Limits of advisor.sources.metrics.scraping under which a busy machine loses no scrape, even at short intervals."""
@@ -55,15 +49,6 @@ def import_file(path: Path) -> ModuleType:
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
-
-
-def until(holds: Callable[[], object], seconds: float = HANG_SECONDS) -> None:
-    """Poll until a condition holds, backing off to leave others the CPU."""
-    began = time.monotonic()
-    while not holds():
-        elapsed = time.monotonic() - began
-        assert elapsed < seconds, f"the condition is still false after {seconds:g} s"
-        time.sleep(min(max(0.01, elapsed / 5), 0.25))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -121,10 +106,19 @@ def skip_unless_linux() -> None:
         pytest.skip("needs Linux")
 
 
+@contextlib.contextmanager
+def leaving_out_missing_programs() -> Iterator[None]:
+    """Leave the test out if the block misses a program."""
+    try:
+        yield
+    except MissingToolError as missing:
+        leave_out(os.environ, str(missing))
+
+
 def find_tool(name: str) -> str:
     """Find a program from `make tools` or PATH, or skip the test."""
-    found = shutil.which(name, path=ROOT / ".venv-tools" / "bin") or shutil.which(name)
-    return found or leave_out(os.environ, f"no {name} here; run: sudo make system-deps; make tools")
+    with leaving_out_missing_programs():
+        return find_program(name)
 
 
 def link_entries(folders: Iterable[Path], target: Path) -> Path:
@@ -134,8 +128,3 @@ def link_entries(folders: Iterable[Path], target: Path) -> Path:
         (target / name.parent).mkdir(exist_ok=True)
         (target / name).symlink_to(entry.resolve())
     return target
-
-
-def shared_recordings(shared: Path) -> dict[str, Path]:
-    """Return recordings by name, from ``recordings`` and folders such as ``recordings-1.8.0``."""
-    return {folder.name: folder for folder in sorted(shared.glob("recordings*/*/"))}

@@ -14,8 +14,10 @@ from advisor.cli import main
 from advisor.diagnosis.rating import Grounds, rate
 from advisor.model.incident import Incident
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import ROOT
+from fakes.reports import UNSIMULATED
 from tests.shell_blocks import copy_commands
-from tests.support import ROOT, SHARED, UNSIMULATED, import_file
+from tests.support import SHARED, import_file
 
 FIELD = SHARED / "field"
 RIGHT_CASES = "field-cases.txt"

@@ -9,9 +9,9 @@ from typing import Final
 
 import pytest
 
-from tests.support import ROOT
+from fakes.paths import ROOT
 
-FOLDERS: Final = ("advisor", "benchmarks", "scripts", "tests")
+FOLDERS: Final = ("advisor", "benchmarks", "fakes", "lab", "scripts", "tests")
 MENTION: Final = re.compile(r"(?<!def )\btest_")
 """Matches a word that starts with `test_`, unless it is the name of a test function."""
 

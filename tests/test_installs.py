@@ -18,8 +18,8 @@ from typing import Final
 import pytest
 from packaging.markers import Marker
 
+from fakes.paths import ROOT
 from scripts.licences import lock_files, pins
-from tests.support import ROOT
 
 _INSTALL: Final = re.compile(r"\bpip\b[^\n&|;`]* install ([^\n&|;`]*requirements/([\w-]+)\.txt[^\n&|;`]*)")
 PIP: Final = (ROOT / ".venv-build" / "bin" / "python", "-m", "pip")

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from fakes.paths import ROOT
 from scripts import licences
 from scripts.licences import lock_files, normal, pins
-from tests.support import ROOT
 
 
 class Described(importlib.metadata.Distribution):

@@ -12,8 +12,8 @@ import pytest
 
 import advisor
 from advisor.cli.manual import split_sections
+from fakes.paths import ROOT
 from scripts.licences import packages
-from tests.support import ROOT
 
 needs_wheel = pytest.mark.skipif(
     os.environ.get("ADVISOR_EXPECT_WHEEL") != "1", reason="looks at the installed wheel, which `make unit` installs"
@@ -56,8 +56,8 @@ def test_wheel_holds_every_file_of_the_package_and_nothing_else() -> None:
 def test_sdist_holds_tests_and_docs() -> None:
     with tarfile.open(only_in_dist("*.tar.gz")) as sdist:
         shipped = {name.split("/", 1)[1] for name in sdist.getnames()}
-    wanted = {"LICENSE", "NOTICE", "Makefile", "pyproject.toml", "requirements/dev.txt"}
-    for folder in ("advisor", "docs", "tests"):
+    wanted = {"LICENSE", "NOTICE", "Makefile", "conftest.py", "pyproject.toml", "requirements/dev.txt"}
+    for folder in ("advisor", "docs", "fakes", "lab", "tests"):
         wanted |= source_files(folder)
     assert wanted - shipped == set()
 

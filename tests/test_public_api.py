@@ -9,8 +9,8 @@ import msgspec
 import pytest
 
 import advisor
-from tests.docs.pages import BLOCK, read_section
-from tests.support import ROOT
+from fakes.paths import ROOT
+from scripts.manual_pages import BLOCK, read_section
 
 NAMES = sorted(set(advisor.__all__) - {"__version__"})
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"

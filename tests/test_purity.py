@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import pytest
 
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 BUILTINS: Final = frozenset({"__import__", "breakpoint", "eval", "exec", "input", "open", "print"})
 # Methods that read the clock, a file or the terminal, whatever they are called on.

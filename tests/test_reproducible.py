@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 pytestmark = pytest.mark.release
 
@@ -86,8 +86,8 @@ def test_archives_have_the_given_date_and_no_owner(trees: tuple[Path, Path]) -> 
 
 
 def test_make_takes_the_date_from_the_commit_or_the_sdist(tmp_path: Path) -> None:
-    shutil.copyfile(ROOT / "Makefile", tmp_path / "Makefile")
-    shutil.copyfile(ROOT / "release.mk", tmp_path / "release.mk")
+    for name in ("Makefile", "release.mk", "lab"):
+        (tmp_path / name).symlink_to(ROOT / name)
     environment = {"PATH": os.environ["PATH"], "GIT_CEILING_DIRECTORIES": str(tmp_path.parent), "HOME": str(tmp_path)}
 
     def date() -> str:

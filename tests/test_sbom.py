@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
+from fakes.paths import ROOT
 from scripts.licences import pins
-from tests.support import ROOT
 
 pytestmark = pytest.mark.release
 WRITER = ROOT / ".venv-sbom" / "bin" / "python"

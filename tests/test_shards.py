@@ -6,8 +6,9 @@ from itertools import chain
 
 import pytest
 
+from fakes import ports
+from fakes.paths import ROOT
 from tests import shards
-from tests.support import ROOT
 
 
 def read_lines(*arguments):
@@ -22,6 +23,10 @@ def list_tests():
 def test_shards_name_existing_entries_once():
     named = sorted(chain(*shards.ENTRIES))
     assert named == sorted({name for name in named if (ROOT / "tests" / name).exists()})
+
+
+def test_each_shard_has_ports_of_its_own():
+    assert shards.LAST_SHARD <= ports.SHARES
 
 
 def test_exactly_one_shard_reaches_each_test_file():

@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 
-from tests.support import ROOT, find_tool
+from fakes.paths import ROOT
+from tests.support import find_tool
 
 SCRIPT = ROOT / "scripts" / "system-deps.sh"
 

@@ -15,13 +15,13 @@ _VALIDATION = "validation/"
 _NOT_INSTALLED = {
     "conformance": "docs/validation/conformance.md",
     "fidelity": "docs/validation/fidelity.md",
-    "installation": "tests/lab/installation.md",
-    "lab": "tests/lab/trials.md",
+    "installation": "lab/installation.md",
+    "lab": "lab/trials.md",
     "public-reports": "benchmarks/diagnosis.md",
-    "recurring-loads": "tests/lab/shift/recurring-loads.md",
+    "recurring-loads": "lab/shift/recurring-loads.md",
     "regret": "benchmarks/regret/README.md",
-    "shifts": "tests/lab/shift/README.md",
-    "turns": "tests/lab/turns/README.md",
+    "shifts": "lab/shift/README.md",
+    "turns": "lab/turns/README.md",
 }
 """The pages on methods that only a checkout has, with their paths in it."""
 _OLD_NAMES = {

@@ -14,7 +14,7 @@ from advisor.manifests.inject.options import parse_mebibytes
 from benchmarks.regret.earlier_advisor import EARLIER
 from benchmarks.scale.run import Result, Setup, measure
 from benchmarks.scale.scripted_operator import PROMPT_COUNT, Load
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 _SHAPES: Final = ("100", "1000", "5000", "10000", "1000jobs")
 _BASELINE: Final = (Load("RayCluster", 1000),)

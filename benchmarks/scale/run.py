@@ -17,16 +17,16 @@ from advisor.delay.measure import CALM_SECONDS
 from benchmarks.regret.earlier_advisor import extract_earlier
 from benchmarks.scale.scripted_operator import NAMESPACE, Load, ScriptedOperator
 from benchmarks.scale.stand_in import StandIn
-from tests.lab.cgroup import make_container
-from tests.lab.processes import Process, run_command, wait_until
-from tests.lab.runner import PROGRAM
-from tests.lab.sidecar_run import read_footprint
-from tests.ports import free_ports
-from tests.sidecar.processes import samples, value
-from tests.sources.kubernetes.fake_api_server import served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import POD
-from tests.sources.servers import Handler, answer, serving
-from tests.support import ROOT
+from fakes.http.servers import Handler, answer, serving
+from fakes.kubernetes.api_server import served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import POD
+from fakes.paths import ROOT
+from fakes.ports import free_ports
+from fakes.processes import Process, run_command, wait_until
+from fakes.sidecar.processes import samples, value
+from lab.cgroup import make_container
+from lab.runner import PROGRAM
+from lab.sidecar_run import read_footprint
 
 _LEAD_SECONDS: Final = 6.0
 _SETTLE_SECONDS: Final = 6.0

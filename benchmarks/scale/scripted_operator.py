@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
 from benchmarks.scale.stand_in import StandIn, list_templates
-from tests.sources.kubernetes.fake_api_server import raw
-from tests.sources.kubernetes.operator_cluster import POD, format_time, make_container
+from fakes.kubernetes.api_server import raw
+from fakes.kubernetes.operator_cluster import POD, format_time, make_container
 
 NAMESPACE: Final = "kuberay"
 PROMPT_COUNT: Final = 20

@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from advisor.sources.kubernetes.kinds import CLUSTER_LABEL, KINDS
-from tests.sources.kubernetes.fake_api_server import ApiServer, ReceivedRequest
+from fakes.kubernetes.api_server import ApiServer, ReceivedRequest
 
 _BOOKMARK_SECONDS: Final = 60.0
 _POLL_SECONDS: Final = 0.02

@@ -18,13 +18,13 @@ from advisor.analysis import Options, analyse
 from advisor.model.formatting import format_instant
 from advisor.model.report import Report
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.prometheus.server import served
+from fakes.prometheus.tools import system_tool
+from scripts.dashboards.advisor_series import write_history
 from scripts.dashboards.build import flat_panels
 from scripts.dashboards.drawing import Cell, Curve, draw_dashboard
-from tests.dashboards.advisor_series import write_history
-from tests.dashboards.panels import DASHBOARDS, filled
-from tests.dashboards.ranges import LOOKBACK, ranged
-from tests.prometheusserver.server import served
-from tests.prometheusserver.tools import system_tool
+from scripts.dashboards.panels import DASHBOARDS, filled
+from scripts.dashboards.ranges import LOOKBACK, ranged
 
 Json = dict[str, Any]
 _ROOT: Final = Path(__file__).resolve().parents[2]

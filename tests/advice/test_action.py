@@ -20,9 +20,9 @@ from advisor.model.signals import KeyLoad
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_action
 from advisor.service.web.pages.operator.advisory import summarise_recommendation
-from tests.analysis.report_examples import example
+from fakes.paths import ROOT
+from fakes.reports import example
 from tests.diagnosis.incident_cases import stated
-from tests.support import ROOT
 
 KEPT = keep_settings({"concurrency": 2.0, "qps": 100.0, "cpu_cores": 0.015}, "the reason of a stored load")
 MORE_WORKERS = replace(KEPT, concurrency=raise_setting(2.0, 10.0, "all are busy"))

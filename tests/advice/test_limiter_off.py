@@ -9,8 +9,8 @@ from advisor.advice.values import keep_settings
 from advisor.model.advice import DAY_SECONDS, Recommendation, RecommendationState, Status
 from advisor.model.incident import Objective
 from advisor.model.signal import Window
+from fakes.reports import example
 from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_model, occur, reproduce
-from tests.analysis.report_examples import example
 from tests.diagnosis.advising import get_changes
 
 OFF = -1.0

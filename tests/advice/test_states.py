@@ -21,9 +21,9 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.signal import Window
 from advisor.report.summary.recommendation_wording import describe_status
+from fakes.paths import ROOT
 from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_model, make_rulings, occur
 from tests.diagnosis.advising import get_changes, make_previous
-from tests.support import ROOT
 
 LATE = keep(occur(1))
 STEP = {"concurrency": 8, "qps": 200, "burst": 400}

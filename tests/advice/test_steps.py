@@ -21,12 +21,14 @@ from advisor.model.reason import ReasonKind
 from advisor.model.signal import Window
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.recommendation_wording import describe_status
+from fakes.paths import ROOT
+from fakes.reports import UNSIMULATED
 from tests.advice.diagnosed_loads import burst, choose_for, load_of
 from tests.advice.server_rows import tabulate_bursts
 from tests.diagnosis.advising import make_inputs, make_previous
 from tests.diagnosis.builders import loaded_client, saturated, settings
 from tests.recorded_reports import report_on
-from tests.support import ROOT, SHARED, UNSIMULATED
+from tests.support import SHARED
 
 STEPS = SHARED / "field" / "steps"
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"

@@ -24,10 +24,11 @@ from advisor.signals.samples.series_names import FAILED_OPEN
 from advisor.sources.metrics.webhook_samples import list_webhook_samples
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.specs import FileSpec, SourceSpec
+from fakes.reports import UNSIMULATED
 from tests.advice.backlogs import list_advised, make_backlog, recommend
 from tests.advice.trials import keep, occur
 from tests.signals.builders import every, series, store
-from tests.support import SHARED, UNSIMULATED
+from tests.support import SHARED
 
 POLICY = PodWebhook(name="policy.example.com", is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
 DURATION = "apiserver_admission_webhook_admission_duration_seconds"

@@ -8,7 +8,7 @@ from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.parameters import WorldParameters
 from advisor.simulator.workload import Arrival, Workload
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 REAL = ROOT / "tests" / "data" / "forecasts"
 LOAD = Workload(arrivals=tuple(Arrival(index / 100, f"a/rc-{index}", 3) for index in range(100)), tail_seconds=2.0)

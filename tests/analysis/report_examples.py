@@ -7,20 +7,17 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from advisor.analysis import Options, analyse
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import DelayOrigin, LoadDelay, RequestKind
-from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, SettingSource
 from advisor.model.reason import State
 from advisor.model.report import EpisodeReport, Figure, Report
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
-from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import ROOT
+from fakes.reports import example
 from tests.recorded_reports import report_on
-from tests.support import ROOT
 
-EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 AFTER = ROOT / "tests" / "data" / "recordings" / "after-ten-workers"
 
 CONTROLLER = "controllers.raycluster."
@@ -49,13 +46,6 @@ BURST = {
 }
 """Figures of a hundred clusters of six Pods that were created at once."""
 DEMAND = ("demand.clusters_created", "demand.pods_created", "demand.ready_seconds_mean", "demand.ready_seconds_p95")
-
-
-@cache
-def example() -> Report:
-    """The report on the shipped example, with the cautious step to four workers, which tests may replace."""
-    report = analyse(RecordingSource(EXAMPLE), Options(policy=Policy(cautious=True)))
-    return msgspec.structs.replace(report, recommendation=None)
 
 
 @cache

@@ -11,8 +11,8 @@ from advisor.model.signal import Window
 from advisor.signals.samples.series_names import LEVEL_REJECTIONS, SELECTION
 from advisor.sources.metrics.openmetrics_writer import series_lines
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.reports import UNSIMULATED
 from tests.signals.failing_open import count
-from tests.support import UNSIMULATED
 
 WAIT = "apiserver_flowcontrol_request_wait_duration_seconds"
 

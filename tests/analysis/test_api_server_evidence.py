@@ -16,12 +16,12 @@ from advisor.sources.metrics.scraping import ScrapePlan, ScrapeSource, distingui
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recording import RecordingSource
-from tests.analysis.server_scrapes import RUNS, WEBHOOK, read_server_scrapes
+from fakes.http.servers import FastClock, answer, serving
+from fakes.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
+from fakes.kubernetes.server_scrapes import RUNS, WEBHOOK, read_server_scrapes
+from fakes.reports import UNSIMULATED
 from tests.cli.live_cluster import get_notes, serve_cluster
-from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
 from tests.sources.kubernetes.webhook_configurations import install_webhook
-from tests.sources.servers import FastClock, answer, serving
-from tests.support import UNSIMULATED
 
 DIRECTIONS = [("slow-webhook", Direction.RAISE), ("fairness-queue", Direction.KEEP)]
 

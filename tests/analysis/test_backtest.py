@@ -19,10 +19,10 @@ from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.forecast import forecast, make_forecast_task
 from advisor.simulator.parameters import OperatorSettings
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import ROOT
 from tests.messages import Mentions
 from tests.report.forms import backtest_markdown
 from tests.simulator.points import point
-from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 

@@ -14,9 +14,9 @@ from advisor.analysis import Options, load_facts, make_report
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
 from advisor.sources.files.facts import read_facts
+from lab.verdicts import Answer
 from tests.analysis.contradictions import find_contradictions
 from tests.report import readability
-from tests.verdicts import Answer
 
 EVALUATION_KEYS = ("id", "title", "source", "stated", "expected")
 

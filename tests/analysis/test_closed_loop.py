@@ -14,7 +14,6 @@ from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
 from advisor.sources.metrics.webhook_samples import list_webhook_samples
 from benchmarks.regret.admission import WEBHOOK_NAME, PriorityLevel, Webhook
-from benchmarks.regret.closed_loop.backlog import EstimatedEnd, list_estimated_ends
 from benchmarks.regret.closed_loop.engineer import Engineer, read_order
 from benchmarks.regret.closed_loop.rules import follow_rule_of_thumb
 from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, Message, Reading, Rollout, Run, Sample, Trace
@@ -32,7 +31,8 @@ from benchmarks.regret.closed_loop.stories import (
 from benchmarks.regret.closed_loop.table import format_tables, judge_bars, judge_preparation
 from benchmarks.regret.closed_loop.timeline import describe_trial
 from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, THUMB, Trial, run_trial
-from tests.lab.side_effects import sum_series
+from lab.estimated_ends import EstimatedEnd, list_estimated_ends
+from lab.side_effects import sum_series
 
 START = OperatorSettings(cpu_limit_cores=0.5)
 ROOMY = Webhook(seats=64, seconds=1.0, timeout_seconds=10.0)

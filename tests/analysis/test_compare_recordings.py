@@ -16,7 +16,8 @@ from advisor.model.results.comparison import Comparison, Outcome, PredictionResu
 from advisor.signals.observations import Observations
 from advisor.signals.observed_delay import list_load_delays
 from advisor.sources.recordings.recording import RecordingSource
-from tests.analysis.report_examples import after_ten, example
+from fakes.reports import example
+from tests.analysis.report_examples import after_ten
 from tests.messages import Mentions
 from tests.recorded_reports import report_on
 

@@ -10,7 +10,8 @@ from advisor.analysis.comparing.delays import has_always_risen, judge_delays
 from advisor.analysis.options import ComparisonRules
 from advisor.model.incident import DelayOrigin, LoadDelay, RequestKind
 from advisor.model.results.comparison import Outcome, Trend
-from tests.analysis.report_examples import CONTROLLER, example, make_example, make_load, make_loaded_example
+from fakes.reports import example
+from tests.analysis.report_examples import CONTROLLER, make_example, make_load, make_loaded_example
 from tests.messages import Mentions
 
 RULES = ComparisonRules()

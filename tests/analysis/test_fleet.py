@@ -31,10 +31,11 @@ from advisor.model.results.fleet import Fleet, FleetKnob, FleetOperator, FleetVe
 from advisor.report.rendering.json_report import render_json
 from advisor.sources.files.facts import read_facts
 from advisor.sources.fleet_file import FleetEntry, ScrapeSpec
+from fakes.paths import ROOT
+from fakes.waiting import HANG_SECONDS
 from tests.analysis.engines.fake_ray import FakeRay
 from tests.analysis.fleet_examples import CALM, SATURATED, InlineEngine, facts, make_fleet, make_fleet_plan
 from tests.messages import Mentions
-from tests.support import HANG_SECONDS, ROOT
 
 _Task = TypeVar("_Task")
 _Result = TypeVar("_Result")

@@ -23,7 +23,7 @@ from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.operators import Operator, OperatorFilter
 from advisor.sources.prometheus.promql import Matcher
 from advisor.sources.prometheus.source import PrometheusSource
-from tests.sources.servers import sequence, serving, snapshots
+from fakes.http.servers import sequence, serving, snapshots
 
 STORE = "http://store:9090"
 RAY = Operator("eu", "ray", "operator", "cluster", controllers=("raycluster",), pods=("operator-1",))

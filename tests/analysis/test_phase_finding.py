@@ -21,13 +21,13 @@ from advisor.model.reason import ReasonKind
 from advisor.model.report import SourceInfo
 from advisor.model.signal import Window
 from advisor.report.summary import make_summary
+from fakes.reports import UNSIMULATED
 from tests.analysis.rule_tables import table
 from tests.analysis.standing.scenes import BUSY_WORKERS, WHOLE, make_case, make_measure, make_observed, make_run
 from tests.diagnosis.built_phases import BUSY, FAILS, SLOW, phase
 from tests.diagnosis.incident_cases import stated
 from tests.signals.builders import observations, series
 from tests.signals.scraped_queues import TIMES, drop, during, failed_scrapes, queue, writes
-from tests.support import UNSIMULATED
 
 LAST = len(TIMES) - 1
 BACKLOG = queue("raycluster", depth=during(5, LAST, 60))

@@ -10,8 +10,9 @@ from advisor.errors import NothingToAnalyseError, UnknownNameError
 from advisor.model.inputs.policy import Policy
 from advisor.model.report import Report
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import ROOT
+from fakes.reports import UNSIMULATED
 from tests.messages import Mentions
-from tests.support import ROOT, UNSIMULATED
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 

@@ -5,7 +5,8 @@ import shutil
 
 from advisor.analysis import analyse
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import ROOT, UNSIMULATED
+from fakes.paths import ROOT
+from fakes.reports import UNSIMULATED
 
 
 def test_patch_names_recorded_deployment(tmp_path):

@@ -11,8 +11,9 @@ from advisor.analysis import analyse
 from advisor.model.incident import Objective
 from advisor.report.summary.readiness_wording import describe_capability
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.reports import UNSIMULATED
 from tests.recorded_reports import report_on
-from tests.support import SHARED, UNSIMULATED, run
+from tests.support import SHARED, run
 
 QUIET = SHARED / "field" / "ready" / "quiet-at-the-defaults"
 REAL_DELAY_SECONDS = 82.0

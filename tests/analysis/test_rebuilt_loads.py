@@ -18,8 +18,8 @@ from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Existing, Restart, Scaling, Workload
 from benchmarks.regret.loads import DrawnLoad, Server
 from benchmarks.regret.world import World
+from fakes.reports import UNSIMULATED
 from tests.analysis.forecast_runs import REAL
-from tests.support import UNSIMULATED
 
 SERVER = Server(0.04, 1000.0, 0.0, dashboard_seconds=0.2, pod_start_seconds=0.05, cpu_factor=1.0)
 NEW = OperatorSettings()

@@ -15,13 +15,14 @@ from advisor.model.report import Report
 from advisor.report.renderers import render
 from advisor.report.rendering.json_report import render_json
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import shared_recordings
+from fakes.reports import UNSIMULATED
+from lab.scenario import load_scenario
+from lab.verdicts import Answer
 from tests.analysis.contradictions import find_contradictions
-from tests.lab.scenario import load_scenario
 from tests.recorded_reports import report_on
 from tests.report import readability
 from tests.report.verdict.contradictions import check_moment
-from tests.support import UNSIMULATED, shared_recordings
-from tests.verdicts import Answer
 
 ANSWER_FILES = ("expected.json",)
 OPERATORS_OWN = ("version", "args", "start", "end")

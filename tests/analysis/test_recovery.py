@@ -16,7 +16,7 @@ from advisor.model.server_failures import UncheckedCalls
 from advisor.model.signal import Window
 from advisor.report.summary.incident_wording import describe_impact
 from advisor.service.record.late_waits import condense_waits
-from tests.analysis.report_examples import example
+from fakes.reports import example
 
 
 def make_request(*turns, **fields):

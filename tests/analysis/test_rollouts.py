@@ -14,7 +14,7 @@ from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParam
 from advisor.simulator.workload import Arrival, Restart, Workload
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import UNSIMULATED
+from fakes.reports import UNSIMULATED
 
 
 @pytest.mark.parametrize(

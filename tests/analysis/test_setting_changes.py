@@ -12,7 +12,8 @@ from advisor.analysis.comparing.setting_changes import (
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeState, Comparison, Outcome
 from advisor.model.signals import EpisodeKind
-from tests.analysis.report_examples import CONTROLLER, after_ten, example, make_example, make_load, shift_report
+from fakes.reports import example
+from tests.analysis.report_examples import CONTROLLER, after_ten, make_example, make_load, shift_report
 from tests.messages import Mentions
 
 SEEN = 5000.0

@@ -13,7 +13,8 @@ from advisor.model.finding import Finding, FindingCode
 from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
 from advisor.sources.specs import FileSpec, SourceSpec
-from tests.support import SHARED, UNSIMULATED
+from fakes.reports import UNSIMULATED
+from tests.support import SHARED
 
 WITNESSES = {
     "comparison.delay_tolerance=20": "grid-1.7.0-c1-q100 grid-1.7.0-c4-q100",

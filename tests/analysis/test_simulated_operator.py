@@ -27,7 +27,7 @@ from advisor.simulator.run_result import RunResult
 from advisor.simulator.workload import Arrival, Existing, Restart, Workload, Writer
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import UNSIMULATED
+from fakes.reports import UNSIMULATED
 
 SETTINGS = OperatorSettings()
 WORLD = WorldParameters()

@@ -12,13 +12,15 @@ from advisor.service.state.service_state import Service
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.recordings.sidecar import parse_sidecar_url, read_checks
-from tests.ports import free_port
+from fakes.kubernetes.api_server import ApiServer, raw, served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import make_container, put_deployment
+from fakes.paths import ROOT
+from fakes.ports import free_port
+from fakes.reports import UNSIMULATED
+from fakes.service.running_service import World, make_app, target
+from fakes.sidecar.processes import sidecar
+from fakes.waiting import until
 from tests.reasons.chains.objects import cluster, serve_namespace
-from tests.service.web.running_service import World, make_app, target
-from tests.sidecar.processes import sidecar
-from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import make_container, put_deployment
-from tests.support import ROOT, UNSIMULATED, until
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 SETUP = json.loads((EXAMPLE / "setup.json").read_text())

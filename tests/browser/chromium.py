@@ -14,7 +14,9 @@ from playwright.sync_api import Browser, ConsoleMessage, Error, FloatRect, Page,
 from waitress.server import create_server
 from waitress.wasyncore import close_all
 
-from tests.support import HANG_SECONDS, ROOT, leave_out
+from fakes.paths import ROOT
+from fakes.waiting import HANG_SECONDS
+from tests.support import leave_out
 
 FOLDER: Final = ROOT / "tests" / "browser"
 MODULES: Final = FOLDER / "node_modules"

@@ -11,10 +11,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from fakes.paths import ROOT
+from fakes.waiting import HANG_SECONDS, until
 from tests.browser.chromium import Watch, launch_chromium, open_page
 from tests.docs.examples import run_section
 from tests.served import read_port
-from tests.support import HANG_SECONDS, ROOT, until
 
 PICTURES: Final = ROOT / "docs" / "pictures"
 _WALKTHROUGHS: Final = ROOT / "docs" / "walkthroughs"

@@ -12,9 +12,9 @@ from playwright.sync_api import Browser, Locator, Page, expect
 
 from advisor.analysis.fleet import summarise_report
 from advisor.report.rendering.json_report import render_json
+from fakes.service.running_service import NOW, World, failure, report, target
 from tests.browser.chromium import Watch, open_page, serve_app
 from tests.report.hostile import hostile
-from tests.service.web.running_service import NOW, World, failure, report, target
 
 PERIOD_MS: Final = 31_000
 HOSTILE: Final = [

@@ -9,11 +9,11 @@ from playwright.sync_api import Browser, Page
 
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signal import Window
+from fakes.service.drawn_history import STEP, add_recommendation, add_requests, add_samples, explain_incidents
+from fakes.service.running_service import NOW, World, failure, target
+from fakes.service.sidecar_history import key, keys_view, queue_view, store_views
 from tests.browser.chromium import MODULES, Watch, open_page, require_tool, save_screenshot, serve_app
-from tests.service.web.drawn_history import STEP, add_recommendation, add_requests, add_samples, explain_incidents
 from tests.service.web.ray_objects import make_chain, make_list
-from tests.service.web.running_service import NOW, World, failure, target
-from tests.service.web.sidecar_history import key, keys_view, queue_view, store_views
 
 # Every page, including its empty states.
 PAGES: Final = {

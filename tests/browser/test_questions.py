@@ -13,15 +13,16 @@ from playwright.sync_api import Browser, Page
 
 from advisor.service.state.history import SampleHistory
 from advisor.service.store.store import Store
-from tests.analysis.report_examples import EXAMPLE, after_ten, shift_report
+from fakes.paths import ROOT
+from fakes.reports import EXAMPLE
+from fakes.service.running_service import World
+from fakes.service.sidecar_history import replay_samples
+from lab.shift.driver import read_shift
+from lab.shift.replay import replay
+from tests.analysis.report_examples import after_ten, shift_report
 from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
-from tests.lab.shift.driver import read_shift
-from tests.lab.shift.replay import replay
 from tests.recorded_reports import report_on
-from tests.service.web.running_service import World
 from tests.service.web.setting_changes import Watched
-from tests.service.web.sidecar_history import replay_samples
-from tests.support import ROOT
 
 pytestmark = pytest.mark.release
 _SHIFT: Final = ROOT / "tests" / "data" / "shift"

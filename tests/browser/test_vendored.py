@@ -5,8 +5,8 @@ from typing import Final
 
 import pytest
 
+from fakes.paths import ROOT
 from tests.browser.chromium import MODULES, require_tool
-from tests.support import ROOT
 
 FOLDER: Final = ROOT / "tests" / "browser"
 LOCK: Final = json.loads((FOLDER / "package-lock.json").read_text(encoding="utf-8"))["packages"]

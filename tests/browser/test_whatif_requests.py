@@ -4,9 +4,9 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from advisor.analysis.whatif.job_queue import JobQueueRules
+from fakes.waiting import HANG_SECONDS, until
 from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
 from tests.service.web.whatif_requests import FakeWorker, ManualClock, WhatIfWorld, make_fake_runner, results
-from tests.support import HANG_SECONDS, until
 
 Stage = tuple[WhatIfWorld, list[FakeWorker]]
 

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from advisor.sidecar.export.input_checks import check_log, check_objects
+from fakes.kubernetes.operator_cluster import format_time
+from fakes.service.running_service import failure
 from tests.chart.checked_cluster import NAMESPACE, OPERATOR, SERVICE, STACK, WATCHER, CheckedCluster
-from tests.service.web.running_service import failure
-from tests.sources.kubernetes.operator_cluster import format_time
 
 SIDECAR: Final = {**STACK, "sidecar.enabled": True, "watcher.enabled": False}
 

@@ -12,11 +12,11 @@ from typing import Any, Final
 import msgspec
 
 from advisor.sidecar.export.input_checks import check_log, check_metrics, check_objects
+from fakes.kubernetes.api_server import ApiServer
+from fakes.kubernetes.operator_cluster import format_time
+from fakes.paths import ROOT
+from fakes.service.running_service import World, target
 from tests.chart.helm import Manifest, parsed
-from tests.service.web.running_service import World, target
-from tests.sources.kubernetes.fake_api_server import ApiServer
-from tests.sources.kubernetes.operator_cluster import format_time
-from tests.support import ROOT
 
 NAMESPACE: Final = "kuberay"
 LOGIN: Final = {"watcher.login.existingSecret": "advisor-watcher"}

@@ -11,10 +11,10 @@ from advisor.model.results.checks import CheckReport
 from advisor.report.documents.checks import make_check_document
 from advisor.report.renderers import render_document
 from advisor.report.rendering.json_report import check_schema
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
 from tests.chart.checked_cluster import NAMESPACE, STACK, CheckedCluster
 from tests.chart.helm import Helm, find_helm
 from tests.shell_blocks import copy_commands
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.support import run
 
 

@@ -10,7 +10,8 @@ from advisor.cli.commands import cli
 from advisor.cli.serving.sidecar import _settings
 from advisor.service.configuration.settings import Config, load_config
 from advisor.sidecar.settings import Settings
-from tests.chart.helm import Manifest, named
+from lab.manifests import named
+from tests.chart.helm import Manifest
 
 POD_IPS: Final = "10.1.2.3,fd00::7"
 

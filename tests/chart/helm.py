@@ -10,8 +10,9 @@ from typing import Any, Final
 
 import yaml
 
-from tests.lab.binaries import BuildError, toolbox
-from tests.support import FAST_GO, ROOT, leave_out
+from fakes.paths import ROOT
+from lab.binaries import BuildError, toolbox
+from tests.support import FAST_GO, leave_out
 
 CHART: Final = ROOT / "helm" / "kuberay-advisor"
 SETS: Final = tuple(sorted(path.name.removesuffix("-values.yaml") for path in (CHART / "ci").glob("*-values.yaml")))
@@ -101,15 +102,6 @@ def parsed(text: str) -> tuple[Manifest, ...]:
     # Use the faster C loader if it is available.
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     return tuple(manifest for manifest in yaml.load_all(text, Loader=loader) if manifest)
-
-
-def named(manifests: tuple[Manifest, ...], kind: str, name: str | None = None) -> Manifest:
-    """Return the only object of this kind and, if given, name."""
-    found = [
-        manifest for manifest in manifests if manifest["kind"] == kind and name in (None, manifest["metadata"]["name"])
-    ]
-    assert len(found) == 1, [manifest["metadata"]["name"] for manifest in found]
-    return found[0]
 
 
 @functools.cache

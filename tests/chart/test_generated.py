@@ -10,11 +10,11 @@ import yaml
 from jsonschema import Draft7Validator
 
 import advisor
+from fakes.paths import ROOT
 from scripts.chart.__main__ import files, main
 from scripts.chart.commented import documented, read_values
 from scripts.chart.schema import NOT_IN_VALUES
 from tests.chart.helm import CHART, SETS, plain_values, values_path
-from tests.support import ROOT
 
 SCHEMA: Final = json.loads((CHART / "values.schema.json").read_text(encoding="utf-8"))
 

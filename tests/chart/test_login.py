@@ -12,12 +12,12 @@ import yaml
 
 from advisor.manifests.inject.injection import inject
 from advisor.manifests.inject.options import Options
+from scripts.manual_pages import read_readme_installation
 from tests.chart.broken_installations import SIDECAR, list_value_options
 from tests.chart.broken_installations import inject as add_sidecar
 from tests.chart.checked_cluster import NAMESPACE, STACK, CheckedCluster, read_kuberay, select
 from tests.chart.containers import configuration, deployments, get_main_container, sidecar_settings
 from tests.chart.helm import Helm, Manifest
-from tests.docs.pages import read_readme_installation
 from tests.shell_blocks import copy_commands
 
 NO_LOGIN = {**STACK, "watcher.login.existingSecret": ""}

@@ -6,9 +6,10 @@ import re
 import pytest
 import yaml
 
-from tests.chart.helm import CHART, Helm, named
-from tests.docs.pages import read_example, read_section
-from tests.support import ROOT
+from fakes.paths import ROOT
+from lab.manifests import named
+from scripts.manual_pages import read_example, read_section
+from tests.chart.helm import CHART, Helm
 
 
 def test_manual_lists_exactly_the_granted_rules(helm: Helm) -> None:

@@ -8,13 +8,14 @@ from typing import Any, Final
 import promql_parser
 import pytest
 
+from fakes.paths import ROOT
+from fakes.service.running_service import World
+from lab.manifests import named
 from scripts.dashboards.build import flat_panels
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, symptoms
 from scripts.rules.rendering import Settings, plain
-from tests.chart.helm import Helm, Manifest, named, parsed
-from tests.rules.replaying import parse_groups
-from tests.service.web.running_service import World
-from tests.support import ROOT
+from scripts.rules.replaying import parse_groups
+from tests.chart.helm import Helm, Manifest, parsed
 
 
 def generate_groups(settings: Settings) -> Any:

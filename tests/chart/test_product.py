@@ -15,6 +15,12 @@ from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.scheduling.sidecar_checks import SidecarChecks
 from advisor.service.state.service_state import Service
 from advisor.sources.specs import SidecarSpec
+from fakes.ports import free_port
+from fakes.service.running_service import World, make_app, target
+from fakes.sidecar.processes import operator, sidecar
+from fakes.sidecar.processes import value as get_sample
+from fakes.waiting import until
+from lab.manifests import named
 from tests.chart.containers import (
     POD_IPS,
     configuration,
@@ -23,12 +29,8 @@ from tests.chart.containers import (
     get_main_container,
     sidecar_settings,
 )
-from tests.chart.helm import SETS, Helm, named
-from tests.ports import free_port
-from tests.service.web.running_service import World, make_app, target
-from tests.sidecar.processes import operator, sidecar
-from tests.sidecar.processes import value as get_sample
-from tests.support import run, until
+from tests.chart.helm import SETS, Helm
+from tests.support import run
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if name != "watcher"])

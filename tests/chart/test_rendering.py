@@ -9,7 +9,8 @@ from typing import Final
 import pytest
 import yaml
 
-from tests.chart.helm import CHART, SETS, Helm, named, parsed
+from lab.manifests import named
+from tests.chart.helm import CHART, SETS, Helm, parsed
 from tests.support import Golden
 
 LONG: Final = "a-release-whose-name-is-as-long-as-helm-lets-it-be-ab"

@@ -6,7 +6,8 @@ from typing import Any, Final
 
 import pytest
 
-from tests.chart.helm import SETS, Helm, Manifest, named
+from lab.manifests import named
+from tests.chart.helm import SETS, Helm, Manifest
 
 _BY_SET: Final = pytest.mark.parametrize("name", SETS)
 _KINDS: Final = {

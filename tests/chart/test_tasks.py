@@ -16,12 +16,15 @@ import pytest
 import yaml
 
 from advisor.model.incident import Objective
+from fakes.paths import ROOT
+from fakes.ports import free_port
+from fakes.waiting import HANG_SECONDS, until
+from lab.manifests import named
+from scripts.manual_pages import read_task_files
 from tests.chart.containers import configuration, deployments, get_main_container, sidecar_settings
-from tests.chart.helm import Helm, Manifest, named
-from tests.docs.pages import read_task_files
-from tests.ports import free_port
+from tests.chart.helm import Helm, Manifest
 from tests.served import get
-from tests.support import HANG_SECONDS, ROOT, find_tool, until
+from tests.support import find_tool
 
 pytestmark = pytest.mark.untraced
 

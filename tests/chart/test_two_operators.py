@@ -8,6 +8,7 @@ from collections import Counter
 import pytest
 import yaml
 
+from scripts.manual_pages import read_task_files
 from tests.chart.broken_installations import list_value_options
 from tests.chart.checked_cluster import (
     NAMESPACE,
@@ -21,7 +22,6 @@ from tests.chart.checked_cluster import (
     select,
     use_openshift,
 )
-from tests.docs.pages import read_task_files
 
 OTHER = "other"
 

@@ -9,9 +9,10 @@ import sys
 import pytest
 
 from advisor.sources.recordings.recording import RecordingSource
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import get_metrics_path
-from tests.support import HANG_SECONDS, run
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import get_metrics_path
+from fakes.waiting import HANG_SECONDS
+from tests.support import run
 
 LIVE_RECORDING = "advisor.sources.recordings.live_recording"
 FIRST_PROXY_TIMEOUT = "advisor.sources.recordings.live.pod_metrics._FIRST_TIMEOUT_SECONDS"

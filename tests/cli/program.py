@@ -3,7 +3,7 @@
 import sys
 from typing import Final
 
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 COMMAND: Final = (sys.executable, "-c", "from advisor.cli import main; main()")
 EXAMPLE: Final = ROOT / "advisor" / "examples" / "saturated-one-worker"

@@ -4,8 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from fakes.paths import ROOT
 from tests.messages import Mentions
-from tests.support import ROOT, run
+from tests.support import run
 
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 

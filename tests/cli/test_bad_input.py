@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from fakes.paths import ROOT
 from tests.cli.limited_memory import report_in_limited_memory
-from tests.support import ROOT, run
+from tests.support import run
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 

@@ -15,8 +15,9 @@ from advisor.cli import entry
 from advisor.diagnosis.findings import RULES
 from advisor.knowledge import METRICS
 from advisor.report.documents.reference_text import render_finding_page
+from fakes.paths import ROOT
 from tests.messages import Mentions
-from tests.support import ROOT, UNSIMULATED_FLAG, Golden, run
+from tests.support import UNSIMULATED_FLAG, Golden, run
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 

@@ -4,7 +4,8 @@ from pathlib import Path
 import pytest
 
 from advisor.report.rendering.json_report import render_json
-from tests.analysis.report_examples import AFTER, EXAMPLE, after_ten, example
+from fakes.reports import EXAMPLE, example
+from tests.analysis.report_examples import AFTER, after_ten
 from tests.messages import Mentions
 from tests.recorded_reports import report_on
 from tests.support import Golden, run

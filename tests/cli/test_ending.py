@@ -16,8 +16,9 @@ import pytest
 from advisor import __version__
 from advisor.cli import entry
 from advisor.sources.net.interruption import first_signal
+from fakes.waiting import HANG_SECONDS
 from tests.cli.program import COMMAND, EXAMPLE
-from tests.support import HANG_SECONDS, UNSIMULATED_FLAG, run
+from tests.support import UNSIMULATED_FLAG, run
 
 
 @pytest.fixture

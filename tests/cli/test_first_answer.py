@@ -5,8 +5,8 @@ from msgspec.structs import replace
 
 from advisor.cli.analyzing.first_answer import format_first_answer
 from advisor.model.reason import Reason, ReasonKind
+from fakes.paths import ROOT
 from tests.recorded_reports import report_on
-from tests.support import ROOT
 
 REASON = Reason(
     kind=ReasonKind.QUOTA_EXCEEDED,

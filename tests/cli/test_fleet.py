@@ -19,10 +19,12 @@ from advisor.cli.options import fleet_options as fleetoptions
 from advisor.cli.options import option_types
 from advisor.cli.options.fleet_options import FleetOptions, fleet_options
 from advisor.sources.fleet_file import FleetEntry
+from fakes.paths import ROOT
+from fakes.waiting import until
 from tests.analysis.fleet_examples import CALM, SATURATED, InlineEngine, facts, make_fleet
 from tests.cli.terminal import on_a_terminal, read_terminal
 from tests.messages import Mentions
-from tests.support import ROOT, run, until
+from tests.support import run
 
 
 @pytest.fixture(autouse=True)

@@ -10,7 +10,7 @@ from advisor.cli.commands import cli
 from advisor.errors import InputFormatError
 from advisor.model.results.gate import CheckedFigure
 from advisor.sources.files.allowed_ranges import read_allowed_ranges
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 

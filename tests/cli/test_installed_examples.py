@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import ROOT, UNSIMULATED_FLAG, run
+from fakes.paths import ROOT
+from tests.support import UNSIMULATED_FLAG, run
 
 EXAMPLE = Path("advisor/examples/saturated-one-worker")
 

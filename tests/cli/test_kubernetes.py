@@ -9,10 +9,8 @@ from itertools import product
 import pytest
 import yaml
 
-from tests.cli.live_cluster import Cluster, forbid, serve_cluster
-from tests.docs.pages import read_example
-from tests.sources.kubernetes.fake_api_server import ApiServer, ReceivedRequest, raw
-from tests.sources.kubernetes.operator_cluster import (
+from fakes.kubernetes.api_server import ApiServer, ReceivedRequest, raw
+from fakes.kubernetes.operator_cluster import (
     POD,
     get_metrics_path,
     install_operator,
@@ -22,7 +20,10 @@ from tests.sources.kubernetes.operator_cluster import (
     read_idle_metrics,
     simulated_metrics,
 )
-from tests.support import ROOT, UNSIMULATED_FLAG
+from fakes.paths import ROOT
+from scripts.manual_pages import read_example
+from tests.cli.live_cluster import Cluster, forbid, serve_cluster
+from tests.support import UNSIMULATED_FLAG
 
 WORKLOADS = ROOT / "advisor" / "examples" / "workloads"
 

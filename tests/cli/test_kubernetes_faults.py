@@ -7,9 +7,8 @@ from collections import Counter
 import pytest
 
 from advisor.signals.samples.series_names import SELECTION
-from tests.cli.live_cluster import FIRST_PROXY_TIMEOUT, LIVE_RECORDING, forbid, get_notes, serve_cluster
-from tests.sources.kubernetes.fake_api_server import owned_by, raw
-from tests.sources.kubernetes.operator_cluster import (
+from fakes.kubernetes.api_server import owned_by, raw
+from fakes.kubernetes.operator_cluster import (
     NODE,
     POD,
     format_time,
@@ -21,7 +20,8 @@ from tests.sources.kubernetes.operator_cluster import (
     put_operator_pod,
     read_idle_metrics,
 )
-from tests.support import until
+from fakes.waiting import until
+from tests.cli.live_cluster import FIRST_PROXY_TIMEOUT, LIVE_RECORDING, forbid, get_notes, serve_cluster
 
 KEY = f"kuberay/{POD}"
 METRICS, LOG = f"metrics of the Pod {KEY}", f"the log of the Pod {KEY}"

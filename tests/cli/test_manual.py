@@ -9,7 +9,8 @@ import advisor
 from advisor.cli import manual
 from advisor.cli.manual import find_pages
 from advisor.cli.manual_search import split_sections
-from tests.support import ROOT, run
+from fakes.paths import ROOT
+from tests.support import run
 
 Capture = pytest.CaptureFixture[str]
 VALIDATION_PAGES = manual._NOT_INSTALLED

@@ -15,10 +15,11 @@ from advisor.cli.output import delayed_progress
 from advisor.errors import OutputError
 from advisor.report.atomic_write import write_whole
 from advisor.report.renderers import FORMS
+from fakes.paths import ROOT
+from fakes.waiting import HANG_SECONDS
 from tests.cli.terminal import on_a_terminal, read_terminal
 from tests.recorded_reports import report_on
 from tests.report.forms import plain_report
-from tests.support import HANG_SECONDS, ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 STANDBY = ROOT / "tests" / "data" / "recordings" / "standby-replica"

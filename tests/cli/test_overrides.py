@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from advisor.knowledge.versions import latest
+from fakes.paths import ROOT
 from tests.messages import Mentions
-from tests.support import ROOT, UNSIMULATED_FLAG, run
+from tests.support import UNSIMULATED_FLAG, run
 
 SAMPLES = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 

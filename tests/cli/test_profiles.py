@@ -8,10 +8,11 @@ from typing import Any
 import pytest
 
 from advisor.knowledge.profiles import PROFILES
-from tests.docs.pages import read_example
+from fakes.http.servers import sequence, serving, snapshots
+from fakes.paths import ROOT
+from scripts.manual_pages import read_example
 from tests.messages import Mentions
-from tests.sources.servers import sequence, serving, snapshots
-from tests.support import ROOT, Golden, run
+from tests.support import Golden, run
 
 EXAMPLE = ROOT / "advisor" / "examples" / "other-operator"
 KUBERAY = ROOT / "advisor" / "examples" / "saturated-one-worker"

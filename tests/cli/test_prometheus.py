@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.prometheusserver.server import create_tsdb, running, served
-from tests.prometheusserver.synthetic import Fleet
+from fakes.prometheus.server import create_tsdb, running, served
+from fakes.prometheus.synthetic import Fleet
 from tests.prometheusserver.tools import find_or_leave_out
 from tests.support import UNSIMULATED_FLAG, Golden, run
 

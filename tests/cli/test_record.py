@@ -14,10 +14,11 @@ import pytest
 
 from advisor.cli import entry
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.http.servers import TLS, answer, hang, sequence, serving, snapshots
+from fakes.waiting import HANG_SECONDS, until
 from tests.cli.terminal import read_terminal
 from tests.messages import Mentions
-from tests.sources.servers import TLS, answer, hang, sequence, serving, snapshots
-from tests.support import HANG_SECONDS, PATIENT_MAIN, run, until
+from tests.support import PATIENT_MAIN, run
 
 UP = b"workqueue_depth 1\nleader_election_master_status 0\n"
 PROGRAM = (sys.executable, "-c", PATIENT_MAIN)

@@ -8,10 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.ports import free_port
+from fakes.http.servers import answer, serving
+from fakes.ports import free_port
+from fakes.waiting import HANG_SECONDS, until
 from tests.served import OPERATOR_METRICS, get, read_port
-from tests.sources.servers import answer, serving
-from tests.support import HANG_SECONDS, run, until
+from tests.support import run
 
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "serve")
 

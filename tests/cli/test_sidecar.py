@@ -7,10 +7,10 @@ import pytest
 
 from advisor.model.incident import Objective
 from advisor.sidecar.settings import LogPod, Settings
+from fakes.http.servers import serving
 from tests.cli.sidecar_command import started_settings
 from tests.messages import Mentions
 from tests.sources.fake_sidecar import files, serve_files
-from tests.sources.servers import serving
 from tests.support import run
 
 __all__ = ["started_settings"]

@@ -13,9 +13,10 @@ from pathlib import Path
 import pytest
 
 from advisor.cli.forecasting.simulate import _keep_up
+from fakes.waiting import HANG_SECONDS, until
 from tests.cli.served import serving
 from tests.messages import Mentions
-from tests.support import HANG_SECONDS, UNSIMULATED_FLAG, run, until
+from tests.support import UNSIMULATED_FLAG, run
 
 WORKLOAD = """
 schema: kuberay-advisor/workload/v1

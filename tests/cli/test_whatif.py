@@ -12,9 +12,10 @@ import jsonschema
 import pytest
 
 from advisor.analysis.engines.base import OnFinished, Result, Task, equal_weight
+from fakes.paths import ROOT
 from tests.cli.served import serving
 from tests.messages import Mentions
-from tests.support import ROOT, run
+from tests.support import run
 
 RECORDINGS: Final = ROOT / "tests" / "data" / "recordings"
 ONE, SIXTEEN = (str(RECORDINGS / f"grid-{name}-q100") for name in ("c1", "c16"))

@@ -11,7 +11,7 @@ import pytest
 
 from advisor import __version__
 from advisor.simulator import simulation
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 EXAMPLES = ROOT / "advisor" / "examples"
 # The manual's example, which has every key.

@@ -6,7 +6,7 @@ from types import ModuleType
 
 import pytest
 
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 
 def script(name: str) -> ModuleType:

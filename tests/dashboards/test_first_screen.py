@@ -3,9 +3,9 @@
 import httpx
 import pytest
 
-from tests.dashboards.panels import DASHBOARDS, filled, queries
-from tests.dashboards.ranges import LOOKBACK
-from tests.prometheusserver.server import CLIENT
+from fakes.prometheus.server import CLIENT
+from scripts.dashboards.panels import DASHBOARDS, filled, queries
+from scripts.dashboards.ranges import LOOKBACK
 
 START = 1_796_000_000
 SIDECAR = 'namespace="watched",job="sidecar",instance="s"'

@@ -5,8 +5,9 @@ import subprocess
 import tomllib
 
 from advisor.diagnosis.thresholds import Thresholds
+from fakes.paths import ROOT
 from tests.dashboards.scripted import script
-from tests.support import ROOT, leave_out
+from tests.support import leave_out
 
 BUILDER = ROOT / ".venv-dashboards" / "bin" / "python"
 

@@ -9,7 +9,7 @@ import jsonschema
 import pytest
 
 from advisor.model.advice import KNOBS
-from tests.dashboards.panels import DASHBOARDS, panels
+from scripts.dashboards.panels import DASHBOARDS, panels
 
 NUMBER, FLAG, TEXT = {"type": "number"}, {"type": "boolean"}, {"type": "string"}
 MIN_TEXT_PIXELS = 12

@@ -7,10 +7,10 @@ from typing import Any, Final
 import httpx
 import pytest
 
-from tests.dashboards.panels import Query, filled, queries
+from fakes.prometheus.server import CLIENT, running
+from fakes.prometheus.tools import Tool
+from scripts.dashboards.panels import Query, filled, queries
 from tests.prometheusserver.remote_write import FLAGS, write
-from tests.prometheusserver.server import CLIENT, running
-from tests.prometheusserver.tools import Tool
 from tests.rules.cases import BAD
 from tests.rules.histogram_forms import FORMS, START, WHOLE, make_series
 

@@ -8,9 +8,9 @@ import pytest
 import yaml
 
 from scripts.dashboards.build import flat_panels
+from scripts.dashboards.panels import DASHBOARDS, FOLDER
 from scripts.rules.rendering import Settings
 from tests.dashboards.linter import RULES, Json
-from tests.dashboards.panels import DASHBOARDS, FOLDER
 
 MATCHERS = ("target-job-rule", "target-instance-rule")
 FOREIGN = ("kuberay_advisor_", "container_", "kube_pod_", "operator:")

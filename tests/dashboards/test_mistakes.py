@@ -12,13 +12,13 @@ from advisor.knowledge.metrics.catalogue import METRICS
 from advisor.model.incident import Objective
 from advisor.sidecar.export.metric_families import EXPOSED
 from advisor.signals.metrics.priority_history import STARVED_SECONDS
+from fakes.paths import ROOT
+from fakes.service.running_service import World
 from scripts.dashboards.build import PAGES, flat_panels
+from scripts.dashboards.panels import DASHBOARDS, FOLDER, Panel, Query, panels, queries
 from scripts.embedded_controllers import EMBEDDED_RECORD
 from scripts.rules import symptoms
-from tests.dashboards.panels import DASHBOARDS, FOLDER, Panel, Query, panels, queries
 from tests.dashboards.parsed import calls, divisions, selected
-from tests.service.web.running_service import World
-from tests.support import ROOT
 
 KINDS = {metric.name: metric.kind for metric in METRICS} | {
     exposed.family.name: exposed.family.type for exposed in EXPOSED

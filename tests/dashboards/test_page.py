@@ -10,10 +10,10 @@ import pytest
 from advisor.analysis.fleet import summarise_report
 from advisor.model.advice import Direction
 from advisor.model.formatting import format_instant
-from tests.dashboards.advisor_series import OPERATOR
-from tests.dashboards.panels import DASHBOARDS, panels, queries
+from fakes.paths import ROOT
+from scripts.dashboards.advisor_series import OPERATOR
+from scripts.dashboards.panels import DASHBOARDS, panels, queries
 from tests.dashboards.scripted import script
-from tests.support import ROOT
 
 PAGE = (ROOT / "docs" / "dashboards.md").read_text(encoding="utf-8")
 SVG = "{http://www.w3.org/2000/svg}"

@@ -13,15 +13,15 @@ from typing import Final, NamedTuple
 import httpx
 import pytest
 
+from fakes.paths import ROOT, shared_recordings
+from fakes.prometheus.server import CLIENT, served
+from fakes.prometheus.targets import OPERATOR_TARGET
+from fakes.prometheus.tools import system_tool
+from scripts.dashboards.advisor_series import write_history
+from scripts.dashboards.panels import DASHBOARDS, FOLDER, filled, panels, queries
+from scripts.dashboards.ranges import INTERVAL, LOOKBACK, RANGE, ranged
 from scripts.embedded_controllers import EMBEDDED_RECORD
-from tests.dashboards.advisor_series import write_history
-from tests.dashboards.panels import DASHBOARDS, FOLDER, filled, panels, queries
-from tests.dashboards.ranges import INTERVAL, LOOKBACK, RANGE, ranged
 from tests.prometheusserver.fixtures import PrometheusOf
-from tests.prometheusserver.server import CLIENT, served
-from tests.prometheusserver.targets import OPERATOR_TARGET
-from tests.prometheusserver.tools import system_tool
-from tests.support import ROOT, shared_recordings
 
 NATIVE: Final = "operator-overview: Queue wait [2]"
 WITHOUT_DATA: Final = {

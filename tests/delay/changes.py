@@ -8,7 +8,6 @@ from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails
 from advisor.model.reason import Statement, StatementSource
 from advisor.reasons.matching import find_fault
 
-QUOTA = 'pods "a-head" is forbidden: exceeded quota: cpu, requested: cpu=1'
 WEBHOOK = 'Internal error occurred: failed calling webhook "policy.example.com": connection refused'
 
 

@@ -8,9 +8,9 @@ from advisor.model.incident import Blame, Category, Objective, Request, RequestK
 from advisor.model.inputs.source_data import JobPlan, Setup, Subject
 from advisor.model.reason import Statement, StatementSource
 from advisor.report.summary.incident_wording import describe_delay
+from fakes.kubernetes.objects import QUOTA
 from tests.delay.changes import (
     POLICY,
-    QUOTA,
     RUNNING,
     WEBHOOK,
     cluster,

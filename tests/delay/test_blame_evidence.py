@@ -9,7 +9,8 @@ from advisor.model.incident import Blame
 from advisor.model.inputs.source_data import Subject
 from advisor.model.reason import Statement, StatementSource
 from advisor.reasons.matching import find_fault
-from tests.delay.changes import QUOTA, WEBHOOK, cluster, failure, reconcile
+from fakes.kubernetes.objects import QUOTA
+from tests.delay.changes import WEBHOOK, cluster, failure, reconcile
 
 TEAMS = Attribution(Blame.TEAM, QUOTA)
 

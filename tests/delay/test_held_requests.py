@@ -9,8 +9,8 @@ from advisor.reasons.chains.marking import list_held_requests
 from advisor.reasons.grouping import group_reasons
 from advisor.reasons.judge import Judge
 from advisor.reasons.ranking import rate_reason
+from fakes.kubernetes.objects import NOW, Cluster, condition, make
 from tests.delay.changes import cluster, follow, metrics
-from tests.reasons.cluster import NOW, Cluster, condition, make
 
 
 def test_unexplained_wait_is_a_warning_with_its_step_however_many_share_it():

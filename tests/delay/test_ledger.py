@@ -10,7 +10,8 @@ from advisor.delay.steps import Behaviour
 from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
 from advisor.model.inputs.source_data import DeletionPolicy, JobPlan, ObjectChange, Setup
 from advisor.reasons.matching import find_fault
-from tests.delay.changes import QUOTA, RUNNING, WEBHOOK, cluster, failure, follow, get_ready, job, pod, ray, terminating
+from fakes.kubernetes.objects import QUOTA
+from tests.delay.changes import RUNNING, WEBHOOK, cluster, failure, follow, get_ready, job, pod, ray, terminating
 
 
 def test_job_is_one_request_over_both_controllers_without_the_start_of_its_pods():

@@ -9,7 +9,8 @@ from advisor.delay.steps import Behaviour, OperatorStep
 from advisor.model.inputs.ray_state import NodeGroup, Scaling
 from advisor.model.inputs.source_data import DeletionPolicy, JobPlan
 from advisor.reasons.matching import find_fault
-from tests.delay.changes import QUOTA, RUNNING, WEBHOOK, cluster, failure, get_ready, job, pod, ray
+from fakes.kubernetes.objects import QUOTA
+from tests.delay.changes import RUNNING, WEBHOOK, cluster, failure, get_ready, job, pod, ray
 from tests.delay.tables import cases, deleted, line, owe
 
 NEW = cluster(100, "ADDED", generation=1)

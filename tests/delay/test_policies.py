@@ -8,7 +8,8 @@ from msgspec.structs import replace
 from advisor.model.incident import Blame
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup, Scaling
 from advisor.sources.kubernetes.objects.template_digests import digest_templates
-from tests.delay.changes import POLICY, QUOTA, cluster, follow, metrics, pod, reconcile
+from fakes.kubernetes.objects import QUOTA
+from tests.delay.changes import POLICY, cluster, follow, metrics, pod, reconcile
 
 DENIED = 'admission webhook "validate.example.com" denied the request: '
 KYVERNO = (

@@ -16,6 +16,7 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
+from fakes.paths import ROOT
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     a_finding,
@@ -34,7 +35,6 @@ from tests.diagnosis.builders import (
     saturated,
     unknown_controller,
 )
-from tests.support import ROOT
 
 
 def rank_codes(*wanted: tuple[FindingCode, Severity, float], monkeypatch: pytest.MonkeyPatch) -> list[str]:

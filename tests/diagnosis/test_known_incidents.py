@@ -12,8 +12,8 @@ from advisor.diagnosis.present import diagnose_observation
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Owner, State
+from fakes.paths import ROOT
 from tests.diagnosis.incident_cases import AFTER, BEFORE, ONGOING, OVER, busy, calm
-from tests.support import ROOT
 
 SATURATED, THROTTLED = FindingCode.WORKERS_SATURATED, FindingCode.CLIENT_THROTTLED
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import advisor
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 FINDING = """
 from advisor.diagnosis.candidates import Candidate

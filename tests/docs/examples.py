@@ -15,9 +15,11 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from advisor.service.store.store import Store
-from tests.docs.pages import BLOCK, PAGES
-from tests.ports import free_port
-from tests.support import HANG_SECONDS, PATIENT_MAIN, ROOT
+from fakes.paths import ROOT
+from fakes.ports import free_port
+from fakes.waiting import HANG_SECONDS
+from scripts.manual_pages import BLOCK, PAGES
+from tests.support import PATIENT_MAIN
 
 PACKAGE: Final = Path(sys.modules["advisor"].__path__[0])
 """The package that the tests import, be it the wheel or the source tree."""

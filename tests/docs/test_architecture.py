@@ -11,10 +11,10 @@ from typing import Final
 import advisor
 from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
+from fakes.http.servers import sequence, serving, snapshots
+from fakes.paths import ROOT
+from fakes.service.running_service import World
 from tests.service.scheduling.inline_plans import GOING, configured, make_inline_plan
-from tests.service.web.running_service import World
-from tests.sources.servers import sequence, serving, snapshots
-from tests.support import ROOT
 
 PAGE: Final = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
 PACKAGE: Final = Path(inspect.getfile(advisor)).parent

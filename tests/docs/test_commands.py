@@ -13,9 +13,10 @@ import click
 import pytest
 
 from advisor.cli.commands import cli
+from fakes.paths import ROOT
+from scripts.manual_pages import BLOCK, PAGES, read_section
 from tests.docs.examples import list_sections, run_section
-from tests.docs.pages import BLOCK, PAGES, read_section
-from tests.support import ROOT, find_tool, golden_from, run
+from tests.support import find_tool, golden_from, run
 
 pytestmark = pytest.mark.untraced
 
@@ -67,7 +68,8 @@ def test_unexecuted_commands_have_valid_syntax_options_and_targets(page: Path) -
     subprocess.run(["bash", "-n"], input=script, text=True, check=True)
     assert not re.findall(r"^(?:kuberay-advisor|curl|sqlite3) .*", script, re.MULTILINE), "run it in a console block"
     lines = "\n".join([script, *re.findall(r"`([^`\n]+)`", BLOCK.sub("", text))])
-    targets = re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(encoding="utf-8"), re.MULTILINE)
+    makefiles = "".join((ROOT / name).read_text(encoding="utf-8") for name in ("Makefile", "lab/Makefile"))
+    targets = re.findall(r"^([a-z-]+):", makefiles, re.MULTILINE)
     assert set(" ".join(re.findall(r"^make((?: [a-z-]+)+)", lines, re.MULTILINE)).split()) <= set(targets)
     for name, rest in re.findall(r"(?:^|\| |kubectl )kuberay-advisor ([a-z]+)([^|#\n]*)", lines, re.MULTILINE):
         command = cli.get_command(click.Context(cli), name)

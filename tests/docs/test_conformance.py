@@ -5,7 +5,7 @@ import re
 import tomllib
 from typing import Any, Final
 
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 LIST: Final = tomllib.loads(
     (ROOT / "tests" / "simulator" / "queueing" / "conformance.toml").read_text(encoding="utf-8")

@@ -19,8 +19,8 @@ from advisor.diagnosis.findings import RULES
 from advisor.errors import AdvisorError
 from advisor.knowledge import METRICS
 from advisor.model.finding import FindingCode
-from tests.docs.pages import PAGES, read_section
-from tests.support import ROOT
+from fakes.paths import ROOT
+from scripts.manual_pages import PAGES, read_section
 
 LINK = re.compile(r"\]\((?!https?://)([^)#\s]*)(?:#([^)]*))?\)")
 CODE = re.compile(r"^```.*?^```$|`[^`\n]+`", re.MULTILINE | re.DOTALL)

@@ -11,7 +11,7 @@ from advisor.model.inputs import facts
 from advisor.model.inputs.facts import Facts
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.sources.files.facts import read_facts
-from tests.docs.pages import read_example
+from scripts.manual_pages import read_example
 
 EXAMPLE: Final = read_example("formats", "facts-file")
 PARTS: Final = tuple(

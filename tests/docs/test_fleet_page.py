@@ -13,8 +13,8 @@ from advisor.cli.options.fleet_options import fleet_options
 from advisor.report.documents.fleet import HEADS
 from advisor.sources import fleet_file
 from advisor.sources.fleet_file import read_fleet
-from tests.docs.pages import read_section
-from tests.support import ROOT
+from fakes.paths import ROOT
+from scripts.manual_pages import read_section
 
 PAGE: Final = read_section("formats", "fleet-file")
 USAGE: Final = read_section("analyze", "many-operators")

@@ -8,9 +8,9 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from fakes.paths import ROOT
+from scripts.manual_pages import read_section
 from tests.browser.pictures import LARGEST_BYTES, PICTURES, SHOWN
-from tests.docs.pages import read_section
-from tests.support import ROOT
 
 DOCS: Final = ROOT / "docs"
 INDEX: Final = DOCS / "README.md"

@@ -14,7 +14,7 @@ from advisor.model.incident import Category
 from advisor.model.reason import ReasonKind
 from advisor.report.summary import entries
 from advisor.service.state.notices import NoticeKind
-from tests.docs.pages import read_section
+from scripts.manual_pages import read_section
 from tests.support import run
 
 _WRITTEN_LINES: Final = re.findall(r'Entry\(\s*"([^"]+)"', inspect.getsource(entries))

@@ -10,9 +10,9 @@ import yaml
 
 import advisor
 from advisor.sidecar.export import server
-from tests.docs.pages import read_section
-from tests.service.web.running_service import World
-from tests.support import ROOT
+from fakes.paths import ROOT
+from fakes.service.running_service import World
+from scripts.manual_pages import read_section
 
 DOCS: Final = ROOT / "docs"
 TROUBLE: Final = read_section("operations", "troubleshooting")

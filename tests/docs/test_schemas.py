@@ -13,9 +13,9 @@ import pytest
 from advisor.report.rendering.json_report import make_schema
 from advisor.service.notifying.webhook import make_json_body
 from advisor.service.store.database import open_database
+from fakes.paths import ROOT
+from scripts.manual_pages import read_section
 from scripts.schemas import describe_keys
-from tests.docs.pages import read_section
-from tests.support import ROOT
 
 SCHEMAS: Final = ROOT / "advisor" / "schemas"
 FORMATS: Final = (ROOT / "docs" / "formats.md").read_text(encoding="utf-8")

@@ -7,12 +7,12 @@ from xml.etree import ElementTree as ET
 import msgspec
 import pytest
 
-from scripts.timelines import count_waiting, main
-from tests.lab.scenario import OperatorSettings
-from tests.lab.shift.channels import Said
-from tests.lab.shift.driver import Shift
-from tests.lab.shift.truth import Truth
-from tests.lab.shift.waits import Request, Turn
+from lab.scenario import OperatorSettings
+from lab.shift.channels import Said
+from lab.shift.driver import Shift
+from lab.shift.picture import count_waiting, main
+from lab.shift.truth import Truth
+from lab.shift.waits import Request, Turn
 
 _REQUEST: Final = Request("start", "RayCluster team-a/demo", pod_count=0, turns=[Turn(0.0, 8.0), Turn(60.0, 70.0)])
 """Its Pods start between its two turns. It becomes late 2 s into the second one."""

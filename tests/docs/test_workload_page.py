@@ -9,8 +9,8 @@ import yaml
 from advisor.sources.files import workload_spec
 from advisor.sources.files.workload_file import read_workload
 from advisor.sources.files.workload_spec import WorkloadSpec
-from tests.docs.pages import read_example, read_section
-from tests.support import ROOT
+from fakes.paths import ROOT
+from scripts.manual_pages import read_example, read_section
 
 PAGE: Final = read_section("formats", "workload-file")
 EXAMPLE: Final = (ROOT / "advisor/examples/workload-with-every-key.yaml").read_text(encoding="utf-8")

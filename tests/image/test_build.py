@@ -15,11 +15,12 @@ from typing import Final
 import pytest
 
 import advisor
+from fakes.http.servers import answer, serving
+from fakes.paths import ROOT
+from fakes.waiting import until
 from tests.image.dockerfile import Stage, read_dockerfile
 from tests.image.rootfs import Machine, base_python, find_skip_reason
 from tests.served import OPERATOR_METRICS, get, read_port
-from tests.sources.servers import answer, serving
-from tests.support import ROOT, until
 
 # The first test waits for the build.
 pytestmark = [

@@ -9,8 +9,8 @@ from typing import Final
 import pytest
 
 import advisor
+from fakes.paths import ROOT
 from tests.image.dockerfile import Copy, DockerfileError, Run, Stage, ignored, read_dockerfile, select_copied_files
-from tests.support import ROOT
 
 TEXT: Final = (ROOT / "Dockerfile").read_text(encoding="utf-8")
 IGNORE: Final = (ROOT / ".dockerignore").read_text(encoding="utf-8")

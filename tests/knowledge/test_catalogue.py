@@ -10,7 +10,7 @@ from advisor._legacy.knowledge import LIMITED_REQUEST_SECONDS, NEVER_EXPOSED
 from advisor.knowledge import METRICS, find_metric
 from advisor.knowledge.metrics.metric import Metric
 from advisor.knowledge.versions import lookup
-from tests.support import shared_recordings
+from fakes.paths import shared_recordings
 
 BOUND = re.compile(r'le="([^"]+)"')
 

@@ -3,7 +3,7 @@ from typing import Any
 from advisor.knowledge import METRICS
 from advisor.knowledge.metrics.catalogue import render_markdown
 from advisor.knowledge.metrics.metric import Metric
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 PAGE = ROOT / "docs" / "metrics.md"
 

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.lab.api_only import ApiOnly
-from tests.lab.binaries import toolbox
+from lab.api_only import ApiOnly
+from lab.binaries import toolbox
 from tests.support import skip_unless_linux
 
 

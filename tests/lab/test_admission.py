@@ -3,11 +3,11 @@ from contextlib import closing
 
 import pytest
 
-from tests.lab.admission import ReviewQueue, limit_admission
-from tests.lab.api_only import API_ONLY
-from tests.lab.binaries import toolbox
-from tests.lab.scenario import PriorityLevel, Webhook
-from tests.lab.side_effects import create_trial_pod, sum_series, watch_side_effects
+from lab.admission import ReviewQueue, limit_admission
+from lab.api_only import API_ONLY
+from lab.binaries import toolbox
+from lab.scenario import PriorityLevel, Webhook
+from lab.side_effects import create_trial_pod, sum_series, watch_side_effects
 
 
 def test_reviews_queue_and_those_that_time_out_take_no_slot():

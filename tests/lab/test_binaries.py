@@ -5,8 +5,8 @@ from typing import Final
 
 import pytest
 
-from tests.lab import binaries
-from tests.lab.binaries import (
+from lab import binaries
+from lab.binaries import (
     KUBERAY_RELEASES,
     MODULES,
     BuildError,

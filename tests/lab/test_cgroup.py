@@ -11,7 +11,7 @@ import pytest
 
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
-from tests.lab.cgroup import Container, NoContainer, make_container, serve_container
+from lab.cgroup import Container, NoContainer, make_container, serve_container
 
 NAME: Final = "kuberay-lab-1"
 POD: Final = (

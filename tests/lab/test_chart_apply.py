@@ -10,14 +10,15 @@ from typing import Any, Final
 import pytest
 import yaml
 
+from fakes.paths import ROOT
+from fakes.processes import wait_until
+from fakes.waiting import HANG_SECONDS
+from lab.api_only import API_ONLY, ApiOnly
+from lab.binaries import toolbox
+from lab.control_plane import OPERATOR_NAMESPACE
+from lab.manifests import CHART, Objects, foreign_definitions, modes, named, read_all, rendered
 from tests.chart.checked_cluster import make_stack, read_kuberay
-from tests.chart.helm import named
-from tests.lab.api_only import API_ONLY, ApiOnly
-from tests.lab.binaries import toolbox
-from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.manifests import CHART, Objects, foreign_definitions, modes, read_all, rendered
-from tests.lab.processes import wait_until
-from tests.support import HANG_SECONDS, ROOT, run
+from tests.support import run
 
 _MISSING: Final = toolbox().missing((*API_ONLY, "helm"))
 _STACK: Final = "monitoring.kubePrometheusStack"

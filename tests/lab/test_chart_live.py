@@ -7,8 +7,8 @@ from typing import Final
 
 import pytest
 
-from tests.lab.binaries import toolbox
-from tests.lab.installed import NEEDED, NOT_SHOWN, Seen, commands, installed, kubectl
+from lab.binaries import toolbox
+from lab.installed import NEEDED, NOT_SHOWN, Seen, commands, installed, kubectl
 
 _MISSING: Final = toolbox().missing(NEEDED)
 pytestmark = [

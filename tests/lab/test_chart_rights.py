@@ -17,14 +17,14 @@ from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, co
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import KINDS, PODS, Selection
 from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS, make_pod_finder
-from tests.lab.api_only import API_ONLY, ApiOnly
-from tests.lab.binaries import toolbox
-from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.manifests import Manifests, Objects, rendered
-from tests.lab.processes import wait_until
-from tests.lab.rights import OUR_NAMESPACE, Right, allowed
-from tests.sources.kubernetes.fake_api_server import write_kubeconfig
-from tests.support import HANG_SECONDS
+from fakes.kubernetes.api_server import write_kubeconfig
+from fakes.processes import wait_until
+from fakes.waiting import HANG_SECONDS
+from lab.api_only import API_ONLY, ApiOnly
+from lab.binaries import toolbox
+from lab.control_plane import OPERATOR_NAMESPACE
+from lab.manifests import Manifests, Objects, rendered
+from lab.rights import OUR_NAMESPACE, Right, allowed
 
 _MISSING: Final = toolbox().missing((*API_ONLY, "helm"))
 pytestmark = [

@@ -2,11 +2,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.lab import cluster as module
-from tests.lab.cluster import NAMESPACES, Cluster
-from tests.lab.processes import LabError
-from tests.lab.ray_objects import ray_object
-from tests.lab.stubs import PODS, RAYCLUSTERS, TOKEN, ApiServer, api_server, connected, make_ready, pod, raycluster
+from fakes.processes import LabError
+from lab import cluster as module
+from lab.cluster import NAMESPACES, Cluster
+from lab.ray_objects import ray_object
+from lab.stubs import PODS, RAYCLUSTERS, TOKEN, ApiServer, api_server, connected, make_ready, pod, raycluster
 
 A = "/apis/ray.io/v1/namespaces/team-a/rayclusters/rc-000"
 

@@ -17,9 +17,9 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from tests.lab.api_only import API_ONLY, ApiOnly
-from tests.lab.binaries import toolbox
-from tests.support import ROOT
+from fakes.paths import ROOT
+from lab.api_only import API_ONLY, ApiOnly
+from lab.binaries import toolbox
 
 _MISSING: Final = [*toolbox().missing((*API_ONLY, "helm")), *(() if shutil.which("kubectl") else ("kubectl",))]
 pytestmark = [

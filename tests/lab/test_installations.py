@@ -9,14 +9,14 @@ import yaml
 from advisor.analysis.installation.checking import CheckRequest, check_installation
 from advisor.cli import main
 from advisor.sources.kubernetes.api.client import ClientSettings
-from tests.docs.pages import TASKS, read_task_files
-from tests.lab.binaries import toolbox
-from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.laboratory import laboratory
-from tests.lab.manifests import rendered
-from tests.lab.processes import wait_until
-from tests.lab.watched_operator import INSTALLATIONS, NEEDED, WAIT_SECONDS, Platform, wait_for
-from tests.support import ROOT
+from fakes.paths import ROOT
+from fakes.processes import wait_until
+from lab.binaries import toolbox
+from lab.control_plane import OPERATOR_NAMESPACE
+from lab.laboratory import laboratory
+from lab.manifests import rendered
+from lab.watched_operator import INSTALLATIONS, NEEDED, WAIT_SECONDS, Platform, wait_for
+from scripts.manual_pages import TASKS, read_task_files
 
 _MISSING: Final = toolbox().missing(NEEDED)
 pytestmark = [

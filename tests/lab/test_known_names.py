@@ -9,7 +9,7 @@ import yaml
 from advisor.model.reason import Statement, StatementSource
 from advisor.reasons.components import kueue, raycluster, rayjob, rayservice
 from advisor.reasons.matching import explain_harmless, match_statement
-from tests.lab.binaries import KUBERAY_RELEASES, find_operator_source, find_source
+from lab.binaries import KUBERAY_RELEASES, find_operator_source, find_source
 
 pytestmark = [pytest.mark.release, pytest.mark.skipif(shutil.which("go") is None, reason="needs Go for the sources")]
 

@@ -12,14 +12,14 @@ import pytest
 from advisor.errors import InputError
 from advisor.sources.kubernetes.api.client import PORT_FORWARD_VERBS, ClientSettings, connect
 from advisor.sources.kubernetes.api.reader import KubeError
-from tests.lab.api_only import API_ONLY, ApiOnly
-from tests.lab.binaries import toolbox
-from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.rights import allowed
+from fakes.http.certificates import Authority
+from fakes.waiting import until
+from lab.api_only import API_ONLY, ApiOnly
+from lab.binaries import toolbox
+from lab.control_plane import OPERATOR_NAMESPACE
+from lab.rights import allowed
 from tests.sources.kubernetes.kubeconfigs import encode, make_plugin, write_context
 from tests.sources.kubernetes.proxies import proxying
-from tests.sources.prometheus.certificates import Authority
-from tests.support import until
 
 MISSING = [*toolbox().missing(API_ONLY), *([] if shutil.which("kubectl") else ["kubectl"])]
 pytestmark = [pytest.mark.release, pytest.mark.skipif(bool(MISSING), reason=f"needs {', '.join(MISSING)}")]

@@ -13,18 +13,18 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from tests.docs.pages import read_example
-from tests.lab.binaries import KUBERAY_RELEASES, toolbox
-from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.kubelet import kubelet
-from tests.lab.laboratory import Laboratory, laboratory
-from tests.lab.load import take_step
-from tests.lab.operator import create_operator_objects
-from tests.lab.pod_proxy import pod_proxy
-from tests.lab.pod_starts import PULL_SECONDS, READY_SECONDS, SANDBOX_SECONDS, pod_starts
-from tests.lab.processes import wait_until
-from tests.lab.scenario import Create, Faults, OperatorSettings, Rule, Step, Write
-from tests.sources.kubernetes.fake_api_server import write_kubeconfig
+from fakes.kubernetes.api_server import write_kubeconfig
+from fakes.processes import wait_until
+from lab.binaries import KUBERAY_RELEASES, toolbox
+from lab.control_plane import OPERATOR_NAMESPACE
+from lab.kubelet import kubelet
+from lab.laboratory import Laboratory, laboratory
+from lab.load import take_step
+from lab.operator import create_operator_objects
+from lab.pod_proxy import pod_proxy
+from lab.pod_starts import PULL_SECONDS, READY_SECONDS, SANDBOX_SECONDS, pod_starts
+from lab.scenario import Create, Faults, OperatorSettings, Rule, Step, Write
+from scripts.manual_pages import read_example
 
 _RELEASE: Final = KUBERAY_RELEASES[-1]
 _NEEDED: Final = (

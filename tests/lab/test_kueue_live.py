@@ -6,12 +6,12 @@ import pytest
 
 from advisor.sources.kubernetes.api.client import ClientSettings
 from advisor.sources.kubernetes.chain_reader import ChainQuery, read_chains
-from tests.lab.binaries import KUBERAY_RELEASES, toolbox
-from tests.lab.kueue import API, API_VERSION, start_kueue
-from tests.lab.laboratory import laboratory
-from tests.lab.processes import LabError, wait_until
-from tests.lab.ray_objects import PLURALS, ray_object
-from tests.lab.scenario import OperatorSettings
+from fakes.processes import LabError, wait_until
+from lab.binaries import KUBERAY_RELEASES, toolbox
+from lab.kueue import API, API_VERSION, start_kueue
+from lab.laboratory import laboratory
+from lab.ray_objects import PLURALS, ray_object
+from lab.scenario import OperatorSettings
 from tests.sources.pastes.pasting import read
 
 _RELEASE = KUBERAY_RELEASES[-1]

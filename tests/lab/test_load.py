@@ -9,17 +9,17 @@ from typing import Any
 import msgspec
 import pytest
 
-from tests.lab import load
-from tests.lab.binaries import Toolbox
-from tests.lab.cgroup import NoContainer
-from tests.lab.control_plane import ControlPlane
-from tests.lab.laboratory import Laboratory
-from tests.lab.load import make_existing, take_step
-from tests.lab.processes import LabError, Process
-from tests.lab.scenario import Existing, Faults, Rule, Step
-from tests.lab.stubs import PODS, RAYCLUSTERS, ApiServer, Request, api_server, connected, make_ready, pod, raycluster
-from tests.ports import free_ports
-from tests.support import HANG_SECONDS
+from fakes.ports import free_ports
+from fakes.processes import LabError, Process
+from fakes.waiting import HANG_SECONDS
+from lab import load
+from lab.binaries import Toolbox
+from lab.cgroup import NoContainer
+from lab.control_plane import ControlPlane
+from lab.laboratory import Laboratory
+from lab.load import make_existing, take_step
+from lab.scenario import Existing, Faults, Rule, Step
+from lab.stubs import PODS, RAYCLUSTERS, ApiServer, Request, api_server, connected, make_ready, pod, raycluster
 
 
 @pytest.fixture

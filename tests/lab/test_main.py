@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from tests.lab.__main__ import main
-from tests.lab.binaries import KUBERAY_RELEASES, MODULES
-from tests.lab.scenario import load_scenario, names
-from tests.support import ROOT
+from fakes.paths import ROOT
+from lab.__main__ import main
+from lab.binaries import KUBERAY_RELEASES, MODULES
+from lab.scenario import load_scenario, names
 
 Lab = Callable[..., Result]
 
@@ -71,7 +71,7 @@ def test_unknown_release_lists_the_known_ones(lab: Lab) -> None:
 
 
 def test_report_without_runs_fails_and_keeps_the_page(lab: Lab) -> None:
-    document = ROOT / "tests" / "lab" / "trials.md"
+    document = ROOT / "lab" / "trials.md"
     before = document.read_bytes()
     done = lab("report", "--out", "missing")
     assert done.exit_code == 1
@@ -83,7 +83,7 @@ def test_build_without_go_fails_in_one_line(tmp_path: Path, monkeypatch: pytest.
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     monkeypatch.setenv("KUBERAY_LAB_CACHE", str(tmp_path))
-    command = [sys.executable, "-m", "tests.lab", "build"]
+    command = [sys.executable, "-m", "lab", "build"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 1
     assert re.match("lab: .*go on PATH", done.stderr)

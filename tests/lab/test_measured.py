@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.lab.measured import measure
+from lab.measured import measure
 
 START, END = 1000.0, 1100.0
 WAIT, WORK = "workqueue_queue_duration_seconds", "workqueue_work_duration_seconds"

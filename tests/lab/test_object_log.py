@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from advisor.sources.recordings.recording import RecordingSource
-from tests.lab import object_log
-from tests.lab.object_log import ObjectLog
-from tests.lab.processes import wait_until
-from tests.lab.ray_objects import ray_object
-from tests.lab.stubs import PODS, RAYCLUSTERS, ApiServer, Order, api_server, connected, make_ready, pod, raycluster
+from fakes.processes import wait_until
+from lab import object_log
+from lab.object_log import ObjectLog
+from lab.ray_objects import ray_object
+from lab.stubs import PODS, RAYCLUSTERS, ApiServer, Order, api_server, connected, make_ready, pod, raycluster
 
 KINDS = 4
 

@@ -1,8 +1,8 @@
 import shutil
 
-from tests.lab.older_releases import RELEASES, SCENARIOS, format_results, try_scenario
-from tests.lab.operator import _list_newer_flags
-from tests.lab.scenario import OperatorSettings, load_scenario
+from lab.older_releases import RELEASES, SCENARIOS, format_results, try_scenario
+from lab.operator import _list_newer_flags
+from lab.scenario import OperatorSettings, load_scenario
 
 THROTTLED = "short-throttled-1.2.2"
 

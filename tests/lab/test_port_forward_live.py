@@ -11,11 +11,11 @@ import pytest
 
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.api.reader import KubeError
-from tests.lab.api_only import API_ONLY, ApiOnly
-from tests.lab.binaries import toolbox
-from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.processes import wait_until
-from tests.sources.servers import TLS, answer, serving
+from fakes.http.servers import TLS, answer, serving
+from fakes.processes import wait_until
+from lab.api_only import API_ONLY, ApiOnly
+from lab.binaries import toolbox
+from lab.control_plane import OPERATOR_NAMESPACE
 
 MISSING = toolbox().missing((*API_ONLY, "kwok", "stages"))
 pytestmark = [

@@ -4,9 +4,9 @@ from typing import Final
 
 import pytest
 
-from tests.lab import binaries
-from tests.lab.binaries import MODULES, BuildError, Module, build
-from tests.lab.prebuilt import Prebuilt
+from lab import binaries
+from lab.binaries import MODULES, BuildError, Module, build
+from lab.prebuilt import Prebuilt
 
 PACKAGE: Final = Prebuilt("kubernetes-tool", "4.2.0", "abc")
 VERSION: Final = "#!/bin/sh\necho {version}\n"

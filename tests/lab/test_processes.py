@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab import processes as module
-from tests.lab.processes import LabError, Process, Processes, wait_until
-from tests.support import ROOT
+from fakes import processes as module
+from fakes.paths import ROOT
+from fakes.processes import LabError, Process, Processes, wait_until
 
 SLEEP = ("sleep", "600")
 
@@ -203,7 +203,8 @@ def test_process_dies_when_the_lab_is_killed(tmp_path: Path) -> None:
     program = f"""
 import time
 from pathlib import Path
-from tests.lab.processes import Process, Processes
+from fakes.processes import Process
+from fakes.processes import Processes
 part = Processes().start(Process("one", {SLEEP!r}, Path({str(tmp_path / "one.log")!r})))
 print(part.pid, flush=True)
 time.sleep(600)

@@ -22,16 +22,17 @@ from advisor.sources.kubernetes.installation.prometheus import (
     PrometheusRule,
 )
 from advisor.sources.kubernetes.installation.reader import InstallationReader
+from fakes.kubernetes.api_server import write_kubeconfig
+from fakes.processes import run_command, wait_until
+from fakes.waiting import HANG_SECONDS
+from lab.api_only import API_ONLY
+from lab.binaries import toolbox
+from lab.manifests import CHART, Objects, modes, rendered
+from lab.prometheus_operator import PrometheusOperator, install_definitions, read_definitions
 from tests.chart.broken_installations import BROKEN, list_value_options
 from tests.chart.checked_cluster import NAMESPACE, OPERATOR, SERVICE, STACK, WATCHER, CheckedCluster, use_openshift
 from tests.chart.conftest import helm
-from tests.lab.api_only import API_ONLY
-from tests.lab.binaries import toolbox
-from tests.lab.manifests import CHART, Objects, modes, rendered
-from tests.lab.processes import run_command, wait_until
-from tests.lab.prometheus_operator import PrometheusOperator, install_definitions, read_definitions
-from tests.sources.kubernetes.fake_api_server import write_kubeconfig
-from tests.support import HANG_SECONDS, run
+from tests.support import run
 
 __all__ = ["helm"]
 

@@ -7,8 +7,9 @@ import pytest
 import yaml
 
 from advisor.model.finding import FindingCode
-from tests.lab.binaries import KUBERAY_RELEASES
-from tests.lab.scenario import (
+from fakes.paths import shared_recordings
+from lab.binaries import KUBERAY_RELEASES
+from lab.scenario import (
     FOLDER,
     Create,
     Dashboard,
@@ -22,8 +23,7 @@ from tests.lab.scenario import (
     load_scenario,
     names,
 )
-from tests.support import shared_recordings
-from tests.verdicts import Answer
+from lab.verdicts import Answer
 
 PARTS: Final = frozenset(
     {"etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kwok", "faultproxy", "operator"}

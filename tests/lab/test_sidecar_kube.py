@@ -12,12 +12,12 @@ from advisor.sidecar.embedded.embedded_operator import EmbeddedOperator
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import KINDS, Selection
-from tests.lab.api_only import API_ONLY, ApiOnly
-from tests.lab.binaries import toolbox
-from tests.lab.control_plane import OPERATOR_NAMESPACE
-from tests.lab.processes import wait_until
-from tests.lab.ray_objects import PLURALS, ray_object
-from tests.sources.kubernetes.fake_api_server import write_kubeconfig
+from fakes.kubernetes.api_server import write_kubeconfig
+from fakes.processes import wait_until
+from lab.api_only import API_ONLY, ApiOnly
+from lab.binaries import toolbox
+from lab.control_plane import OPERATOR_NAMESPACE
+from lab.ray_objects import PLURALS, ray_object
 
 _MISSING: Final = toolbox().missing(API_ONLY)
 pytestmark = [

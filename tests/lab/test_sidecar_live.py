@@ -4,10 +4,10 @@ import os
 
 import pytest
 
-from tests.lab.binaries import KUBERAY_RELEASES, toolbox
-from tests.lab.laboratory import laboratory
-from tests.lab.sidecar_run import run_sidecar
-from tests.lab.sidecar_size import measure_size
+from lab.binaries import KUBERAY_RELEASES, toolbox
+from lab.laboratory import laboratory
+from lab.sidecar_run import run_sidecar
+from lab.sidecar_size import measure_size
 
 _NEEDED = ("etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kwok", "faultproxy")
 _MISSING = [name for name in (*_NEEDED, f"operator-{KUBERAY_RELEASES[-1]}") if name not in toolbox().places]

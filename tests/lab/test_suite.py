@@ -8,15 +8,15 @@ import msgspec
 import pytest
 
 from advisor.model.results.comparison import Outcome, PredictionCheck, PredictionResult
-from tests.lab.binaries import Toolbox
-from tests.lab.cgroup import NoContainer
-from tests.lab.control_plane import ControlPlane
-from tests.lab.laboratory import Laboratory
-from tests.lab.processes import LabError
-from tests.lab.reporting import rewrite, tables
-from tests.lab.scenario import Expected, Scenario, load_scenario, names
-from tests.lab.suite import ADVISED, SUITE, Loop, Run, closed_loop, judge, read_runs
-from tests.support import ROOT
+from fakes.paths import ROOT
+from fakes.processes import LabError
+from lab.binaries import Toolbox
+from lab.cgroup import NoContainer
+from lab.control_plane import ControlPlane
+from lab.laboratory import Laboratory
+from lab.reporting import rewrite, tables
+from lab.scenario import Expected, Scenario, load_scenario, names
+from lab.suite import ADVISED, SUITE, Loop, Run, closed_loop, judge, read_runs
 
 pytestmark = pytest.mark.untraced
 
@@ -238,6 +238,6 @@ class TestReports:
 
     @pytest.mark.parametrize("section", ["one step", "older releases"])
     def test_page_has_each_mark_once_in_order(self, section: str) -> None:
-        text = (ROOT / "tests" / "lab" / "trials.md").read_text(encoding="utf-8")
+        text = (ROOT / "lab" / "trials.md").read_text(encoding="utf-8")
         assert text.count(f"<!-- {section}: begin -->\n") == text.count(f"<!-- {section}: end -->\n") == 1
         assert text.index(f"<!-- {section}: begin -->") < text.index(f"<!-- {section}: end -->")

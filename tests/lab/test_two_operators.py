@@ -12,14 +12,14 @@ import httpx
 import pytest
 import yaml
 
-from tests.docs.pages import read_task_files
-from tests.lab.binaries import toolbox
-from tests.lab.laboratory import Laboratory, laboratory
-from tests.lab.node.deploy import create_namespace
-from tests.lab.processes import wait_until
-from tests.lab.watched_operator import NEEDED, WAIT_SECONDS, Platform
+from fakes.processes import wait_until
+from fakes.prometheus.server import CLIENT, scraping_prometheus
+from lab.binaries import toolbox
+from lab.laboratory import Laboratory, laboratory
+from lab.node.deploy import create_namespace
+from lab.watched_operator import NEEDED, WAIT_SECONDS, Platform
+from scripts.manual_pages import read_task_files
 from tests.prometheusserver.paging import paging
-from tests.prometheusserver.server import CLIENT, scraping_prometheus
 
 _MISSING: Final = toolbox().missing(NEEDED)
 pytestmark = [

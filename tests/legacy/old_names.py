@@ -2,7 +2,7 @@
 
 from importlib import import_module
 
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 

@@ -26,7 +26,7 @@ from advisor.service.record.values import IncidentDetails, RecordedIncident
 from advisor.service.state.notices import Notice, SentNotice
 from advisor.service.web.api import _Settings
 from advisor.sources.files.workload_spec import OperatorSpec
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 PINNED: Final = ROOT / "tests" / "data" / "stored-names.json"
 PLACES: Final[Mapping[str, Any]] = {

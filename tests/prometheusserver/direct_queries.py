@@ -4,7 +4,7 @@ from typing import Any
 
 import httpx
 
-from tests.prometheusserver.server import CLIENT
+from fakes.prometheus.server import CLIENT
 
 Labels = frozenset[tuple[str, str]]
 

@@ -18,9 +18,10 @@ from typing import Final, Protocol, cast
 
 import pytest
 
-from tests.prometheusserver.server import served
-from tests.prometheusserver.targets import Target
-from tests.prometheusserver.tools import Tool, find_or_leave_out, installed
+from fakes.prometheus.server import served
+from fakes.prometheus.targets import Target
+from fakes.prometheus.tools import Tool
+from tests.prometheusserver.tools import find_or_leave_out, installed
 
 MAX_SERVERS: Final = 16
 """Maximum number of running servers; the least recently used one is stopped first."""

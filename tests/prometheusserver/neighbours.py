@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from tests.prometheusserver.targets import target, with_target
+from fakes.prometheus.targets import target, with_target
 
 _CONTAINER_SERIES: Final = ("container_", "kube_")
 _PROCESS_SERIES: Final = ("process_", "go_", "up{")

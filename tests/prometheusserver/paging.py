@@ -8,7 +8,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
-from tests.prometheusserver.server import alertmanager
+from fakes.prometheus.server import alertmanager
 
 
 @contextmanager

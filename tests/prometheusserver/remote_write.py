@@ -10,7 +10,7 @@ from typing import Final
 
 import httpx
 
-from tests.prometheusserver.server import CLIENT
+from fakes.prometheus.server import CLIENT
 
 FLAGS: Final = ("--web.enable-remote-write-receiver", "--enable-feature=native-histograms")
 """Server flags that enable remote write and native histograms."""

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from fakes.prometheus.targets import Target, target
+from fakes.prometheus.tools import Tool
 from tests.prometheusserver.fixtures import PrometheusOf, Servers, get_servers
-from tests.prometheusserver.targets import Target, target
-from tests.prometheusserver.tools import Tool
 
 OLD, NEW = (Tool(name, "0", Path(name), Path(name)) for name in ("old", "new"))
 A, B, C = (Path(f"/{name}") for name in "abc")

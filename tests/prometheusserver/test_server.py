@@ -15,15 +15,17 @@ from pathlib import Path
 import httpx
 import pytest
 
-from tests.lab.processes import wait_until
-from tests.ports import free_ports
-from tests.prometheusserver import server as module
+from fakes.paths import ROOT
+from fakes.ports import free_ports
+from fakes.processes import wait_until
+from fakes.prometheus import server as module
+from fakes.prometheus.server import CLIENT, ServerError, create_tsdb, metrics_file, running, served
+from fakes.prometheus.targets import Target, target, with_target
+from fakes.prometheus.tools import Tool
+from fakes.waiting import HANG_SECONDS
 from tests.prometheusserver.direct_queries import Labels, instant, samples
 from tests.prometheusserver.fixtures import PrometheusOf
-from tests.prometheusserver.server import CLIENT, ServerError, create_tsdb, metrics_file, running, served
-from tests.prometheusserver.targets import Target, target, with_target
-from tests.prometheusserver.tools import Tool
-from tests.support import HANG_SECONDS, ROOT, skip_unless_linux
+from tests.support import skip_unless_linux
 
 LABEL = re.compile(r'(\w+)="([^"]*)"')
 RECORDINGS = ("standby-replica", "throttled-one-worker")
@@ -176,7 +178,7 @@ def test_process_and_folder_are_removed_on_exception(prometheus_tool: Tool, data
 def test_server_dies_when_the_test_process_is_killed(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
     program = (
         "import sys, time; from pathlib import Path; sys.path.insert(0, sys.argv[1]);"
-        "from tests.prometheusserver.server import served; from tests.prometheusserver.tools import find\n"
+        "from fakes.prometheus.server import served; from lab.prometheus_builds import find\n"
         "with served(find(sys.argv[2]), Path(sys.argv[3])) as address: print(address, flush=True); time.sleep(600)"
     )
     arguments: list[str | Path] = [ROOT, prometheus_tool.name, data / "recordings" / "standby-replica"]

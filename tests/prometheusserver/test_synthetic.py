@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from fakes.prometheus.server import create_tsdb, running
+from fakes.prometheus.synthetic import BLOCK_SECONDS, NATURES, START, Fleet, Week
+from fakes.prometheus.tools import Tool
 from tests.prometheusserver.direct_queries import instant, samples
-from tests.prometheusserver.server import create_tsdb, running
-from tests.prometheusserver.synthetic import BLOCK_SECONDS, NATURES, START, Fleet, Week
-from tests.prometheusserver.tools import Tool
 
 pytestmark = pytest.mark.release
 LE = re.compile(r'le="([^"]*)",')

@@ -2,7 +2,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from tests.prometheusserver.targets import OnClash, target, with_target
+from fakes.prometheus.targets import OnClash, target, with_target
 
 
 def add_labels(line: str, labels: Mapping[str, str], on_clash: OnClash = "rename", leave: tuple[str, ...] = ()) -> str:

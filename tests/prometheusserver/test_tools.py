@@ -2,9 +2,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.binaries import Toolbox
-from tests.prometheusserver.tools import MissingToolError, Tool, find, find_or_leave_out, lab_tool, system_tool
-from tests.support import ROOT
+from fakes.paths import ROOT
+from fakes.programs import MissingToolError
+from fakes.prometheus.tools import Tool, system_tool
+from lab.binaries import Toolbox
+from lab.prometheus_builds import find, lab_tool
+from tests.prometheusserver.tools import find_or_leave_out
 
 NOT_BUILT = Toolbox({})
 

@@ -1,6 +1,6 @@
 """A broken cluster for each kind of reason, in the words of Kubernetes, KubeRay, Kueue and Volcano."""
 
-from tests.reasons.cluster import (
+from fakes.kubernetes.objects import (
     Cluster,
     ago,
     condition,

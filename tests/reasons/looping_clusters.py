@@ -3,7 +3,7 @@
 import json
 
 from advisor.sources.logs.operator_log import LogParser
-from tests.reasons.cluster import Cluster, ago, make, pod
+from fakes.kubernetes.objects import Cluster, ago, make, pod
 
 REJECTED = {"phase": "Failed", "reason": "SysctlForbidden", "message": 'forbidden sysctl: "net.core.somaxconn"'}
 

@@ -14,7 +14,7 @@ from advisor.reasons.explanation import explain
 from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import PAGES
 from advisor.reasons.matching import explain_harmless, list_patterns, match_statement
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 SUBJECT = ObjectId("RayJob", "team-a", "demo")
 _LINES = Path(__file__).with_name("messages.txt").read_text(encoding="utf-8").splitlines()
@@ -94,7 +94,10 @@ COMPONENTS.append(budgets.COMPONENT)
 
 from advisor.reasons.chains.marking import ChainCollector
 from tests.sources.pastes.pasting import read
-from tests.reasons.cluster import NOW, Cluster, event, pod
+from fakes.kubernetes.objects import NOW
+from fakes.kubernetes.objects import Cluster
+from fakes.kubernetes.objects import event
+from fakes.kubernetes.objects import pod
 from tests.reasons.chains.objects import cluster
 
 denial = event("Pod/demo-head-x7k2p", "OverBudget", "budget gpus is spent")

@@ -15,7 +15,7 @@ from advisor.reasons.kinds import PAGES
 from advisor.reasons.matching import match_statement
 from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.recordings.pseudonyms import CONTROL_FLOW_TEXTS, Pseudonyms
-from tests.reasons.cluster import (
+from fakes.kubernetes.objects import (
     Cluster,
     ago,
     condition,

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.sources.recordings.pseudonyms import Pseudonyms
-from tests.reasons.cluster import NOW, Cluster, ago, condition, container, ended, make, pod
+from fakes.kubernetes.objects import NOW, Cluster, ago, condition, container, ended, make, pod
 from tests.reasons.examples import QUOTA
 from tests.reasons.looping_clusters import REJECTED, lose, make_line, replace_pods, sized, with_log
 from tests.sources.pastes.pasting import read

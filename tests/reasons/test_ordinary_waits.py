@@ -10,7 +10,7 @@ from advisor.model.reason import Owner
 from advisor.reasons.judge import Judge
 from advisor.reasons.ranking import rate_reason
 from advisor.sources.logs.operator_log import LogParser
-from tests.reasons.cluster import NOW, Cluster, ago, condition, container, event, make, pod, unscheduled_pod, waiting
+from fakes.kubernetes.objects import NOW, Cluster, ago, condition, container, event, make, pod, unscheduled_pod, waiting
 from tests.reasons.examples import HEAD, NO_NODE, QUOTA, RBAC, WEBHOOK, broken
 
 READY = make("RayCluster", "demo", status={"state": "ready"})

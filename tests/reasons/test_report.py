@@ -16,12 +16,13 @@ from advisor.service.mcp.answers import describe_diagnosis
 from advisor.service.mcp.operators import LatestReport
 from advisor.service.state.notices import NotifyRules, decide_notices
 from advisor.sources.recordings.recording import RecordingSource
-from tests.reasons import cluster as objects
-from tests.reasons.cluster import Cluster, container, ended, make, operator_pod, pod, running, waiting
+from fakes.kubernetes import objects
+from fakes.kubernetes.objects import Cluster, container, ended, make, operator_pod, pod, running, waiting
+from fakes.paths import ROOT
+from fakes.reports import UNSIMULATED
 from tests.reasons.examples import BACKOFF, PULL, job
 from tests.recorded_reports import report_on
 from tests.report.forms import plain_report, render_html, render_markdown_report
-from tests.support import ROOT, UNSIMULATED
 
 BURST = ROOT / "advisor" / "examples" / "saturated-one-worker"
 NODE = ROOT / "tests" / "data" / "node"

@@ -7,7 +7,7 @@ from advisor.simulator.queueing.object_store import EventType, WatchEvent
 from advisor.sources.kubernetes.objects.statuses import MAX_MESSAGE_CHARACTERS
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
 from advisor.sources.logs.operator_log import LogParser
-from tests.reasons.cluster import (
+from fakes.kubernetes.objects import (
     NOW,
     Cluster,
     ago,

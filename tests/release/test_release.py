@@ -14,7 +14,9 @@ import pytest
 import yaml
 
 from advisor import __version__
-from tests.support import FAST_GO, ROOT, find_tool, skip_unless_linux, until
+from fakes.paths import ROOT
+from fakes.waiting import until
+from tests.support import FAST_GO, find_tool, skip_unless_linux
 
 WORKFLOW = ROOT / ".github" / "workflows" / "release.yaml"
 PULL_REQUESTS = WORKFLOW.with_name("test.yaml")
@@ -32,7 +34,7 @@ def shell(tmp_path: Path) -> Shell:
     ``bin`` is first on PATH.
     """
     skip_unless_linux()  # the steps use GNU make and coreutils
-    for name in ("Makefile", "release.mk", "Dockerfile", "advisor", "helm"):
+    for name in ("Makefile", "release.mk", "Dockerfile", "advisor", "helm", "lab"):
         (tmp_path / name).symlink_to(ROOT / name)
     (tmp_path / "CHANGELOG.md").write_text(f"## [Unreleased]\n## [{__version__}] - today\n- New.\n## [0.0.1]\n- Old.\n")
     for name in ("bin", "dist"):

@@ -7,9 +7,9 @@ import pytest
 
 from advisor.model.report import Report
 from advisor.report.renderers import render
+from fakes.paths import ROOT
 from tests.recorded_reports import report_on
 from tests.report.forms import plain_report
-from tests.support import ROOT
 
 
 def _rendered(report: Report, form: str) -> str:

@@ -14,13 +14,15 @@ from advisor.model.results.comparison import Comparison
 from advisor.report.documents.comparison import make_comparison_document
 from advisor.report.rendering.json_report import format_json
 from advisor.report.rendering.text_renderer import print_document
-from tests.analysis.report_examples import CONTROLLER, DEMAND, EXAMPLE, after_ten, example, make_example
+from fakes.paths import ROOT
+from fakes.reports import EXAMPLE, example
+from tests.analysis.report_examples import CONTROLLER, DEMAND, after_ten, make_example
 from tests.messages import Mentions
 from tests.recorded_reports import report_on
 from tests.report.forms import comparison_markdown, plain_comparison, render_comparison_html
 from tests.report.hostile import TEXT, hostile_value
 from tests.report.markup import ALLOWED, Document
-from tests.support import ROOT, Golden
+from tests.support import Golden
 
 WIDTH = 120
 SCHEMA = ROOT / "advisor" / "schemas" / "comparison-v1.schema.json"

@@ -16,10 +16,11 @@ from advisor.model.results.fleet import Fleet
 from advisor.report.documents.fleet import HEADS, make_cells, make_fleet_document, summarise_fleet
 from advisor.report.rendering.json_report import render_fleet_json
 from advisor.report.rendering.text_renderer import print_document
+from fakes.paths import ROOT
 from tests.messages import Mentions
 from tests.report.fleet_examples import BEGAN, DOWN, analysed, example, failed, verdict
 from tests.report.forms import plain_fleet, render_fleet_markdown
-from tests.support import ROOT, Golden
+from tests.support import Golden
 
 
 def test_text_matches_golden_within_120_columns(golden: Golden) -> None:

@@ -8,11 +8,12 @@ import msgspec
 import pytest
 
 from advisor.model.report import Report
+from fakes.paths import ROOT
 from tests.recorded_reports import report_on
 from tests.report.forms import render_html
 from tests.report.hostile import TEXT, hostile
 from tests.report.markup import ALLOWED, Document
-from tests.support import ROOT, Golden
+from tests.support import Golden
 
 
 @pytest.fixture(scope="module")

@@ -13,11 +13,12 @@ from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.report.rendering.markdown_text import escape_markdown
 from advisor.report.rendering.markup import printable
+from fakes.paths import ROOT
 from tests.recorded_reports import report_on
 from tests.report.forms import render_markdown_report
 from tests.report.hostile import TEXT, hostile
 from tests.report.markup import OWN_HTML, PARSER, tokens
-from tests.support import ROOT, Golden
+from tests.support import Golden
 
 
 @pytest.fixture(scope="module")

@@ -5,9 +5,9 @@ import re
 import pytest
 
 from advisor.simulator.parameters import OperatorSettings
+from fakes.paths import ROOT
 from tests.report.verdict.contradictions import check_moment, check_moments
 from tests.report.verdict.staleness import TrueTimes, check_truth
-from tests.support import ROOT
 
 _TEXT = (ROOT / "tests" / "data" / "earlier-pages.txt").read_text(encoding="utf-8")
 PAGES = dict(re.findall(r"^=== ([^\n]+)\n(.*?)(?=^=== |\Z)", _TEXT, re.MULTILINE | re.DOTALL))

@@ -3,8 +3,8 @@ import pytest
 from advisor.model.signal import Unit, Window
 from advisor.report.report_wording import get_hint
 from advisor.signals.samples.signal_factory import SignalFactory
+from fakes.paths import ROOT
 from tests.recorded_reports import report_on
-from tests.support import ROOT
 
 LOG = "no operator log"
 OBJECTS = "no object timeline in the input"

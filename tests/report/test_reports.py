@@ -16,10 +16,11 @@ from advisor.report.documents.reference_text import render_finding_page
 from advisor.report.documents.report import make_report_document
 from advisor.report.rendering.json_report import render_json
 from advisor.report.rendering.text_renderer import print_document
+from fakes.paths import ROOT
 from tests.messages import Mentions
 from tests.recorded_reports import report_on
 from tests.report.forms import plain_report
-from tests.support import ROOT, Golden
+from tests.support import Golden
 
 WIDTH = 120
 SHIPPED = ("throttled-one-worker", "standby-replica", "hot-key-big-scale-up")

@@ -11,7 +11,8 @@ from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.report.renderers import render
 from advisor.report.summary import make_summary
 from advisor.report.timeline_charts import make_finding_charts
-from tests.analysis.report_examples import example, make_ongoing
+from fakes.reports import example
+from tests.analysis.report_examples import make_ongoing
 from tests.report.forms import plain_report
 from tests.report.readability import MAX_LINES, list_faults
 

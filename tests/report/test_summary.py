@@ -14,7 +14,8 @@ from advisor.report.summary.headline import describe_past
 from advisor.report.summary.incident_wording import name_late_requests
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.incident_notices import describe_turn
-from tests.analysis.report_examples import example, make_ongoing
+from fakes.reports import example
+from tests.analysis.report_examples import make_ongoing
 from tests.messages import Mentions
 
 

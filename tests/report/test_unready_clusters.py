@@ -3,7 +3,7 @@ from msgspec.structs import replace
 
 from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.report.renderers import render
-from tests.analysis.report_examples import example
+from fakes.reports import example
 from tests.report.forms import plain_report
 
 

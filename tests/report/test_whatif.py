@@ -16,10 +16,11 @@ from advisor.analysis.whatif.wording import describe_load, format_interval, make
 from advisor.model.results.whatif import BestSettings, Interval, LoadSummary, WhatIf
 from advisor.report.rendering.json_report import format_json
 from advisor.report.rendering.text_renderer import print_document
+from fakes.paths import ROOT
 from tests.messages import Mentions
 from tests.report.forms import plain_whatif, render_whatif_html, render_whatif_markdown
 from tests.report.whatif_examples import cell, example
-from tests.support import ROOT, Golden
+from tests.support import Golden
 
 
 def changed(**parts: object) -> WhatIf:

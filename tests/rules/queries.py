@@ -9,7 +9,7 @@ import promql_parser as promql
 
 from advisor.knowledge.metrics.catalogue import METRICS
 from advisor.sidecar.export.metric_families import EXPOSED
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 TARGET: Final = frozenset({"cluster", "namespace", "job", "instance", "pod"})
 """Labels that scrapes add."""

@@ -13,14 +13,16 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
+from fakes.paths import ROOT, shared_recordings
+from fakes.prometheus.server import create_tsdb, running
+from fakes.prometheus.targets import OPERATOR_TARGET
+from fakes.prometheus.tools import Tool
+from lab.prometheus_builds import find
 from scripts.rules import ALERT_GROUPS, RECORDING_GROUPS
 from scripts.rules.rendering import Settings, plain
-from tests.prometheusserver.server import create_tsdb, running
-from tests.prometheusserver.targets import OPERATOR_TARGET
-from tests.prometheusserver.tools import Tool, find
-from tests.rules.replaying import Firing, Rules, fired
+from scripts.rules.replaying import Firing, Rules, fired
 from tests.rules.sidecar_series import with_sidecar
-from tests.support import ROOT, SHARED, run, shared_recordings
+from tests.support import SHARED, run
 
 RECORDED_SCALE: Final = 60.0
 """An hour in a minute: recordings last from 16 s to 2 min, and are scraped every 2 s."""

@@ -16,8 +16,8 @@ from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import Observer
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.recordings.recording import RecordingSource
-from tests.service.web.sidecar_history import pieces, render_exposition
-from tests.sidecar.replay import drop_repeats
+from fakes.service.sidecar_history import pieces, render_exposition
+from fakes.sidecar.replay import drop_repeats
 
 NAMES: Final = frozenset(
     {

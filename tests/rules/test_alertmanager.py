@@ -9,12 +9,13 @@ import httpx
 import pytest
 import yaml
 
+from fakes.paths import ROOT
+from fakes.prometheus.server import CLIENT, alertmanager
+from fakes.waiting import until
+from scripts.manual_pages import read_task_files
 from scripts.rules import ALERTS
 from scripts.rules.rendering import seconds
-from tests.docs.pages import read_task_files
 from tests.prometheusserver.paging import paging
-from tests.prometheusserver.server import CLIENT, alertmanager
-from tests.support import ROOT, until
 
 EXAMPLE: Final = ROOT / "rules" / "alertmanager-example.yaml"
 CONFIG: Final[dict[str, Any]] = yaml.safe_load(EXAMPLE.read_text("utf-8"))

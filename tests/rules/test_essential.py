@@ -7,12 +7,12 @@ from typing import Final
 
 import pytest
 
+from fakes.prometheus.firings import Episode, list_episodes
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
 from scripts.rules.model import OPERATOR_DOWN, REQUESTS_LATE
 from scripts.rules.rendering import Settings, plain
+from scripts.rules.replaying import parse_groups
 from tests.prometheusserver.tools import find_or_leave_out
-from tests.rules.firings import Episode, list_episodes
-from tests.rules.replaying import parse_groups
 
 MINUTES: Final = 60
 BEGIN: Final = 10

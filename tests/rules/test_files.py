@@ -11,12 +11,12 @@ import yaml
 from advisor.diagnosis.findings import RULES as FINDINGS
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.finding import Severity
+from fakes.paths import ROOT
 from scripts.rules import ALERTS, alerts_of
 from scripts.rules.__main__ import main
 from scripts.rules.model import Alert
 from scripts.rules.rendering import Settings, describe, expression, runbook, seconds
 from tests.prometheusserver.tools import find_or_leave_out
-from tests.support import ROOT
 
 RULES: Final = ROOT / "rules"
 

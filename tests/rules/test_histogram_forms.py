@@ -9,14 +9,14 @@ from typing import Final
 
 import pytest
 
+from fakes.paths import ROOT
+from fakes.prometheus.server import running
+from fakes.prometheus.tools import Tool
+from scripts.rules.replaying import Rules, fired, inlined, parse_groups
 from tests.prometheusserver.direct_queries import instant
 from tests.prometheusserver.remote_write import FLAGS, write
-from tests.prometheusserver.server import running
-from tests.prometheusserver.tools import Tool
 from tests.rules.cases import BAD, CASES
 from tests.rules.histogram_forms import FORMS, MINUTES, START, WHOLE, make_series
-from tests.rules.replaying import Rules, fired, inlined, parse_groups
-from tests.support import ROOT
 
 HISTOGRAM_CASES: Final = {
     name: case

@@ -9,12 +9,12 @@ from msgspec.structs import replace
 from advisor.model.signal import Window
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
-from tests.rules.alerting import alerting_prometheus, list_namespace_routes
+from fakes.http.webhook_server import serve_webhook, statuses
+from fakes.service.running_service import NOW, StoppedCalendar
+from fakes.waiting import until
+from lab.alerting import alerting_prometheus, list_namespace_routes
 from tests.service.web.case_reports import analyse
 from tests.service.web.listening_service import send_request
-from tests.service.web.running_service import NOW, StoppedCalendar
-from tests.service.web.webhook_server import serve_webhook, statuses
-from tests.support import until
 
 
 @pytest.fixture

@@ -9,13 +9,14 @@ from typing import Any, Final
 import pytest
 
 from advisor.model.finding import Severity
+from fakes.paths import ROOT
+from fakes.prometheus.tools import Tool
 from scripts.rules import ALERTS
 from scripts.rules.recording import RECORDS
 from scripts.rules.rendering import GUIDE, describe, seconds
-from tests.prometheusserver.tools import Tool, find_or_leave_out
+from scripts.rules.replaying import RECORDED, parse_groups
+from tests.prometheusserver.tools import find_or_leave_out
 from tests.rules.cases import BAD, CASES, END, Case, labelled, values, without
-from tests.rules.replaying import RECORDED, parse_groups
-from tests.support import ROOT
 
 RULES: Final = ROOT / "rules"
 TESTED_SEPARATELY: Final = {"KubeRayNoOperatorScraped", "KubeRayAdviceOpen", "KubeRayRequestsLate"}

@@ -10,13 +10,13 @@ import promql_parser as promql
 import pytest
 
 from advisor.model.finding import Severity
+from fakes.paths import ROOT
 from scripts.embedded_controllers import EMBEDDED_RECORD
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, symptoms
 from scripts.rules.model import Alert, Record
 from scripts.rules.rendering import Settings, render_query, seconds
+from scripts.rules.replaying import RECORDED, parse_groups
 from tests.rules.queries import TARGET, is_a, known, lookup_family, walk
-from tests.rules.replaying import RECORDED, parse_groups
-from tests.support import ROOT
 
 RULES: Final = [rule for group in (*RECORDING_GROUPS, *ALERT_GROUPS) for rule in group.rules]
 RECORDS: Final = [rule for rule in RULES if isinstance(rule, Record)]

@@ -7,10 +7,12 @@ from typing import Final
 import pytest
 
 from advisor.model.finding import Severity
+from fakes.paths import ROOT, shared_recordings
+from fakes.prometheus.tools import Tool
 from scripts.rules import ALERTS
-from tests.prometheusserver.tools import Tool, find_or_leave_out
+from tests.prometheusserver.tools import find_or_leave_out
 from tests.rules.replayed import RECORDED_SCALE, WORKLOADS, expected, firings, has_sidecar, row, simulated
-from tests.support import ROOT, SHARED, shared_recordings
+from tests.support import SHARED
 
 PAGE: Final = (ROOT / "benchmarks" / "results" / "alerts-replay.md").read_text(encoding="utf-8").splitlines()
 ALL: Final = os.environ.get("ADVISOR_RULES_REPLAY") == "all"

@@ -36,14 +36,15 @@ from advisor.sources.forms import FileSpec
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.recordings.recorder import Recorder, RecordingDetails
 from advisor.sources.specs import SourceSpec
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.objects import NOW, ago, condition, container, ended, pod, running, waiting
+from fakes.reports import UNSIMULATED
+from fakes.service.running_service import World, failure
+from fakes.sidecar.processes import operator, sidecar
+from fakes.waiting import HANG_SECONDS, until
 from tests.reasons.chains.objects import cluster, head, job, serve_namespace, service, warning, workload
-from tests.reasons.cluster import NOW, ago, condition, container, ended, pod, running, waiting
-from tests.service.web.running_service import World, failure
-from tests.sidecar.processes import operator, sidecar
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.sources.masking.planting import FORMS, MARK, plant
 from tests.sources.prometheus.stores import UP, reply, serving
-from tests.support import HANG_SECONDS, UNSIMULATED, until
 
 QUOTED = "upstream says"
 """Stands before each secret, to show that the text was quoted at all."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from http.client import HTTPConnection
 
 from advisor.model.inputs.source_data import ObjectChange
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 CHANGE = ObjectChange(t=1.5, event="ADDED", kind="Pod", namespace="a", name="b", phase="Pending", ready=False)
 

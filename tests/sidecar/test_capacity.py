@@ -22,11 +22,11 @@ from advisor.sources.kubernetes.watch_lag import WatchLag
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import parse_sidecar_url, read_checks, read_requests
+from fakes.http.servers import FastClock
+from fakes.kubernetes.api_server import ApiServer, connected, owned_by, raw, served, write_kubeconfig
+from fakes.sidecar.processes import operator, sidecar, value
+from fakes.waiting import until
 from tests.sidecar.metered_starts import start_cluster
-from tests.sidecar.processes import operator, sidecar, value
-from tests.sources.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served, write_kubeconfig
-from tests.sources.servers import FastClock
-from tests.support import until
 
 
 def test_lag_grows_while_events_are_unread_and_ends_with_the_last(tmp_path):

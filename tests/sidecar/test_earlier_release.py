@@ -11,15 +11,16 @@ import pytest
 from benchmarks.regret.earlier_advisor import extract_earlier
 from benchmarks.scale.scripted_operator import NAMESPACE, PROMPT_COUNT, Load, ScriptedOperator
 from benchmarks.scale.stand_in import StandIn
-from tests.analysis.server_scrapes import read_server_scrapes
-from tests.lab.processes import wait_until
-from tests.lab.runner import PROGRAM
-from tests.ports import free_ports
-from tests.sidecar.processes import value
-from tests.sources.kubernetes.fake_api_server import served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import POD
-from tests.sources.servers import answer, serving
-from tests.support import HANG_SECONDS, ROOT
+from fakes.http.servers import answer, serving
+from fakes.kubernetes.api_server import served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import POD
+from fakes.kubernetes.server_scrapes import read_server_scrapes
+from fakes.paths import ROOT
+from fakes.ports import free_ports
+from fakes.processes import wait_until
+from fakes.sidecar.processes import value
+from fakes.waiting import HANG_SECONDS
+from lab.runner import PROGRAM
 
 LATE_COUNT = 30
 

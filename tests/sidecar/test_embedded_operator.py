@@ -17,9 +17,9 @@ from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.simulator.queueing.object_store import EventType, WatchEvent
 from advisor.sources.kubernetes.informer import SharedInformer
 from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, Selection
-from tests.sources.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served
-from tests.sources.kubernetes.operator_cluster import put_pulled_pod
-from tests.support import HANG_SECONDS, until
+from fakes.kubernetes.api_server import ApiServer, connected, owned_by, raw, served
+from fakes.kubernetes.operator_cluster import put_pulled_pod
+from fakes.waiting import HANG_SECONDS, until
 
 LOW = "-100"
 

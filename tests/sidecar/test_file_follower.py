@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from advisor.sidecar.log.file_follower import FileFollower
-from tests.sidecar.log_writer import RotatingLog
+from fakes.sidecar.log_writer import RotatingLog
 from tests.support import skip_unless_linux
 
 

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 
 from advisor.sidecar.log.file_follower import FileFollower
-from tests.sidecar.log_writer import RotatingLog
+from fakes.sidecar.log_writer import RotatingLog
 
 
 class Following(RuleBasedStateMachine):

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from advisor.sidecar.log.file_follower import FileFollower
-from tests.sidecar import log_writer
+from fakes.sidecar import log_writer
 
 # ADVISOR_TORTURE_MEGABYTES=2000 takes about half a minute and 2000 MB in the temporary folder.
 MEGABYTES = int(os.environ.get("ADVISOR_TORTURE_MEGABYTES", "100"))

@@ -11,10 +11,10 @@ from advisor.sidecar.embedded.freshness import WatchChecker
 from advisor.sidecar.export.blind_times import BlindTimes
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url, read_requests
-from tests.sidecar.processes import METRICS, sidecar, value
-from tests.sources.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served, write_kubeconfig
-from tests.sources.servers import answer, serving
-from tests.support import HANG_SECONDS, until
+from fakes.http.servers import answer, serving
+from fakes.kubernetes.api_server import ApiServer, connected, owned_by, raw, served, write_kubeconfig
+from fakes.sidecar.processes import METRICS, sidecar, value
+from fakes.waiting import HANG_SECONDS, until
 
 JOB = raw("RayJob", "job") | {"status": {"rayClusterName": "one"}}
 CLUSTER = raw("RayCluster", "one", ownerReferences=owned_by("RayJob", "job"))

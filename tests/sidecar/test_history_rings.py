@@ -8,7 +8,7 @@ from advisor.sidecar.history_rings import RecordRing, condense_records
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.work.history import KeyTotals
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 WINDOW = Window(0.0, 1e12)

@@ -18,8 +18,8 @@ from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES
 from advisor.sidecar.views import HotKey
 from advisor.signals.work.meter import WATCHER_BOUNDS, WorkMeter
 from advisor.sources.recordings.recording import RecordingSource
-from tests.sidecar.replay import changes, drop_repeats, scrapes
-from tests.support import shared_recordings
+from fakes.paths import shared_recordings
+from fakes.sidecar.replay import changes, drop_repeats, scrapes
 
 SOON_SECONDS = 15.0
 AFTER_SECONDS = 60.0

@@ -13,9 +13,9 @@ from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.simulator.queueing.object_store import OwnerReference
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import shared_recordings
+from fakes.sidecar.replay import changes
 from tests.sidecar.key_world import KEY, World, cluster, pod
-from tests.sidecar.replay import changes
-from tests.support import shared_recordings
 
 NOTHING_BLOCKED = dict.fromkeys(BlockReason, 0)
 

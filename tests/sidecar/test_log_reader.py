@@ -9,7 +9,7 @@ from advisor.model.inputs.source_data import Subject
 from advisor.sidecar.log.file_follower import FileFollower, StreamFollower
 from advisor.sidecar.log.log_reader import LogBatch, LogReader
 from advisor.sidecar.process import CpuBudget
-from tests.support import HANG_SECONDS, until
+from fakes.waiting import HANG_SECONDS, until
 
 STAMP = "2026-08-21T09:14:{:02d}.000Z"
 

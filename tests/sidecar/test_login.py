@@ -14,11 +14,12 @@ from advisor.sidecar.export.login import check_login
 from advisor.sidecar.export.server import HeldData, ServedData, Server
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import parse_sidecar_url, read_checks, read_requests
+from fakes.sidecar.processes import operator, sidecar, value
+from fakes.waiting import until
 from tests.messages import Mentions
 from tests.service.web.listening_service import get, get_newest_report_id, run_service
-from tests.sidecar.processes import operator, sidecar, value
 from tests.sidecar.server_requests import CHANGE, running, send_request
-from tests.support import run, until
+from tests.support import run
 
 OBJECTS = "/v1/recording/objects.jsonl"
 

@@ -11,8 +11,8 @@ from advisor.reasons.judge import Judge
 from advisor.sidecar.export.metrics_collector import make_families
 from advisor.sidecar.history_rings import RecordRing
 from advisor.sidecar.keys.shared_history import SharedHistory
+from fakes.sidecar.looping import LoopingSidecar
 from tests.reasons.looping_clusters import make_line, with_log
-from tests.sidecar.looping import LoopingSidecar
 
 
 def list_loop_samples(sidecar, now):

@@ -26,8 +26,8 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.signals.work.history import WorkHistory, sum_totals
 from advisor.signals.work.meter import WATCHER_BOUNDS, WorkMeter
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
+from fakes.reports import UNSIMULATED
 from tests.signals.builders import record
-from tests.support import UNSIMULATED
 
 START, SECONDS = 1_800_000_000.0, 240
 

@@ -12,7 +12,7 @@ from advisor.sidecar.keys.key_state import BlockReason, KeyStateView
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.views import HotKey, KeysView, PeaksView, PriorityView, ShadowView
 from advisor.sources.metrics.exposition_parser import ExpositionParser
-from tests.sidecar.sidecar_views import KUBERAY, durations, full, key_total, priority, worst_case
+from fakes.sidecar.views import KUBERAY, durations, full, key_total, priority, worst_case
 from tests.support import Golden
 
 

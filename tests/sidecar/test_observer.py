@@ -19,9 +19,9 @@ from advisor.simulator.queueing.object_store import OwnerReference
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import ROOT
+from fakes.sidecar.replay import changes
 from tests.sidecar.observer_inputs import NOW, cluster, created, record
-from tests.sidecar.replay import changes
-from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 ALL_KINDS = {kind for rules in RULES.values() for kind, _ in rules.watches}

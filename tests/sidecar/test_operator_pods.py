@@ -23,14 +23,14 @@ from advisor.sources.kubernetes.kinds import OPERATOR_PODS
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, find_leader, parse_sidecar_url
-from tests.ports import free_port
+from fakes.http.servers import FastClock, Handler, answer, serving
+from fakes.kubernetes.api_server import ApiServer, raw, served, write_kubeconfig
+from fakes.ports import free_port
+from fakes.sidecar.processes import METRICS, line, samples, sidecar, value
+from fakes.waiting import until
 from tests.served import get
 from tests.sidecar import server_requests
-from tests.sidecar.processes import METRICS, line, samples, sidecar, value
 from tests.sidecar.scrape_listener import Listener
-from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
-from tests.sources.servers import FastClock, Handler, answer, serving
-from tests.support import until
 
 LEASE = 'leader_election_master_status{name="ray-operator-leader"}'
 ANSWERS = {

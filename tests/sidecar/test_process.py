@@ -18,12 +18,12 @@ from advisor.sidecar.process import ClockWatch, Lifecycle, Supervisor, resident_
 from advisor.sidecar.settings import Settings
 from advisor.sidecar.sidecar_service import assemble_sidecar
 from advisor.sources.metrics.scraping import Clock
+from fakes.http.servers import FastClock, answer, hang, serving
+from fakes.ports import free_port
+from fakes.sidecar.processes import PROGRAM
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
-from tests.ports import free_port
 from tests.served import get
-from tests.sidecar.processes import PROGRAM
-from tests.sources.servers import FastClock, answer, hang, serving
-from tests.support import HANG_SECONDS, until
 
 GIB = 1 << 30
 

@@ -8,8 +8,8 @@ import pytest
 from advisor.simulator.queueing.object_store import OwnerReference
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.sidecar.replay import changes
 from tests.sidecar.key_world import World, cluster, pod
-from tests.sidecar.replay import changes
 
 
 @pytest.fixture

@@ -24,10 +24,11 @@ from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
-from tests.ports import free_port
-from tests.sidecar.processes import operator, samples, sidecar, value
-from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
-from tests.support import UNSIMULATED, until
+from fakes.kubernetes.api_server import ApiServer, owned_by, raw, served, write_kubeconfig
+from fakes.ports import free_port
+from fakes.reports import UNSIMULATED
+from fakes.sidecar.processes import operator, samples, sidecar, value
+from fakes.waiting import until
 
 POD = ObservedObject(kind="Pod", namespace="ns", name="stuck", phase="Pending", ready=False)
 SELECTOR = "kuberay/app.kubernetes.io/name=kuberay-operator"

@@ -14,8 +14,8 @@ from advisor.model.inputs.source_data import LogRecord
 from advisor.sidecar.log.log_reader import QueueContent, is_queue_content, queue_content
 from advisor.sidecar.shadow.event_correlator import EventCorrelator
 from advisor.sources.logs.operator_log import LogParser
-from tests.sidecar.replay import DepthRow, Replay, WaitRow, replay
-from tests.support import ROOT, shared_recordings
+from fakes.paths import ROOT, shared_recordings
+from fakes.sidecar.replay import DepthRow, Replay, WaitRow, replay
 
 REFERENCE: Final = ("restart-resync", "saturated-one-worker", "verbose-log")
 """Recordings that must meet the promised tolerances."""

@@ -20,13 +20,13 @@ from advisor.sources.kubernetes.kinds import KINDS, ObservedObject
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import RecentRequests, parse_sidecar_url, read_requests
-from tests.ports import free_port
+from fakes.http.servers import answer, serving
+from fakes.kubernetes.api_server import ApiServer, raw, served, write_kubeconfig
+from fakes.ports import free_port
+from fakes.sidecar.processes import operator, samples, sidecar, value
+from fakes.waiting import until
 from tests.served import get
 from tests.sidecar.metered_starts import cluster, head, make_meter, start_cluster
-from tests.sidecar.processes import operator, samples, sidecar, value
-from tests.sources.kubernetes.fake_api_server import ApiServer, raw, served, write_kubeconfig
-from tests.sources.servers import answer, serving
-from tests.support import until
 
 
 def view(meter: RequestMeter, now: float) -> DelayView:

@@ -13,21 +13,10 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.endpoint import Endpoint
+from fakes.http.servers import Behaviour, FastClock, Handler, Server, answer, hang, send, sequence, serving, snapshots
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
 from tests.sidecar.scrape_listener import Listener
-from tests.sources.servers import (
-    Behaviour,
-    FastClock,
-    Handler,
-    Server,
-    answer,
-    hang,
-    send,
-    sequence,
-    serving,
-    snapshots,
-)
-from tests.support import HANG_SECONDS, until
 
 
 def process(start: float, cpu: float, depth: float = 1.0) -> bytes:

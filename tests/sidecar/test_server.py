@@ -18,10 +18,10 @@ from advisor.errors import OutputError
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup, Subject
 from advisor.sidecar.export.server import HeldData, ServedData, Server
 from advisor.sources.net.http_server import BoundedServer, Request
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
 from tests.served import get
 from tests.sidecar.server_requests import CHANGE, running, send_request
-from tests.support import HANG_SECONDS, until
 
 BOUNDED = "advisor.sources.net.http_server"
 RECORD = LogRecord(time=1.5, subject=Subject.START, controller="raycluster", namespace="a", name="b", exact=True)

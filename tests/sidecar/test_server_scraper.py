@@ -18,11 +18,11 @@ from advisor.sources.metrics.api_server_metrics import keep_server_series
 from advisor.sources.metrics.exposition_parser import ExpositionParser
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url, read_checks
-from tests.analysis.server_scrapes import WEBHOOK, read_server_scrapes
-from tests.sidecar.processes import operator, sidecar, value
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.server_scrapes import WEBHOOK, read_server_scrapes
+from fakes.sidecar.processes import operator, sidecar, value
+from fakes.waiting import until
 from tests.sources.kubernetes.webhook_configurations import install_webhook
-from tests.support import until
 
 
 @pytest.mark.parametrize("size", [7, 4096])

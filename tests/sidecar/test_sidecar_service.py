@@ -15,12 +15,13 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url, read_checks
 from advisor.sources.recordings.sidecar import parse_sidecar_url as parsed
-from tests.ports import free_port
+from fakes.kubernetes.api_server import ApiServer, owned_by, raw, served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import put_pulled_pod
+from fakes.ports import free_port
+from fakes.reports import UNSIMULATED
+from fakes.sidecar.processes import PROGRAM, line, operator, samples, sidecar, value
+from fakes.waiting import HANG_SECONDS, until
 from tests.served import get
-from tests.sidecar.processes import PROGRAM, line, operator, samples, sidecar, value
-from tests.sources.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import put_pulled_pod
-from tests.support import HANG_SECONDS, UNSIMULATED, until
 
 
 class TestBesideAnOperator:

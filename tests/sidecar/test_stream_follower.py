@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 
 from advisor.sidecar.log.file_follower import Stop, StreamFollower, stdin_chunks
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 Chunks = Callable[[Stop], Iterator[bytes | None]]
 

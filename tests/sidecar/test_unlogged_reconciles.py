@@ -12,7 +12,7 @@ from advisor.sidecar.shadow.event_correlator import EventCorrelator
 from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES
 from advisor.sidecar.shadow.unlogged_reconciles import UnloggedReconciles
 from advisor.sources.recordings.recording import RecordingSource
-from tests.sidecar.replay import replay, scrapes
+from fakes.sidecar.replay import replay, scrapes
 
 
 def count(*rows: tuple[dict[str, float], dict[str, int], int]) -> dict[str, int]:

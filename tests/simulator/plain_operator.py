@@ -6,7 +6,7 @@ from typing import Any
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.queueing.outcome import SUCCESS, ReconcileOutcome
 from advisor.simulator.world.controller import SimulatedController
-from tests.simulator.oracles.parts import AGAIN, SECOND_NS, Parts, Steps
+from fakes.simulator.parts import AGAIN, SECOND_NS, Parts, Steps
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,7 @@ import yaml
 
 from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.queueing.types import AddOptions
-from tests.simulator.oracles.parts import SECOND_NS, Parts, serve
+from fakes.simulator.parts import SECOND_NS, Parts, serve
 from tests.simulator.plain_operator import PlainOperator
 
 NEAR = 0.15

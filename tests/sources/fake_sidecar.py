@@ -10,7 +10,7 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.metrics.openmetrics_writer import series_lines
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.recordings.sidecar import JSON_LINES, JSON_OBJECT
-from tests.sources.servers import EXAMPLE, Behaviour, Handler, Server, send
+from fakes.http.servers import EXAMPLE, Behaviour, Handler, Server, send
 
 OM: Final = "application/openmetrics-text; version=1.0.0"
 KINDS: Final = {"metrics.om": OM, "log.jsonl": JSON_LINES, "objects.jsonl": JSON_LINES, "setup.json": JSON_OBJECT}

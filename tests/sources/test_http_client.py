@@ -21,10 +21,10 @@ from advisor.sources.net.proxies import Proxy, ProxyError, Route
 from advisor.sources.net.tls import tls_context
 from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.net.transport.response import BodyError
+from fakes.http.certificates import Authority, server_context
+from fakes.http.servers import Server, answer, hang, send, serve_in_thread, serving
+from fakes.waiting import HANG_SECONDS, until
 from tests.sources.kubernetes.proxies import proxying
-from tests.sources.prometheus.certificates import Authority, server_context
-from tests.sources.servers import Server, answer, hang, send, serve_in_thread, serving
-from tests.support import HANG_SECONDS, until
 
 ROUTES = ["plain", "tls", "http", "https", "socks5"]
 """Direct without and with TLS, and with TLS through each kind of proxy."""

@@ -12,7 +12,7 @@ from advisor.simulator.metrics import Family, Sample
 from advisor.sources.metrics.exposition_parser import ExpositionParser
 from advisor.sources.metrics.openmetrics_writer import exposition_text, wants_openmetrics
 from advisor.sources.metrics.operator_server import Feed, OperatorServer
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 OPENMETRICS = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 FAMILIES = [

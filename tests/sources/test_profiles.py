@@ -14,7 +14,7 @@ from advisor.sources.files.profiles import (
     read_profile,
     select_profile,
 )
-from tests.docs.pages import read_example
+from scripts.manual_pages import read_example
 from tests.messages import Mentions
 
 HEAD = "name: mine\ntitle: Mine\nsummary: Ours.\n"

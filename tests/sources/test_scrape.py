@@ -21,20 +21,10 @@ from advisor.sources.metrics.scraping import (
 )
 from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.http.servers import EXAMPLE, FastClock, Handler, Server, answer, hang, send, sequence, serving, snapshots
+from fakes.reports import UNSIMULATED
+from fakes.waiting import HANG_SECONDS
 from tests.messages import Mentions
-from tests.sources.servers import (
-    EXAMPLE,
-    FastClock,
-    Handler,
-    Server,
-    answer,
-    hang,
-    send,
-    sequence,
-    serving,
-    snapshots,
-)
-from tests.support import HANG_SECONDS, UNSIMULATED
 
 UP = b"workqueue_depth 1\n"
 QUICK = ScrapePlan(0.2, 0.05)

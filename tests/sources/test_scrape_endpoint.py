@@ -7,8 +7,8 @@ from advisor.errors import InputNotFoundError
 from advisor.sources.net import endpoint as endpoint_module
 from advisor.sources.net.endpoint import Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.tls import tls_context
+from fakes.http.servers import TLS, Behaviour, Handler, Server, answer, hang, send, serving
 from tests.messages import Mentions
-from tests.sources.servers import TLS, Behaviour, Handler, Server, answer, hang, send, serving
 
 BODY = b"a 1\n" * 1000
 

@@ -27,9 +27,9 @@ from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.recorder import Recorder, RecordingDetails
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.http.servers import EXAMPLE, FastClock, Server, answer, sequence, serving, snapshots
+from fakes.reports import UNSIMULATED
 from tests.messages import Mentions
-from tests.sources.servers import EXAMPLE, FastClock, Server, answer, sequence, serving, snapshots
-from tests.support import UNSIMULATED
 
 PLAN = ScrapePlan(36.0, 2.0)
 ARGS = ("ray-operator", "--reconcile-concurrency", "1", "--watch-namespace=team-a,team-b", "--qps=100.0", "--burst=200")

@@ -12,7 +12,7 @@ from advisor.sources.metrics import openmetrics_writer
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
 from advisor.sources.metrics.openmetrics_reader import read_openmetrics
 from advisor.sources.metrics.openmetrics_writer import SampleSpool, series_key
-from tests.sources.servers import snapshots
+from fakes.http.servers import snapshots
 
 HISTOGRAM = b"""# TYPE h histogram
 h_bucket{le="0.5"} 1

@@ -14,9 +14,9 @@ from advisor.sources.metrics.openmetrics_writer import series_lines
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
+from fakes.http.servers import EXAMPLE, send, serving
 from tests.messages import Mentions
 from tests.sources.fake_sidecar import files, root, serve_files
-from tests.sources.servers import EXAMPLE, send, serving
 
 TINY: Final = b"# TYPE workqueue_depth gauge\nworkqueue_depth 1 10.000\n# EOF\n"
 DEPTH: Final = Selection(frozenset({"workqueue_depth"}), {})

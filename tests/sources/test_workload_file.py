@@ -6,8 +6,8 @@ import pytest
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
 from advisor.sources.files.workload_file import WorkloadFile, read_workload
+from fakes.paths import ROOT
 from tests.messages import Mentions
-from tests.support import ROOT
 
 EXAMPLES: Final = sorted((ROOT / "advisor" / "examples" / "workloads").glob("*.yaml"))
 

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import combinations
 
-from benchmarks.regret.closed_loop.backlog import EstimatedEnd, list_estimated_ends
 from benchmarks.regret.closed_loop.engineer import get_values
 from benchmarks.regret.closed_loop.run import Rollout, Trace
 from benchmarks.regret.closed_loop.stories import Story
+from lab.estimated_ends import EstimatedEnd, list_estimated_ends
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,11 +5,11 @@ from statistics import geometric_mean
 from typing import Final, NamedTuple
 
 from advisor.report.rendering.markdown_text import markdown_table
-from benchmarks.regret.closed_loop.backlog import CONSTANT_END_SECONDS, EstimatedEnd
 from benchmarks.regret.closed_loop.run import Trace
 from benchmarks.regret.closed_loop.stories import SHAPES
 from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, THUMB, Trial
 from benchmarks.regret.table import EARLIER_TITLES, VERDICTS, format_share, format_table
+from lab.estimated_ends import CONSTANT_END_SECONDS, EstimatedEnd
 
 _TITLES: Final = {ADVICE: "the advice", EARLIER: EARLIER_TITLES[EARLIER], THUMB: "rule of thumb"}
 _MAX_UNCHECKED_RATIO: Final = 0.1

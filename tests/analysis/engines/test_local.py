@@ -16,8 +16,9 @@ from advisor.analysis.engines.local import LocalEngine, cores
 from advisor.analysis.engines.worker import READY, serve
 from advisor.analysis.whatif.forecast import forecast_weight
 from advisor.errors import AdvisorError
+from fakes.waiting import until
 from tests.analysis.engines.material import DIES, HANGS, RAISES, SUM, broken, tasks
-from tests.support import skip_unless_linux, until
+from tests.support import skip_unless_linux
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ import pickle
 import pytest
 
 from advisor.analysis.engines.worker import READY, start_process
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 ENGINE, WHAT_IF = "advisor.analysis.engines.worker", "advisor.analysis.whatif.process"
 WORK = pickle.dumps((len, [b"task" * 100]), pickle.HIGHEST_PROTOCOL)

@@ -10,7 +10,7 @@ from advisor.model.inputs.facts import ClientFacts, ControllerFacts, DemandFacts
 from advisor.model.inputs.source_data import Setup
 from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 RECORDINGS = ROOT / "tests" / "data" / "recordings"
 BUSY = ControllerFacts(

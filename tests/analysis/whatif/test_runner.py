@@ -21,6 +21,7 @@ from advisor.analysis.whatif.process import (
 )
 from advisor.analysis.whatif.runner import BusyError, WhatIfRunner
 from advisor.simulator.forecast import GridAxes
+from fakes.waiting import HANG_SECONDS, until
 from tests.service.web.whatif_requests import (
     TINY,
     FakeWorker,
@@ -31,7 +32,6 @@ from tests.service.web.whatif_requests import (
     make_snapshot,
     results,
 )
-from tests.support import HANG_SECONDS, until
 
 RULES = JobQueueRules(at_a_time=1, most_waiting=1, lease_seconds=15.0, limit_seconds=35.0)
 NOBODY = (None, None)

@@ -23,7 +23,7 @@ from advisor.model.inputs.policy import Policy
 from advisor.model.results.whatif import MeasuredValue
 from advisor.simulator.forecast import OFF, GridAxes
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 
 def load_recording() -> LoadedInput:

@@ -26,8 +26,8 @@ from advisor.model.results.whatif import WhatIf
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.simulation import simulate
 from advisor.sources.files.workload_file import read_workload
+from fakes.paths import ROOT
 from tests.recorded_reports import report_on
-from tests.support import ROOT
 
 LOAD = PlannedLoad(clusters=100, workers=3, per_second=100.0, pod_start_seconds=1.0)
 JOBS = PlannedLoad(clusters=50, workers=8, per_second=2000 / 86_400, kind="RayJob")

@@ -9,8 +9,9 @@ from advisor.analysis import make_report
 from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.owners import list_problems
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.reports import UNSIMULATED
 from tests.reasons.looping_clusters import REJECTED, replace_pods
-from tests.support import SHARED, UNSIMULATED
+from tests.support import SHARED
 
 
 def test_loop_that_delays_nobody_is_its_teams_problem_with_its_shares():

@@ -13,7 +13,7 @@ from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParam
 from advisor.simulator.workload import Arrival, Existing, Restart, Workload
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import UNSIMULATED
+from fakes.reports import UNSIMULATED
 
 START = RecordingPlan().start
 

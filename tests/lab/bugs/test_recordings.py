@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.bugs.checks import list_faults
-from tests.support import ROOT
+from fakes.paths import ROOT
+from lab.bugs.checks import list_faults
 
 SAVED = ROOT / "tests" / "data" / "bugs"
 

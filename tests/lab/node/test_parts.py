@@ -4,13 +4,13 @@ import json
 
 import pytest
 
-from tests.lab.node.cases import Case, ExpectedReason, RayObject, check_audit_log, check_report, load_cases
-from tests.lab.node.images import Image
-from tests.lab.node.machine import parse_hierarchies
-from tests.lab.node.outage import compare_record
-from tests.lab.node.ray_manifest import render_ray_object
-from tests.lab.node.replicas import compare_advice
-from tests.lab.processes import LabError, run_command
+from fakes.processes import LabError, run_command
+from lab.node.cases import Case, ExpectedReason, RayObject, check_audit_log, check_report, load_cases
+from lab.node.images import Image
+from lab.node.machine import parse_hierarchies
+from lab.node.outage import compare_record
+from lab.node.ray_manifest import render_ray_object
+from lab.node.replicas import compare_advice
 
 HEALTHY = Case(description="")
 QUOTA = Case(description="", expected=ExpectedReason(kind="quota-exceeded", object="RayCluster a/b", message="cpu"))

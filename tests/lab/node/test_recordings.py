@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from advisor.model.report import Report
-from tests.lab.node.cases import RECORDINGS, check_report, load_cases
+from lab.node.cases import RECORDINGS, check_report, load_cases
 from tests.report import readability
 from tests.support import run
 

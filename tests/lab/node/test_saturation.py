@@ -12,7 +12,7 @@ from benchmarks.regret.admission import Webhook
 from benchmarks.regret.closed_loop.service import ServedRun
 from benchmarks.regret.closed_loop.stories import BEGIN_SECONDS, Story
 from benchmarks.regret.loads import make_arrivals
-from tests.lab.node.replicas import is_sized
+from lab.node.replicas import is_sized
 
 
 @pytest.mark.long

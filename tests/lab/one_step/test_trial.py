@@ -6,15 +6,15 @@ import pytest
 from advisor import RecordingSource
 from advisor.analysis import load_source
 from advisor.model.advice import Prediction, Status
-from tests.lab.one_step.evidence import copy_evidence
-from tests.lab.one_step.loads import FIRST_STEP, PUBLISHED_SEEDS, add_capacity, draw_load, select_loads
-from tests.lab.one_step.rounds import follow_advice
-from tests.lab.one_step.runs import Run, list_requests
-from tests.lab.one_step.scores import Round, count_misses, list_harms
-from tests.lab.one_step.table import format_trials
-from tests.lab.scenario import OperatorSettings
-from tests.lab.side_effects import SideEffects
-from tests.support import shared_recordings
+from fakes.paths import shared_recordings
+from lab.one_step.evidence import copy_evidence
+from lab.one_step.loads import FIRST_STEP, PUBLISHED_SEEDS, add_capacity, draw_load, select_loads
+from lab.one_step.rounds import follow_advice
+from lab.one_step.runs import Run, list_requests
+from lab.one_step.scores import Round, count_misses, list_harms
+from lab.one_step.table import format_trials
+from lab.scenario import OperatorSettings
+from lab.side_effects import SideEffects
 
 
 def make_settings(workers):

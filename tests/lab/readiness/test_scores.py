@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.readiness.platforms import FIRST_DAY, NAMES, draw_platform
-from tests.lab.readiness.scores import Starts, Truth, judge_bars
+from lab.readiness.platforms import FIRST_DAY, NAMES, draw_platform
+from lab.readiness.scores import Starts, Truth, judge_bars
 
 
 def make_starts(seconds, late_count=0):

@@ -3,13 +3,13 @@ from unittest.mock import Mock, patch
 
 import pytest
 
-from tests.lab.scenario import OperatorSettings
-from tests.lab.shift.backlog_scores import format_backlog, format_ends, list_ends, read_failures
-from tests.lab.shift.backlogs import BACKLOGS, apply_recommendation, draw_backlog
-from tests.lab.shift.channels import Said
-from tests.lab.shift.driver import Shift
-from tests.lab.shift.inputs import SERVER_SCRAPES, JsonLines, Scrape
-from tests.lab.shift.waits import Request, Turn
+from lab.scenario import OperatorSettings
+from lab.shift.backlog_scores import format_backlog, format_ends, list_ends, read_failures
+from lab.shift.backlogs import BACKLOGS, apply_recommendation, draw_backlog
+from lab.shift.channels import Said
+from lab.shift.driver import Shift
+from lab.shift.inputs import SERVER_SCRAPES, JsonLines, Scrape
+from lab.shift.waits import Request, Turn
 
 START = OperatorSettings(concurrency=10, cpu_limit_cores=1.0)
 
@@ -37,8 +37,8 @@ def test_engineer_applies_only_values_that_move_and_no_offer(state, advised, wor
 def test_engineer_rolls_out_the_same_recommendation_once():
     platform = SimpleNamespace(users=Mock(), infrastructure=Mock(), service_url="")
     with (
-        patch("tests.lab.shift.backlogs.read_recommendation", return_value=make_recommendation("stepping-back", 3.0)),
-        patch("tests.lab.shift.backlogs.threading"),
+        patch("lab.shift.backlogs.read_recommendation", return_value=make_recommendation("stepping-back", 3.0)),
+        patch("lab.shift.backlogs.threading"),
     ):
         for step in draw_backlog("few-seats", 905, "1.8.0").steps:
             step.action(platform)

@@ -1,6 +1,6 @@
 """The raw inputs of a shift."""
 
-from tests.lab.shift import inputs
+from lab.shift import inputs
 
 
 def test_rotated_log_is_kept_whole_and_in_order(tmp_path):

@@ -9,10 +9,10 @@ import pytest
 
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START
 from advisor.simulator.workload import Arrival, Restart, Slowdown
-from tests.lab.shift.channels import Said
-from tests.lab.shift.orders import list_contradictions, list_orders, parse_orders, read_orders
-from tests.service.standing.watching import NAME, ONE_WORKER, Platform, open_platform
-from tests.service.web.running_service import World
+from fakes.service.running_service import World
+from fakes.service.watching import NAME, ONE_WORKER, Platform, open_platform
+from lab.shift.channels import Said
+from lab.shift.orders import list_contradictions, list_orders, parse_orders, read_orders
 
 CHANNELS = {"overview", "incident", "report", "notice", "mcp", "api"}
 _ROLLOUTS = [(0.0, ONE_WORKER), (1000.0, replace(ONE_WORKER, concurrency=10)), (2000.0, ONE_WORKER)]

@@ -1,9 +1,9 @@
 """Scores of pages, on made-up incidents."""
 
-from tests.lab.shift.driver import Shift
-from tests.lab.shift.paging import Page, format_page_table, score_pages
-from tests.lab.shift.plan import Happening
-from tests.lab.shift.truth import TrueIncident
+from lab.shift.driver import Shift
+from lab.shift.paging import Page, format_page_table, score_pages
+from lab.shift.plan import Happening
+from lab.shift.truth import TrueIncident
 
 
 def make_incident(since: float, until: float, fault: str) -> TrueIncident:

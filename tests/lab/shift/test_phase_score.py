@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
-from tests.lab.shift.channels import Said
-from tests.lab.shift.driver import Shift
-from tests.lab.shift.plan import Happening
-from tests.lab.shift.score import score_source
-from tests.lab.shift.table import BARS, Result
-from tests.lab.shift.truth import Truth, find_incidents
-from tests.lab.shift.waits import Request, Turn
+from lab.shift.channels import Said
+from lab.shift.driver import Shift
+from lab.shift.plan import Happening
+from lab.shift.score import score_source
+from lab.shift.table import BARS, Result
+from lab.shift.truth import Truth, find_incidents
+from lab.shift.waits import Request, Turn
 
 _SINCE, _UNTIL = 1000.0, 2700.0
 _SWEEP = Happening("large-sweep", _SINCE, 1060, ("workers-saturated",))

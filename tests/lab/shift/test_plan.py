@@ -4,11 +4,11 @@ import itertools
 
 import pytest
 
-from tests.lab.shift.faults import FAULTS, RECOVERY_SECONDS, draw_plan
-from tests.lab.shift.mistakes import MISTAKES
-from tests.lab.shift.plan import ROLLOUT, Plan
-from tests.lab.shift.sequences import draw_sequence
-from tests.lab.shift.stories import STORIES, draw_story
+from lab.shift.faults import FAULTS, RECOVERY_SECONDS, draw_plan
+from lab.shift.mistakes import MISTAKES
+from lab.shift.plan import ROLLOUT, Plan
+from lab.shift.sequences import draw_sequence
+from lab.shift.stories import STORIES, draw_story
 
 
 def _draw(seed: int, *, has_incidents: bool = True) -> Plan:

@@ -1,4 +1,4 @@
-from tests.lab.shift.pod_counts import Minute, ServerTotal, format_pod_counts, list_minutes
+from lab.shift.pod_counts import Minute, ServerTotal, format_pod_counts, list_minutes
 from tests.signals.client_requests import Interval, observe_client
 
 

@@ -9,14 +9,15 @@ from typing import Final
 
 import pytest
 
-from tests.lab.shift.channels import Said
-from tests.lab.shift.driver import read_shift
-from tests.lab.shift.orders import list_orders
-from tests.lab.shift.replay import replay
+from fakes.paths import ROOT
+from lab.shift.channels import Said
+from lab.shift.driver import read_shift
+from lab.shift.orders import list_orders
+from lab.shift.replay import replay
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import list_moments
 from tests.report.verdict.staleness import GRACE_SECONDS, TrueTimes, check_truth
-from tests.support import ROOT, find_tool
+from tests.support import find_tool
 
 pytestmark = [pytest.mark.long, pytest.mark.untraced]
 _FOLDER: Final = ROOT / "tests" / "data" / "recoveries"

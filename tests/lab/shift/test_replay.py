@@ -7,15 +7,16 @@ from typing import Final
 
 import pytest
 
-from tests.lab.shift.driver import read_shift
-from tests.lab.shift.replay import replay
-from tests.lab.shift.score import score_source
-from tests.lab.shift.table import BARS, format_details
-from tests.lab.shift.truth import Truth, find_truth
+from fakes.paths import ROOT
+from lab.shift.driver import read_shift
+from lab.shift.replay import replay
+from lab.shift.score import score_source
+from lab.shift.table import BARS, format_details
+from lab.shift.truth import Truth, find_truth
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import list_moments
 from tests.report.verdict.staleness import GRACE_SECONDS, TrueTimes, check_truth
-from tests.support import ROOT, find_tool
+from tests.support import find_tool
 
 pytestmark = [pytest.mark.long, pytest.mark.untraced]
 _FOLDER: Final = ROOT / "tests" / "data" / "shift"

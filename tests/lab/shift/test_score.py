@@ -4,11 +4,11 @@ from typing import Any
 
 import pytest
 
-from tests.lab.shift.channels import Said
-from tests.lab.shift.driver import Shift
-from tests.lab.shift.score import score_source
-from tests.lab.shift.table import BARS
-from tests.lab.shift.truth import TrueIncident, Truth
+from lab.shift.channels import Said
+from lab.shift.driver import Shift
+from lab.shift.score import score_source
+from lab.shift.table import BARS
+from lab.shift.truth import TrueIncident, Truth
 
 _SHIFT = Shift(0, 0.0, 3600.0, [], [], story="polling")
 _INCIDENT = TrueIncident(

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.shift.phases import BACKLOG, read_stated_phases
-from tests.lab.shift.plan import RESTART, ROLLOUT, WAKE, Happening
-from tests.lab.shift.truth import find_incidents
-from tests.lab.shift.waits import Request, Turn
+from lab.shift.phases import BACKLOG, read_stated_phases
+from lab.shift.plan import RESTART, ROLLOUT, WAKE, Happening
+from lab.shift.truth import find_incidents
+from lab.shift.waits import Request, Turn
 
 
 def _make_requests(*waits: tuple[float, float], pod_count: int = 2) -> list[Request]:

@@ -5,9 +5,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from tests.lab.ray_objects import ray_object
-from tests.lab.shift.inputs import LogLine, Watched
-from tests.lab.shift.waits import Request, Turn, list_requests
+from lab.ray_objects import ray_object
+from lab.shift.inputs import LogLine, Watched
+from lab.shift.waits import Request, Turn, list_requests
 
 _END = 1000.0
 _JOB = [{"kind": "RayJob", "name": "a"}]

@@ -4,16 +4,16 @@ from typing import Final
 
 import pytest
 
-from tests.lab.shift.inputs import read_watches
-from tests.lab.turns.changes import ChangeFinder
-from tests.lab.turns.run import read_run
-from tests.lab.turns.score import CHARGED, CHECKS, SEEN, STILL_CHARGED, format_misses, judge_run
-from tests.lab.turns.watchers import replay_watchers
-from tests.support import ROOT
+from fakes.paths import ROOT
+from lab.shift.inputs import read_watches
+from lab.turns.changes import ChangeFinder
+from lab.turns.run import read_run
+from lab.turns.score import CHARGED, CHECKS, SEEN, STILL_CHARGED, format_misses, judge_run
+from lab.turns.watchers import replay_watchers
 
 _FOLDER: Final = ROOT / "tests" / "data" / "turns"
 _KNOWN_MISSES: Final = {("interactive-job-gets-its-id", check) for check in (SEEN, CHARGED, STILL_CHARGED)}
-"""Only the Service of a running job is owed, a limit in tests/lab/turns/README.md. The misses must be exactly these."""
+"""Only the Service of a running job is owed, a limit in lab/turns/README.md. The misses must be exactly these."""
 
 
 @pytest.mark.long

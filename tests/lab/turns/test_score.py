@@ -4,10 +4,10 @@ from typing import Any
 
 import pytest
 
-from tests.lab.turns.changes import Change
-from tests.lab.turns.run import RESTARTED, WITH_LOG, Answer, Round, Run
-from tests.lab.turns.score import CHARGED, CLEARED, SAME, SEEN, STILL_CHARGED, judge_run
-from tests.lab.turns.sequences import draw_sequences
+from lab.turns.changes import Change
+from lab.turns.run import RESTARTED, WITH_LOG, Answer, Round, Run
+from lab.turns.score import CHARGED, CLEARED, SAME, SEEN, STILL_CHARGED, judge_run
+from lab.turns.sequences import draw_sequences
 
 _ROUND = Round("stopped", restart=80.0, held=100.0, recovering=104.0, caught_up=200.0)
 _RUN = Run(0, "1.8.0", {"sequences/drawn-1": ""}, [_ROUND])

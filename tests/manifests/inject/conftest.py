@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 Command = Callable[..., "subprocess.CompletedProcess[bytes]"]
 """Runs the command with these arguments; ``given`` is its standard input."""

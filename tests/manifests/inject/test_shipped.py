@@ -14,8 +14,10 @@ import yaml
 from advisor import __version__
 from advisor.manifests.inject.injection import inject
 from advisor.manifests.inject.options import ANNOTATION, Options
+from fakes.paths import ROOT
+from fakes.waiting import HANG_SECONDS
 from tests.chart.helm import find_helm, parsed
-from tests.support import HANG_SECONDS, ROOT, find_tool
+from tests.support import find_tool
 
 HELM: Final = ROOT / "helm"
 OPTIONS: Final = Options(image=f"kuberay-advisor:{__version__}")

@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.support import ROOT, UNSIMULATED_FLAG, run
+from fakes.paths import ROOT
+from tests.support import UNSIMULATED_FLAG, run
 
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 JOBS = ROOT / "helm" / "gitops" / "pull-request"

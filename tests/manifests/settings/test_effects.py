@@ -11,10 +11,12 @@ import yaml
 from advisor.knowledge.command_line import flag_values
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT
-from tests.chart.helm import Helm, Manifest, find_helm, named, parsed
+from fakes.paths import ROOT
+from lab.manifests import named
+from tests.chart.helm import Helm, Manifest, find_helm, parsed
 from tests.manifests.settings.patching import open_files, patch_files, refuse_files
 from tests.shell_blocks import copy_commands
-from tests.support import ROOT, SHARED, UNSIMULATED_FLAG, run
+from tests.support import SHARED, UNSIMULATED_FLAG, run
 
 DEFAULTS = """
 image: {tag: vVERSION}

@@ -11,9 +11,9 @@ from msgspec.structs import replace
 from advisor.errors import AdvisorError
 from advisor.model.advice import Direction
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT
+from fakes.paths import ROOT
 from tests.chart.helm import Helm, find_helm
 from tests.manifests.settings.patching import advise, diff, open_files, patch
-from tests.support import ROOT
 
 SHARED = "x: &c {qps: 20, burst: 30}\n"
 EDITS = [

@@ -1,7 +1,7 @@
 """Situations in which a missing step is not the operator's fault, or a wait is not usual."""
 
+from fakes.kubernetes.objects import ago, condition, container, ended, make, pod, running, unscheduled_pod, waiting
 from tests.reasons.chains.objects import QUEUE, cluster, head, job, ready_cluster, service, warning, worker, workload
-from tests.reasons.cluster import ago, condition, container, ended, make, pod, running, unscheduled_pod, waiting
 
 HEAD = "Pod/demo-head-x7k2p"
 NO_GPU = "0/3 nodes are available: 3 Insufficient nvidia.com/gpu."

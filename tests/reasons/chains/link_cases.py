@@ -1,5 +1,6 @@
 """Ray objects that are held at each link of their chain, with the state and cause to expect."""
 
+from fakes.kubernetes.objects import ago, condition, container, ended, make, pod, running, unscheduled_pod, waiting
 from tests.reasons.chains.objects import (
     QUEUE,
     QUOTA,
@@ -13,7 +14,6 @@ from tests.reasons.chains.objects import (
     worker,
     workload,
 )
-from tests.reasons.cluster import ago, condition, container, ended, make, pod, running, unscheduled_pod, waiting
 
 PULL = waiting("ImagePullBackOff", 'Back-off pulling image "ray:typo"')
 SUSPEND = {"suspend": True}

@@ -5,8 +5,8 @@ from contextlib import contextmanager
 
 from advisor.sources.kubernetes.api.client import ClientSettings
 from advisor.sources.kubernetes.chain_reader import ChainQuery, read_chains
-from tests.reasons.cluster import NOW, ago, condition, container, event, make, pod, running
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.objects import NOW, ago, condition, container, event, make, pod, running
 
 QUEUE = {"kueue.x-k8s.io/queue-name": "gpus"}
 QUOTA = 'pods "demo-x" is forbidden: exceeded quota: cpu, requested: requests.cpu=2, used: requests.cpu=8'

@@ -1,6 +1,6 @@
 """Gives the Pods of the fake API server a log."""
 
-from tests.reasons.cluster import ago, waiting
+from fakes.kubernetes.objects import ago, waiting
 
 HEAD = "demo-head-x7k2p"
 BACKOFF = waiting("CrashLoopBackOff", "back-off 40s")

@@ -16,14 +16,14 @@ from advisor.service.mcp.chain_answers import describe_reported_chains
 from advisor.service.mcp.operators import LatestReport
 from advisor.sources.kubernetes.chain_reader import ChainQuery
 from advisor.sources.recordings.pseudonyms import Pseudonyms
-from tests.lab.node.cases import RECORDINGS
+from fakes.kubernetes.objects import Cluster, condition, make, pod
+from fakes.service.running_service import NOW, World
+from lab.node.cases import RECORDINGS
 from tests.reasons.chains.link_cases import CASES, summarise
 from tests.reasons.chains.objects import QUEUE, QUOTA, cluster, job, provisioned, service, started_pod, warning
-from tests.reasons.cluster import Cluster, condition, make, pod
 from tests.reasons.examples import WEBHOOK
 from tests.recorded_reports import report_on
 from tests.service.web.pages import page
-from tests.service.web.running_service import NOW, World
 from tests.support import run
 
 BROKEN = CASES["admitted, image wrong"][1:]

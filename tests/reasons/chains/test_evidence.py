@@ -6,11 +6,11 @@ from functools import cache
 
 import pytest
 
+from fakes.kubernetes.objects import NOW, Cluster, container, ended, pod, running
 from tests.reasons.chains import evidence_cases, link_cases
 from tests.reasons.chains.evidence_cases import CASES, LOW_DISK
 from tests.reasons.chains.link_cases import summarise
 from tests.reasons.chains.objects import cluster, serve_namespace
-from tests.reasons.cluster import NOW, Cluster, container, ended, pod, running
 from tests.sources.pastes.pasting import read
 
 ALL = {name: case[1:] for name, case in link_cases.CASES.items()} | {name: case[2:] for name, case in CASES.items()}

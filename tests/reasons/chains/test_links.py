@@ -2,11 +2,11 @@
 
 import pytest
 
+from fakes.kubernetes.objects import condition, container, ended, pod, running
 from tests.reasons.chains.link_cases import CASES, summarise
 from tests.reasons.chains.objects import (
     cluster,
 )
-from tests.reasons.cluster import condition, container, ended, pod, running
 
 
 @pytest.mark.parametrize("name", CASES)

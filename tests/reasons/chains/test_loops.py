@@ -2,8 +2,8 @@
 
 import pytest
 
+from fakes.kubernetes.objects import ago, condition, event, make, pod
 from tests.reasons.chains.objects import QUOTA, cluster, head, ready_cluster, service, worker
-from tests.reasons.cluster import ago, condition, event, make, pod
 
 WORKERS = {"headGroupSpec": {}, "workerGroupSpecs": [{"groupName": "g", "replicas": 20}]}
 UNREADY = cluster(spec=WORKERS, status={"desiredWorkerReplicas": 20})

@@ -2,10 +2,10 @@
 
 import pytest
 
+from fakes.kubernetes.objects import ago, condition, container, ended, pod, running, unscheduled_pod, waiting
 from tests.reasons.chains.evidence_cases import once
 from tests.reasons.chains.objects import cluster, head, job, ready_cluster, submitter, warning, worker
 from tests.reasons.chains.pod_logs import BACKOFF, HEAD, write_log
-from tests.reasons.cluster import ago, condition, container, ended, pod, running, unscheduled_pod, waiting
 
 WORKER = "demo-worker-1"
 NO_GCS = "[2026-03-04 10:00:01,904 W 1 1] rpc_client.h:153: Failed to connect to GCS at address {} within 5 seconds."

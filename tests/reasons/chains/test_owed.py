@@ -4,8 +4,8 @@ import pytest
 
 from advisor.model.inputs.source_data import Setup
 from advisor.reasons.chains.marking import ChainCollector
+from fakes.kubernetes.objects import NOW, Cluster, ago
 from tests.reasons.chains.objects import cluster, head, job, provisioned, ready_cluster, service, warning, worker
-from tests.reasons.cluster import NOW, Cluster, ago
 
 WRITTEN = {"managedFields": [{"manager": "kubectl", "time": ago(70), "fieldsV1": {"f:spec": {}}}]}
 SUSPENDED = {"spec": {"suspend": True}, **WRITTEN}

@@ -2,8 +2,8 @@
 
 import pytest
 
+from fakes.kubernetes.objects import Cluster, condition, unscheduled_pod
 from tests.reasons.chains.objects import cluster, head, workload
-from tests.reasons.cluster import Cluster, condition, unscheduled_pod
 
 OWNER = "RayCluster/demo"
 

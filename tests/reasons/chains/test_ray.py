@@ -5,9 +5,9 @@ import re
 
 import pytest
 
+from fakes.kubernetes.objects import NOW, ago, container, ended, event, pod, running, unscheduled_pod, waiting
 from tests.reasons.chains.objects import cluster, head, job, service, submitter, worker
 from tests.reasons.chains.pod_logs import BACKOFF, HEAD, write_log
-from tests.reasons.cluster import NOW, ago, container, ended, event, pod, running, unscheduled_pod, waiting
 from tests.sources.logs.ray.logs import GPU_TASK, UNFULFILLED, failed_round, instance, status
 from tests.support import run
 

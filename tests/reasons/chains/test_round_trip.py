@@ -6,8 +6,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.lab.node.cases import NAMESPACE, RECORDINGS, load_cases
-from tests.lab.node.round_trip import FOLDER, check_pasted_report, check_why, list_pastes
+from lab.node.cases import NAMESPACE, RECORDINGS, load_cases
+from lab.node.round_trip import FOLDER, check_pasted_report, check_why, list_pastes
 from tests.support import run
 
 CASES = load_cases()

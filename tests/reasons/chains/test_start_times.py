@@ -2,8 +2,8 @@
 
 import pytest
 
+from fakes.kubernetes.objects import condition, event
 from tests.reasons.chains.objects import QUEUE, cluster, job, job_started, provisioned, service, started_pod, workload
-from tests.reasons.cluster import condition, event
 
 HEAD = started_pod(200, 190, 150, 120, uid="uid-head")
 OF_CLUSTER = {"scheduling": 10, "container_creation": 40, "container_start": 30, "status_write": 1}

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from fakes.kubernetes.objects import Cluster, ago, container, ended, pod, waiting
 from tests.reasons.chains.objects import cluster
-from tests.reasons.cluster import Cluster, ago, container, ended, pod, waiting
 from tests.sources.pastes.pasting import read
 
 REMEDY = "Upgrade to KubeRay 1.8"

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import click
 
-from tests.lab.shift.channels import Said, read_said
-from tests.lab.shift.driver import read_shift
-from tests.lab.shift.truth import find_truth
+from lab.shift.channels import Said, read_said
+from lab.shift.driver import read_shift
+from lab.shift.truth import find_truth
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import list_moments, watch_closed_loop
 from tests.report.verdict.staleness import GRACE_SECONDS, TrueTimes, check_truth

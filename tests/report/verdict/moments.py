@@ -12,9 +12,9 @@ from advisor.service.web.security import AccessPolicy
 from benchmarks.regret.closed_loop import service as closed_loop
 from benchmarks.regret.closed_loop.run import LIMIT_SECONDS, Reading
 from benchmarks.regret.closed_loop.stories import draw_story
-from tests.lab.shift.channels import Said
-from tests.lab.shift.orders import ORDER_SECONDS, read_pages
-from tests.service.web.running_service import make_app
+from fakes.service.running_service import make_app
+from lab.shift.channels import Said
+from lab.shift.orders import ORDER_SECONDS, read_pages
 
 _ADDRESS: Final = "http://127.0.0.1:8091"
 """Only the Host header; the requests go to the application in this process."""

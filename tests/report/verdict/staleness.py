@@ -4,9 +4,9 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from tests.lab.shift.driver import Shift
-from tests.lab.shift.orders import Rollouts, is_applied, parse_orders
-from tests.lab.shift.truth import Truth
+from lab.shift.driver import Shift
+from lab.shift.orders import Rollouts, is_applied, parse_orders
+from lab.shift.truth import Truth
 from tests.report.verdict.contradictions import Contradiction, read_page
 
 GRACE_SECONDS: Final = {"sidecar": 90.0, "prometheus": 180.0}

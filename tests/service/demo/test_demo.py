@@ -13,9 +13,10 @@ from pathlib import Path
 import pytest
 
 from advisor.service.state.service_state import decode_report
+from fakes.waiting import HANG_SECONDS, until
 from tests.served import get, read_port
 from tests.service.demo.story_checks import check_stuck_clusters_lead
-from tests.support import HANG_SECONDS, run, until
+from tests.support import run
 
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "demo")
 

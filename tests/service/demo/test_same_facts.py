@@ -15,15 +15,15 @@ from advisor.cli.serving.live_demo import MAIN, LiveDemo
 from advisor.model.formatting import format_age, format_instant, format_setting
 from advisor.service.demo.demo_operator import WatchIntervals
 from advisor.service.demo.story import CHAPTERS, START, Story
-from tests.lab.shift.orders import read_pages
+from fakes.http.servers import serve_in_thread
+from fakes.http.webhook_server import Hook, statuses
+from fakes.waiting import HANG_SECONDS, until
+from lab.shift.orders import read_pages
 from tests.messages import Mentions
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import format_notice
 from tests.report.verdict.staleness import GRACE_SECONDS, TrueTimes, check_truth
 from tests.service.web.pages import ParsedPage
-from tests.service.web.webhook_server import Hook, statuses
-from tests.sources.servers import serve_in_thread
-from tests.support import HANG_SECONDS, until
 
 pytestmark = [pytest.mark.long, pytest.mark.untraced]
 _TITLES: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst"}

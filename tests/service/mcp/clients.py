@@ -23,9 +23,10 @@ from advisor.service.mcp.server import create_server
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
 from advisor.sources.fleet_file import FleetEntry
-from tests.service.web.running_service import NOW, StoppedCalendar
+from fakes.paths import ROOT
+from fakes.service.running_service import NOW, StoppedCalendar
 from tests.service.web.whatif_requests import TINY, WhatIfWorld
-from tests.support import PATIENT_MAIN, ROOT, run
+from tests.support import PATIENT_MAIN, run
 
 SATURATED = ROOT / "advisor" / "examples" / "saturated-one-worker"
 RECORDINGS = ROOT / "tests" / "data" / "recordings"

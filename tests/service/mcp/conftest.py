@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -26,11 +26,10 @@ from advisor.service.mcp.server import create_server
 from advisor.service.mcp.tools import call_tool
 from advisor.service.state.service_state import decode_report
 from advisor.sources.recordings.recording import RecordingSource
-from tests.analysis.report_examples import example
+from fakes.reports import UNSIMULATED, example
 from tests.service.mcp.clients import SATURATED, connect, make_operators
 from tests.signals.builders import cluster
 from tests.signals.cluster_changes import diagnose_changes, pod
-from tests.support import UNSIMULATED
 
 
 @pytest.fixture(scope="module")

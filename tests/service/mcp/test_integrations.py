@@ -12,13 +12,14 @@ import yaml
 from jinja2 import Template
 
 from advisor.service.mcp.tools import TOOLS
-from tests.analysis.report_examples import example
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
+from fakes.paths import ROOT
+from fakes.reports import example
 from tests.cli.live_cluster import observe_patiently
 from tests.prometheusserver.fixtures import system_prometheus_of
 from tests.service.mcp.clients import RECORDINGS, SATURATED, run_service
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
-from tests.support import ROOT, UNSIMULATED_FLAG, run
+from tests.support import UNSIMULATED_FLAG, run
 
 __all__ = ["system_prometheus_of"]
 

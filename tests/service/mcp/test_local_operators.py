@@ -15,9 +15,10 @@ from advisor.service.mcp.local_operators import KEEP_SECONDS, LocalOperators
 from advisor.service.mcp.operators import ToolCallError
 from advisor.service.mcp.tools import call_tool
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.waiting import until
 from tests.prometheusserver.fixtures import system_prometheus_of
 from tests.service.mcp.clients import RECORDINGS, SATURATED
-from tests.support import run, until
+from tests.support import run
 
 __all__ = ["system_prometheus_of"]
 

@@ -3,9 +3,9 @@
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.finding import Severity
 from advisor.service.web import mcp_endpoint
+from fakes.service.running_service import NOW, World, failure
 from tests.messages import Mentions
 from tests.service.mcp.tool_calls import call
-from tests.service.web.running_service import NOW, World, failure
 from tests.service.web.setting_changes import BEGIN, Watched, advised, before
 from tests.service.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
 

@@ -10,15 +10,16 @@ from jsonschema import Draft202012Validator
 from mcp import MCPError
 
 from advisor.model.finding import FindingCode
+from fakes.http import servers
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
+from fakes.service.running_service import World
+from fakes.waiting import HANG_SECONDS, until
 from tests.cli.live_cluster import observe_patiently
 from tests.served import OPERATOR_METRICS
 from tests.service.mcp.clients import PROGRAM, SATURATED, connect_command, connect_http, connect_stdio, run_service
-from tests.service.web.running_service import World
-from tests.sources import servers
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
 from tests.sources.prometheus import stores
-from tests.support import HANG_SECONDS, UNSIMULATED_FLAG, run, until
+from tests.support import UNSIMULATED_FLAG, run
 
 TOKEN = "sesame"
 

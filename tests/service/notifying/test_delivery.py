@@ -10,9 +10,9 @@ from advisor.service.notifying.delivery import RETRY_SECONDS
 from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.notices import NoticeKind
 from advisor.service.web.security import AccessPolicy
+from fakes.http.webhook_server import SECRET, notice, serve_webhook, statuses
+from fakes.service.running_service import NOW, make_app
 from tests.service.record.recording import Process, open_receiver
-from tests.service.web.running_service import NOW, make_app
-from tests.service.web.webhook_server import SECRET, notice, serve_webhook, statuses
 
 BEGIN = replace(notice(), id="begin", incident_id=1)
 END = replace(notice(kind=NoticeKind.RESOLVED), id="end", incident_id=1)

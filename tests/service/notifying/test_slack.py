@@ -9,9 +9,9 @@ from advisor.report.summary.phase_wording import join_phases
 from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.notice_wording import join_lines
 from advisor.service.state.notices import NoticeKind
+from fakes.http.webhook_server import notice
 from tests.messages import Mentions
 from tests.service.record.explained_incidents import incident
-from tests.service.web.webhook_server import notice
 
 BEGIN = replace(notice(), incident=incident(), incident_id=7, link="https://advisor.example/incidents/7")
 

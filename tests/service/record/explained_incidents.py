@@ -11,8 +11,8 @@ from advisor.report.summary.phase_actions import add_phase_actions
 from advisor.service.record.follower import Entry, MeasuredIncident
 from advisor.service.state.history import StoreSink, load_sent_notices
 from advisor.service.state.notices import Notifier, NotifyRules
-from tests.analysis.report_examples import example
-from tests.service.web.running_service import World
+from fakes.reports import example
+from fakes.service.running_service import World
 
 BEGIN = example().source.window.start
 

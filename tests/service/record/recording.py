@@ -22,9 +22,9 @@ from advisor.service.state.notices import Notifier, NotifyRules
 from advisor.service.state.service_state import Service
 from advisor.service.store.connections import MAX_UNWRITTEN_BYTES
 from advisor.service.store.store import Store
-from tests.service.standing.watching import VirtualClock, run_here
-from tests.service.web.webhook_server import serve_webhook, statuses
-from tests.support import HANG_SECONDS
+from fakes.http.webhook_server import serve_webhook, statuses
+from fakes.service.watching import VirtualClock, run_here
+from fakes.waiting import HANG_SECONDS
 
 NAME: Final = "prod"
 GOING: Final = threading.Event()

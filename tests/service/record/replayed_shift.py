@@ -26,11 +26,11 @@ from advisor.service.scheduling import targets
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.sidecar import RecentRequests, parse_sidecar_url, read_requests
 from advisor.sources.specs import PrometheusSpec, SidecarSpec
-from tests.lab.shift.driver import read_shift
-from tests.lab.shift.exports import thin_scrapes
-from tests.lab.shift.replayed_sidecar import ReplayedSidecar, parse_scrape
+from fakes.paths import ROOT
+from lab.shift.driver import read_shift
+from lab.shift.exports import thin_scrapes
+from lab.shift.replayed_sidecar import ReplayedSidecar, parse_scrape
 from tests.service.record.recording import NAME, limit_files
-from tests.support import ROOT
 
 _FOLDER: Final = ROOT / "tests" / "data" / "shift"
 SHIFT: Final = read_shift(_FOLDER)

@@ -16,7 +16,7 @@ from advisor.service.state.freshness import Health, get_platform_health
 from advisor.service.state.notices import NotifyRules
 from advisor.service.state.service_state import Service
 from advisor.service.web.mcp_endpoint import StoredOperators
-from tests.analysis.report_examples import example
+from fakes.reports import example
 from tests.service.record.explained_incidents import BEGIN, Watched, incident, make_report
 from tests.service.web.pages import page
 

@@ -19,7 +19,7 @@ from advisor.service.state.change_log import list_changes
 from advisor.simulator.parameters import Faults
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings import sidecar
-from tests.service.standing.watching import NAME, list_recommended, make_sweep, open_platform, roll_out
+from fakes.service.watching import NAME, list_recommended, make_sweep, open_platform, roll_out
 
 UNSIMULATED = Options(policy=Policy(most_simulated_pods=0))
 SEEDS = range(4)

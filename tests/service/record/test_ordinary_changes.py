@@ -9,10 +9,10 @@ from advisor.model.signal import Window
 from advisor.service.record.values import Ending
 from advisor.service.state.notices import NoticeKind
 from advisor.signals.samples.series_names import SELECTION
+from fakes.reports import UNSIMULATED
+from fakes.service.watching import NAME, STEP_SECONDS, make_sweep, open_platform
 from tests.service.record import followed_requests
 from tests.service.record.followed_requests import BEGIN, Followed, make_requests
-from tests.service.standing.watching import NAME, STEP_SECONDS, make_sweep, open_platform
-from tests.support import UNSIMULATED
 
 LENIENT = Objective(delay_seconds=60.0)
 SET_BACK_SECONDS = 600

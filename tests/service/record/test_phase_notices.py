@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.model.phase import BacklogTrend, Outlook, PhaseKind
-from tests.analysis.report_examples import example
+from fakes.reports import example
 from tests.diagnosis.built_phases import BUSY, FAILS, RETRIES, SERVER, SLOW, WEBHOOK, phase
 from tests.service.record.explained_incidents import BEGIN, Watched, incident, make_report
 

@@ -11,10 +11,10 @@ from advisor.service.record.values import Ending
 from advisor.service.scheduling.targets import OperatorTarget
 from advisor.service.state.freshness import Health
 from advisor.sources.specs import PrometheusSpec
-from tests.prometheusserver.server import create_tsdb, running
-from tests.prometheusserver.tools import system_tool
+from fakes.prometheus.server import create_tsdb, running
+from fakes.prometheus.tools import system_tool
+from fakes.reports import UNSIMULATED
 from tests.service.record.recording import NAME, Process, open_receiver
-from tests.support import UNSIMULATED
 
 BEGIN = 1_790_000_000
 MINUTES = 1000

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from advisor.model.finding import FindingCode, Severity
 from advisor.service.record.report_watch import ReportWatch
-from tests.analysis.report_examples import example
+from fakes.reports import example
 
 
 def list_analyses(*, warnings=(), started_at=lambda _now: -100.0, do_analyses_fail=False):

@@ -21,10 +21,10 @@ from advisor.service.store.connections import Connections, connect
 from advisor.service.store.reports import add_report
 from advisor.service.store.store import Store
 from advisor.sources.specs import SidecarSpec
+from fakes.waiting import until
 from tests.service.record.followed_requests import BEGIN, make_answer, make_requests
 from tests.service.record.recording import GOING, NAME, Crash, Process, limit_files, open_receiver
 from tests.service.store.store_examples import make_samples, verdict
-from tests.support import until
 
 OUTAGE = make_requests(30, 150)
 

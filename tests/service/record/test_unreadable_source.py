@@ -9,9 +9,9 @@ import pytest
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.scheduling.targets import OperatorTarget
 from advisor.sources.specs import SidecarSpec
+from fakes.http.servers import Handler, send, serving
 from tests.messages import Mentions
 from tests.service.record.recording import GOING, NAME, Process
-from tests.sources.servers import Handler, send, serving
 
 NOW = 1_796_000_000.0
 

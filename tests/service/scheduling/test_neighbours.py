@@ -9,11 +9,12 @@ from advisor.model.signal import Window
 from advisor.service.configuration.settings import load_config
 from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
 from advisor.sources.metrics.scraping import Clock
+from fakes.reports import UNSIMULATED
+from fakes.waiting import HANG_SECONDS
 from tests.prometheusserver.fixtures import system_prometheus_of
 from tests.prometheusserver.neighbours import copy_as_neighbours
 from tests.service.scheduling.inline_plans import MemoryHistory, run_inline
 from tests.sources.prometheus.histories import numbers, read_recording_window, read_text, write_history
-from tests.support import HANG_SECONDS, UNSIMULATED
 
 __all__ = ["system_prometheus_of"]
 

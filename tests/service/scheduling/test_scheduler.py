@@ -13,9 +13,9 @@ from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure
 from advisor.service.configuration.settings import ScheduleSettings
 from advisor.service.scheduling.scheduler import Scheduler, Target
-from tests.analysis.report_examples import example
+from fakes.reports import example
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
-from tests.support import HANG_SECONDS, until
 
 QUICK = ScheduleSettings(interval_seconds=0.05, jitter_ratio=0.0, at_a_time=2, longest_pause_seconds=0.05)
 

@@ -27,6 +27,8 @@ from advisor.service.scheduling.targets import (
     run_in_process,
 )
 from advisor.sources.net.endpoint import ScrapeAccess
+from fakes.http.servers import Server, answer, hang, sequence, serving, snapshots
+from fakes.waiting import HANG_SECONDS, until
 from tests.analysis.report_examples import AFTER
 from tests.service.scheduling.inline_plans import (
     GOING,
@@ -39,8 +41,6 @@ from tests.service.scheduling.inline_plans import (
 )
 from tests.sources.fake_sidecar import files, root, serve_files
 from tests.sources.prometheus import stores
-from tests.sources.servers import Server, answer, hang, sequence, serving, snapshots
-from tests.support import HANG_SECONDS, until
 
 
 @pytest.fixture(autouse=True)

@@ -11,8 +11,8 @@ from advisor.service.state.notices import NoticeKind
 from benchmarks.regret.admission import AdmissionQueue, Webhook
 from benchmarks.regret.closed_loop.service import ServedRun
 from benchmarks.regret.closed_loop.stories import Story, make_stream
-from tests.service.standing.watching import NAME, make_sweep, open_behind, set_workers
-from tests.support import UNSIMULATED
+from fakes.reports import UNSIMULATED
+from fakes.service.watching import NAME, make_sweep, open_behind, set_workers
 
 TWO_SEATS = Webhook(seats=2, seconds=1.2, timeout_seconds=3.0)
 

@@ -13,9 +13,9 @@ from advisor.service.state.notices import NoticeKind
 from advisor.simulator.queueing.types import to_ns
 from advisor.simulator.workload import Arrival
 from benchmarks.regret.admission import AdmissionQueue, Webhook
-from tests.service.standing.watching import NAME, make_sweep, open_behind, set_workers
-from tests.service.web.running_service import World
-from tests.support import UNSIMULATED
+from fakes.reports import UNSIMULATED
+from fakes.service.running_service import World
+from fakes.service.watching import NAME, make_sweep, open_behind, set_workers
 
 POD_COUNT = 3
 SEED = 5

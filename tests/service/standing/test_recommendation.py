@@ -20,10 +20,11 @@ from advisor.report.summary.entries import choose_patches
 from advisor.service.state.change_wording import format_patches
 from advisor.service.state.notices import Notice, Notifier, NotifyRules
 from advisor.simulator.workload import Restart
+from fakes.paths import ROOT
+from fakes.reports import UNSIMULATED
+from fakes.service.running_service import World
+from fakes.service.watching import NAME, ONE_WORKER, list_recommended, make_sweep, open_platform, roll_out
 from tests.service.mcp.tool_calls import call
-from tests.service.standing.watching import NAME, ONE_WORKER, list_recommended, make_sweep, open_platform, roll_out
-from tests.service.web.running_service import World
-from tests.support import ROOT, UNSIMULATED
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ from advisor.analysis.standing.collecting import Standing
 from advisor.analysis.standing.sightings import Seen
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.store.store import Store
+from fakes.service.running_service import NOW, World
 from tests.advice.server_rows import make_pods, make_table
-from tests.service.web.running_service import NOW, World
 
 STANDING = Standing(seen=Seen(incidents=NOW), stated={"qps": 5.0}, server=make_table(make_pods(1, 1.0)))
 

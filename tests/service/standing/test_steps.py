@@ -11,8 +11,8 @@ from advisor.service.state.notices import NoticeKind
 from advisor.simulator.parameters import Faults
 from advisor.simulator.workload import Arrival
 from benchmarks.regret.admission import AdmissionQueue, Webhook
-from tests.service.standing.watching import NAME, ONE_WORKER, list_recommended, make_sweep, open_platform, roll_out
-from tests.service.web.running_service import World
+from fakes.service.running_service import World
+from fakes.service.watching import NAME, ONE_WORKER, list_recommended, make_sweep, open_platform, roll_out
 
 QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)
 

@@ -13,8 +13,8 @@ from advisor.service.state.notices import Notice, Notifier, NotifyRules
 from advisor.service.store.errors import StoreWriteError
 from advisor.service.store.store import Store
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
+from fakes.service.running_service import NOW, failure, report
 from tests.service.state.finding_reports import saturated
-from tests.service.web.running_service import NOW, failure, report
 
 HOUR = Window(NOW - 3600.0, NOW)
 

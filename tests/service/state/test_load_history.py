@@ -15,10 +15,10 @@ from advisor.service.store.retention import DAY, HOUR
 from advisor.service.web.pages.operator.queue_keys import round_shares
 from advisor.signals.metrics.key_history import make_key_history
 from advisor.signals.metrics.priority_history import make_priority_history
-from tests.service.web.drawn_history import HOT_KEY, TEAMS, add_samples
+from fakes.service.drawn_history import HOT_KEY, TEAMS, add_samples
+from fakes.service.running_service import NOW, World, report
+from fakes.service.sidecar_history import queue_view, store_views
 from tests.service.web.pages import page
-from tests.service.web.running_service import NOW, World, report
-from tests.service.web.sidecar_history import queue_view, store_views
 
 
 @pytest.fixture(scope="module")

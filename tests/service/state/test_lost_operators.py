@@ -3,7 +3,7 @@ from dataclasses import replace
 from advisor.service.state.freshness import Outdated
 from advisor.service.state.lost_operators import LostOperators
 from advisor.service.state.service_state import Service
-from tests.service.web.running_service import NOW, World, failure, target
+from fakes.service.running_service import NOW, World, failure, target
 
 
 def follow(world):

@@ -11,7 +11,8 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
 from advisor.service.state.freshness import Outdated
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules, SentNotice
-from tests.analysis.report_examples import CONTROLLER, example, make_example
+from fakes.reports import example
+from tests.analysis.report_examples import CONTROLLER, make_example
 from tests.service.state.finding_reports import finding, saturated
 
 HOUR = 3600.0

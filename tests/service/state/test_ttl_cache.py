@@ -4,7 +4,7 @@ from itertools import count
 import pytest
 
 from advisor.service.state.load_history import TtlCache
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 
 class FakeClock:

@@ -11,8 +11,8 @@ import pytest
 from advisor.model.signal import Window
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
+from fakes.paths import ROOT
 from tests.service.store.store_examples import FAILURE, NOW, make_document, make_samples, verdict
-from tests.support import ROOT
 
 WRITER = """
 import sys

@@ -14,8 +14,8 @@ from advisor.signals.samples.curves import Curve, Gauge
 from advisor.signals.samples.series_names import KEY_NAMES, SELECTION
 from advisor.sources.metrics.exposition_parser import Sample
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import ROOT
 from tests.service.store.store_examples import HOUR, NOW, make_samples
-from tests.support import ROOT
 
 ALL = Window(0.0, 1e12)
 DAY = 24 * HOUR

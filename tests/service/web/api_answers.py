@@ -7,7 +7,7 @@ import jsonschema
 from prometheus_client.parser import text_string_to_metric_families
 
 from advisor.service.web.api import read_openapi
-from tests.service.web.running_service import World
+from fakes.service.running_service import World
 
 DESCRIPTION: dict[str, Any] = json.loads(read_openapi())
 

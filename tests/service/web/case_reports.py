@@ -9,7 +9,7 @@ from advisor.model.reason import Reason
 from advisor.model.report import Report
 from advisor.reasons.ranking import rank_reason
 from advisor.sources.recordings.recording import RecordingSource
-from tests.support import ROOT
+from fakes.paths import ROOT
 
 
 @cache

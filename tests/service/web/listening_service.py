@@ -9,8 +9,8 @@ from urllib.parse import urlencode, urlsplit
 from advisor.service.configuration.settings import Config, load_config
 from advisor.service.server import Advisor
 from advisor.sources.metrics.scraping import Clock
+from fakes.waiting import HANG_SECONDS
 from tests.served import get as ask
-from tests.support import HANG_SECONDS
 
 
 def make_config(folder: Path, *urls: str, interval: str = "1s", **flags: str) -> Config:

@@ -7,7 +7,7 @@ from itertools import dropwhile, takewhile
 
 from flask.testing import FlaskClient
 
-from tests.service.web.running_service import World
+from fakes.service.running_service import World
 from tests.shell_blocks import copy_commands
 
 HOSTILE = [

@@ -4,7 +4,7 @@ from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkSt
 from advisor.model.formatting import format_instant
 from advisor.model.reason import ReasonKind
 from advisor.service.state.object_index import ObjectList
-from tests.service.web.running_service import NOW, World
+from fakes.service.running_service import NOW, World
 
 PASTE = "demo-head-k2x9q  0/1  ImagePullBackOff  0  12m"
 

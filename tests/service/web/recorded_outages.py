@@ -2,8 +2,8 @@
 
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signal import Window
-from tests.service.web.drawn_history import add_requests, explain_incidents
-from tests.service.web.running_service import NOW, World
+from fakes.service.drawn_history import add_requests, explain_incidents
+from fakes.service.running_service import NOW, World
 
 OBSERVED = Window(NOW - 7200.0, NOW)
 PAST, ONGOING = Window(NOW - 6000.0, NOW - 5400.0), Window(NOW - 300.0, NOW + 900.0)

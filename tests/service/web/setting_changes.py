@@ -12,8 +12,9 @@ from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.history import StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
 from advisor.service.store.store import Store
-from tests.analysis.report_examples import CONTROLLER, example, make_load, make_loaded_example, shift_report
-from tests.service.web.running_service import NOW, World
+from fakes.reports import example
+from fakes.service.running_service import NOW, World
+from tests.analysis.report_examples import CONTROLLER, make_load, make_loaded_example, shift_report
 
 BEGIN = NOW - 7200.0
 RULES = ChangeRules()

@@ -15,7 +15,7 @@ from advisor.service.state.notices import Notice, Notifier, NotifyRules
 from advisor.service.state.service_state import decode_report
 from advisor.service.store.store import Store
 from advisor.simulator.parameters import QueueKind
-from tests.service.web.running_service import World
+from fakes.service.running_service import World
 
 BEGIN = 1_790_000_000.0
 NAME = "prod"

@@ -13,11 +13,12 @@ from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.service.state.change_wording import explain_verdict
 from advisor.service.store.store import Store
-from tests.analysis.report_examples import after_ten, example, shift_report
+from fakes.reports import example
+from fakes.service.running_service import NOW, World
+from tests.analysis.report_examples import after_ten, shift_report
 from tests.messages import Mentions
 from tests.service.web.api_answers import assert_matches_schema
 from tests.service.web.pages import page
-from tests.service.web.running_service import NOW, World
 from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before, quiet
 
 SEEN = BEGIN + 300.0

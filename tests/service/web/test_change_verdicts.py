@@ -35,8 +35,9 @@ from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
 from advisor.service.state.service_state import decode_report
 from advisor.simulator.parameters import QueueKind
+from fakes.reports import example
 from tests.advice.diagnosed_loads import burst
-from tests.analysis.report_examples import example, make_load, make_loaded_example, shift_report
+from tests.analysis.report_examples import make_load, make_loaded_example, shift_report
 from tests.diagnosis import builders
 from tests.diagnosis.advising import make_inputs
 from tests.messages import Mentions

@@ -6,11 +6,11 @@ from urllib.parse import urlencode
 import pytest
 
 from advisor.analysis.fleet import summarise_report
+from fakes.service.running_service import NOW, World, report
 from tests.analysis.report_examples import after_ten, shift_report
 from tests.messages import Mentions
 from tests.service.web.api_answers import assert_matches_schema
 from tests.service.web.pages import HOSTILE, ParsedPage, page
-from tests.service.web.running_service import NOW, World, report
 from tests.service.web.setting_changes import Watched, before
 
 HOUR = 3600.0

@@ -5,8 +5,8 @@ from urllib.parse import quote
 
 import pytest
 
+from fakes.service.running_service import NOW, World, failure, target
 from tests.service.web.pages import HOSTILE, export_page
-from tests.service.web.running_service import NOW, World, failure, target
 from tests.service.web.setting_changes import Watched, advised
 
 PAGES = [

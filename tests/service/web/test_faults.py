@@ -19,13 +19,13 @@ from advisor.errors import AdvisorError
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.sources.metrics.scraping import Clock
+from fakes.http.servers import answer, hang, serving
+from fakes.http.webhook_server import notice, serve_webhook, statuses
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
 from tests.served import OPERATOR_METRICS
 from tests.served import get as ask
 from tests.service.web.listening_service import get, get_newest_report_id, make_config, run_service
-from tests.service.web.webhook_server import notice, serve_webhook, statuses
-from tests.sources.servers import answer, hang, serving
-from tests.support import HANG_SECONDS, until
 
 DAY = 86_400.0
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "serve")

@@ -11,14 +11,14 @@ from advisor.errors import NothingToAnalyseError
 from advisor.model.inputs.policy import Policy
 from advisor.report.summary.readiness_wording import describe_capability
 from advisor.service.configuration.settings import load_config
+from fakes.ports import free_port
+from fakes.service.running_service import NOW, World, failure, target
+from fakes.service.watching import NAME, ONE_WORKER, Platform, make_sweep, open_platform, set_workers
+from fakes.waiting import until
 from tests.messages import Mentions
-from tests.ports import free_port
 from tests.service.mcp.tool_calls import call
-from tests.service.standing.watching import NAME, ONE_WORKER, Platform, make_sweep, open_platform, set_workers
 from tests.service.web.listening_service import get, run_service
 from tests.service.web.pages import export_page, page
-from tests.service.web.running_service import NOW, World, failure, target
-from tests.support import until
 
 NO_SAMPLES = describe_failure(NothingToAnalyseError("no series in this time", hint="is it scraped?"))
 PATCH = "reconcileConcurrency:"

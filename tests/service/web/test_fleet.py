@@ -6,9 +6,9 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.signal import Window
 from advisor.report.rendering.markdown_text import escape_markdown
 from advisor.report.summary import make_summary
-from tests.service.web.drawn_history import add_requests
+from fakes.service.drawn_history import add_requests
+from fakes.service.running_service import NOW, World, failure, report
 from tests.service.web.pages import ParsedPage, page
-from tests.service.web.running_service import NOW, World, failure, report
 
 
 def list_operators(seen: ParsedPage) -> list[str]:

@@ -12,7 +12,7 @@ from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_log import Change
 from advisor.service.web.page_layout import make_time_span
 from advisor.service.web.pages.parts.incident_timeline import make_timeline
-from tests.service.web.running_service import World
+from fakes.service.running_service import World
 
 
 def make_incident(rollout=1060.0):

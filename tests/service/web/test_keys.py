@@ -24,11 +24,9 @@ from advisor.service.server import Advisor
 from advisor.service.state.history import SampleHistory
 from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.export.server import HeldData, ServedData, Server
-from tests.messages import Mentions
-from tests.service.web.api_answers import assert_matches_schema
-from tests.service.web.pages import HOSTILE, ParsedPage, export_page, page
-from tests.service.web.running_service import World, report, target
-from tests.service.web.sidecar_history import (
+from fakes.http.servers import answer, serving
+from fakes.service.running_service import World, report, target
+from fakes.service.sidecar_history import (
     hot,
     key,
     keys_view,
@@ -37,9 +35,11 @@ from tests.service.web.sidecar_history import (
     replay_samples,
     store_views,
 )
-from tests.sidecar.sidecar_views import worst_case
-from tests.sources.servers import answer, serving
-from tests.support import HANG_SECONDS, until
+from fakes.sidecar.views import worst_case
+from fakes.waiting import HANG_SECONDS, until
+from tests.messages import Mentions
+from tests.service.web.api_answers import assert_matches_schema
+from tests.service.web.pages import HOSTILE, ParsedPage, export_page, page
 
 SIDECAR = "sidecar"
 

@@ -12,11 +12,11 @@ from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget
 from advisor.service.state.object_index import ObjectIndex
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.specs import ScrapeSpec
+from fakes.paths import ROOT
+from fakes.service.running_service import NOW, World
 from tests.service.web.api_answers import assert_matches_schema
 from tests.service.web.pages import HOSTILE, ParsedPage, page
 from tests.service.web.ray_objects import make_chain, make_list, make_object_world
-from tests.service.web.running_service import NOW, World
-from tests.support import ROOT
 
 
 def list_names(world, query=""):

@@ -21,18 +21,11 @@ from advisor.service.state.service_state import Reading, Service
 from advisor.service.web.pages.components import resample
 from advisor.service.web.security import AccessPolicy
 from advisor.sources.recordings.sidecar import RecentRequests
+from fakes.service.drawn_history import QUOTE, STEP, add_recommendation, add_requests, add_samples, explain_incidents
+from fakes.service.running_service import NOW, World, make_app, report, target
 from tests.messages import Mentions
-from tests.service.web.drawn_history import (
-    QUOTE,
-    STEP,
-    add_recommendation,
-    add_requests,
-    add_samples,
-    explain_incidents,
-)
 from tests.service.web.pages import HOSTILE, ParsedPage, export_page, page, read_charts
 from tests.service.web.recorded_outages import ONGOING, PAST, make_world
-from tests.service.web.running_service import NOW, World, make_app, report, target
 
 
 def add_estimated_incident(world: World, since: float, **fields: object) -> RecordedIncident:

@@ -12,13 +12,13 @@ import pytest
 
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
-from tests.ports import free_port
+from fakes.http.servers import Behaviour, answer, hang, serving
+from fakes.http.webhook_server import serve_webhook, statuses
+from fakes.ports import free_port
+from fakes.sidecar.processes import line, operator, sidecar, value
+from fakes.waiting import until
 from tests.served import OPERATOR_METRICS
 from tests.service.web.listening_service import get, get_newest_report_id, make_config, run_service
-from tests.service.web.webhook_server import serve_webhook, statuses
-from tests.sidecar.processes import line, operator, sidecar, value
-from tests.sources.servers import Behaviour, answer, hang, serving
-from tests.support import until
 
 
 def _metric(advisor: Advisor, name: str) -> float:

@@ -17,12 +17,12 @@ from advisor.report.summary import make_summary
 from advisor.service.notifying.slack import make_slack_body
 from advisor.service.state.history import StoreSink, load_sent_notices
 from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules
-from tests.analysis.report_examples import example
+from fakes.reports import example
+from fakes.service.running_service import World
 from tests.messages import Mentions
 from tests.service.web.api_answers import assert_matches_schema
 from tests.service.web.case_reports import analyse, load
 from tests.service.web.pages import page
-from tests.service.web.running_service import World
 
 
 def blocked(case: str, count: int = 1, seconds: float = 600.0) -> Reason:

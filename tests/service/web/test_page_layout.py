@@ -4,7 +4,7 @@ from html.parser import HTMLParser
 import pytest
 
 from advisor.service.web.page_layout import find_asset
-from tests.service.web.running_service import NOW, World, failure, target
+from fakes.service.running_service import NOW, World, failure, target
 
 PATHS = [
     "/",

@@ -4,9 +4,9 @@ import pytest
 
 from advisor.diagnosis.findings import RULES
 from advisor.model.finding import FindingCode, Severity
+from fakes.service.running_service import NOW, World, failure, report, target
 from tests.messages import Mentions
 from tests.service.web.pages import HOSTILE, ParsedPage, page
-from tests.service.web.running_service import NOW, World, failure, report, target
 
 
 class TestFleet:

@@ -13,9 +13,10 @@ from advisor.report.rendering.json_report import render_json
 from advisor.service.state.paste_runner import MAX_PASTE_BYTES, PasteRunner
 from advisor.sources.forms import FileSpec
 from advisor.sources.specs import SourceSpec
+from fakes.service.running_service import World
+from fakes.waiting import until
 from tests.service.web.ray_objects import PASTE, make_chain, make_object_world
-from tests.service.web.running_service import World
-from tests.support import skip_unless_linux, until
+from tests.support import skip_unless_linux
 
 
 @pytest.fixture

@@ -12,12 +12,12 @@ import pytest
 
 from advisor.service.configuration.settings import load_config
 from advisor.service.web.security import AccessPolicy
+from fakes.http.servers import Server, send, serving
+from fakes.service.running_service import NOW, World
+from fakes.waiting import HANG_SECONDS
 from tests.served import get
 from tests.service.web.listening_service import run_service
 from tests.service.web.pages import ParsedPage
-from tests.service.web.running_service import NOW, World
-from tests.sources.servers import Server, send, serving
-from tests.support import HANG_SECONDS
 
 PREFIX: Final = "/tools/advisor"
 

@@ -12,12 +12,12 @@ from advisor.report.rendering.json_report import render_json
 from advisor.service.state.history import SampleHistory
 from advisor.sidecar.export.metrics_collector import SidecarView
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
+from fakes.service.running_service import NOW, World, report
+from fakes.service.sidecar_history import queue_view, store_views
+from fakes.sidecar.views import full, worst_case
 from tests.messages import Mentions
 from tests.service.web.api_answers import assert_matches_schema
 from tests.service.web.pages import HOSTILE, ParsedPage, export_page, page, read_charts
-from tests.service.web.running_service import NOW, World, report
-from tests.service.web.sidecar_history import queue_view, store_views
-from tests.sidecar.sidecar_views import full, worst_case
 
 SIDECAR = "sidecar"
 STARVED = [queue_view(("0", 2, 0.1, 10 * scrape), ("-100", 9, 15.0 * scrape, 3)) for scrape in range(5)]

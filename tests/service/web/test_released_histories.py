@@ -14,9 +14,9 @@ from advisor.service.state.history import load_sent_notices
 from advisor.service.state.load_history import LoadHistory
 from advisor.service.store.retention import HOUR
 from advisor.service.store.store import Store
-from tests.service.web.drawn_history import add_samples
-from tests.service.web.running_service import NOW, World
-from tests.support import ROOT
+from fakes.paths import ROOT
+from fakes.service.drawn_history import add_samples
+from fakes.service.running_service import NOW, World
 
 PAGES = ("operators", "changes", "keys", "priorities", "data")
 

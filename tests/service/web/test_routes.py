@@ -12,12 +12,12 @@ from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFinding, FleetForecast, FleetKnob
 from advisor.service.server import create_app
 from advisor.service.state.service_state import Service
+from fakes.service.running_service import NOW, World, failure, target
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
 from tests.service.web.api_answers import DESCRIPTION, assert_matches_schema, read_metrics
-from tests.service.web.running_service import NOW, World, failure, target
 from tests.service.web.setting_changes import Watched, advised, before
 from tests.service.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
-from tests.support import HANG_SECONDS, until
 
 
 class TestDescription:

@@ -4,7 +4,7 @@ from http import HTTPStatus
 import pytest
 
 from advisor.service.web.security import AccessPolicy
-from tests.service.web.running_service import World
+from fakes.service.running_service import World
 
 PATHS = ["/", "/data", "/findings", "/api/v1/operators", "/metrics", "/nowhere", "/api/v1/nowhere"]
 

@@ -11,10 +11,10 @@ from advisor.errors import AdvisorError
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
+from fakes.service.running_service import NOW, StoppedCalendar
+from fakes.waiting import until
 from tests.service.web.listening_service import send_request
-from tests.service.web.running_service import NOW, StoppedCalendar
 from tests.service.web.whatif_requests import WhatIfWorld, children
-from tests.support import until
 
 
 @pytest.fixture

@@ -16,9 +16,9 @@ from advisor.service.state.notices import NoticeKind, Notifier, NotifyRules
 from advisor.service.state.service_state import ScrapeState, Service
 from advisor.service.web.mcp_endpoint import StoredOperators
 from advisor.simulator.parameters import OperatorSettings
+from fakes.service.running_service import NOW, World
 from tests.service.web.api_answers import read_metrics
 from tests.service.web.pages import page
-from tests.service.web.running_service import NOW, World
 
 CALM = Chapter(name="", title="", expected=FindingCode.HEALTHY, clusters_per_second=0.0, pause_seconds=0.0)
 BURST = replace(CALM, seconds=26.0, clusters_per_second=5.0)

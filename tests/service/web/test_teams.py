@@ -2,7 +2,7 @@
 
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signal import Window
-from tests.service.web.drawn_history import add_requests
+from fakes.service.drawn_history import add_requests
 from tests.service.web.pages import page
 from tests.service.web.recorded_outages import OBSERVED, PAST, make_world
 

@@ -6,8 +6,8 @@ import pytest
 from flask.testing import FlaskClient
 
 from advisor.service.store import compression
+from fakes.service.running_service import NOW, World, failure
 from tests.service.store.store_examples import make_samples
-from tests.service.web.running_service import NOW, World, failure
 
 PACKED: Final = compression.pack(b'{"of": "another version"}')
 DAMAGES: Final = {

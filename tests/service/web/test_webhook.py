@@ -21,10 +21,10 @@ from advisor.service.notifying.webhook import (
 )
 from advisor.service.state.notices import NoticeKind
 from advisor.service.store.store import Store
+from fakes.http.webhook_server import SECRET, Behaviour, Receiver, notice, serve_webhook, statuses
+from fakes.ports import free_port
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
-from tests.ports import free_port
-from tests.service.web.webhook_server import SECRET, Behaviour, Receiver, notice, serve_webhook, statuses
-from tests.support import HANG_SECONDS, until
 
 
 def hang(receiver: Receiver) -> None:

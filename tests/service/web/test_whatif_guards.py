@@ -9,12 +9,12 @@ from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
 from advisor.service.web.security import AccessPolicy
+from fakes.service.running_service import NOW
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
 from tests.service.web.pages import HOSTILE, ParsedPage
-from tests.service.web.running_service import NOW
 from tests.service.web.whatif_form import FOUR, PATH, RULES, get_page, post_form, refreshes, submit_form
 from tests.service.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
-from tests.support import HANG_SECONDS, until
 
 
 class TestGuards:

@@ -15,9 +15,10 @@ from advisor.analysis.whatif.scenario import encode_snapshot
 from advisor.model.advice import Direction
 from advisor.model.results.fleet import FleetKnob
 from advisor.service.store.store import Store
+from fakes.service.running_service import NOW
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
 from tests.service.web.pages import ParsedPage
-from tests.service.web.running_service import NOW
 from tests.service.web.whatif_form import FOUR, PATH, RULES, get_page, post_form, refreshes, submit_form
 from tests.service.web.whatif_requests import (
     TINY,
@@ -28,7 +29,6 @@ from tests.service.web.whatif_requests import (
     make_snapshot,
     results,
 )
-from tests.support import HANG_SECONDS, until
 
 
 @pytest.fixture

@@ -20,8 +20,9 @@ from advisor.model.results.whatif import WhatIf
 from advisor.service.state.service_state import Service
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.recordings.recording import RecordingSource
-from tests.service.web.running_service import NOW, World, make_app
-from tests.support import ROOT, skip_unless_linux
+from fakes.paths import ROOT
+from fakes.service.running_service import NOW, World, make_app
+from tests.support import skip_unless_linux
 
 TINY = RunLimits(seconds=120.0, draws=1, draws_around=0, workers=2, qps_values=1)
 """Limits for the fewest possible real simulator runs."""

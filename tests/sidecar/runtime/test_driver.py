@@ -10,8 +10,8 @@ import pytest
 from advisor.sidecar.runtime.driver import Driver
 from advisor.simulator.queueing.outcome import ReconcileError, Result, TerminalError
 from advisor.simulator.queueing.types import AddOptions
+from fakes.waiting import until
 from tests.sidecar.runtime.running_driver import LONG, running
-from tests.support import until
 
 
 class Script:

@@ -4,8 +4,8 @@ import ciw
 import pytest
 
 from advisor.simulator.parameters import OperatorSettings
-from tests.simulator.oracles.parts import SECOND_NS, Parts, batches, exponential_ns, poisson, serve
-from tests.simulator.oracles.simpy_parts import in_batches
+from fakes.simulator.parts import SECOND_NS, Parts, batches, exponential_ns, poisson, serve
+from fakes.simulator.simpy_parts import in_batches
 
 SERVICE_SECONDS = 0.1
 CUSTOMERS = 8000

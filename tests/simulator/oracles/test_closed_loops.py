@@ -5,6 +5,7 @@ import pytest
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.world.controller import SimulatedController
 from advisor.simulator.world.virtual_time import EventLoop, ServerQueue
+from fakes.simulator.parts import AGAIN, SECOND_NS, Estimate, Parts, Steps, batches, exponential_ns
 from tests.simulator.oracles.closed_forms import (
     bucket_throughput,
     bucket_wait_seconds,
@@ -16,7 +17,6 @@ from tests.simulator.oracles.closed_forms import (
     mmc_wait_seconds,
     most_throughput,
 )
-from tests.simulator.oracles.parts import AGAIN, SECOND_NS, Estimate, Parts, Steps, batches, exponential_ns
 
 # Requeues take a nanosecond each, and times are rounded to whole nanoseconds.
 ROUNDING = 1e-6

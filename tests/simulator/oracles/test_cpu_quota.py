@@ -6,8 +6,8 @@ from hypothesis import strategies as st
 
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.world.virtual_time import CpuQuota
+from fakes.simulator.parts import AGAIN, SECOND_NS, Parts, Steps, exponential_ns
 from tests.simulator.oracles.closed_forms import quota_waits_ns
-from tests.simulator.oracles.parts import AGAIN, SECOND_NS, Parts, Steps, exponential_ns
 
 PERIOD_NS = SECOND_NS // 10
 CORES = st.sampled_from([0.05, 0.5, 1.0, 4.0])

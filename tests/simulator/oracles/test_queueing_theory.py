@@ -5,8 +5,8 @@ import pytest
 
 from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.world.controller import SimulatedController
+from fakes.simulator.parts import SECOND_NS, Estimate, Parts, batches, exponential_ns, poisson, serve
 from tests.simulator.oracles.closed_forms import erlang_c, md1_wait_seconds, mmc_wait_by_class_seconds, mmc_wait_seconds
-from tests.simulator.oracles.parts import SECOND_NS, Estimate, Parts, batches, exponential_ns, poisson, serve
 
 SERVICE_SECONDS = 0.1
 SERVICE_NS = round(SERVICE_SECONDS * SECOND_NS)

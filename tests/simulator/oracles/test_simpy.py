@@ -9,19 +9,9 @@ from advisor.simulator.queueing.outcome import SUCCESS
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Workload
-from tests.simulator.oracles.parts import (
-    AGAIN,
-    SECOND_NS,
-    Estimate,
-    Parts,
-    Steps,
-    batches,
-    exponential_ns,
-    poisson,
-    serve,
-)
-from tests.simulator.oracles.simpy_operator import SimpyOperator
-from tests.simulator.oracles.simpy_parts import bucket_loop, first_pass_seconds, in_batches, priority_waits
+from fakes.simulator.parts import AGAIN, SECOND_NS, Estimate, Parts, Steps, batches, exponential_ns, poisson, serve
+from fakes.simulator.simpy_operator import SimpyOperator
+from fakes.simulator.simpy_parts import bucket_loop, first_pass_seconds, in_batches, priority_waits
 
 CLUSTERS, WORKERS = 12, 5
 RUNS = 12

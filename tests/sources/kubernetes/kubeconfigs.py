@@ -6,7 +6,7 @@ import stat
 from pathlib import Path
 from typing import Final
 
-from tests.sources.kubernetes.fake_api_server import TOKEN
+from fakes.kubernetes.api_server import TOKEN
 
 PLUGIN: Final = f"""#!/bin/sh
 printf '%s' "$KUBERNETES_EXEC_INFO" >"$0.info"

@@ -6,7 +6,7 @@ import socket
 import socketserver
 import threading
 
-from tests.sources.servers import serve_in_thread
+from fakes.http.servers import serve_in_thread
 
 
 def _accept_connect(handler):

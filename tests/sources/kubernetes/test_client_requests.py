@@ -8,9 +8,9 @@ import pytest
 from advisor.sources.kubernetes.api.client import MAX_RETRIES
 from advisor.sources.kubernetes.api.reader import KubeError, SilenceError
 from advisor.sources.kubernetes.kinds import PODS, Selection
-from tests.sources.kubernetes.fake_api_server import ApiServer, connected, served
-from tests.sources.servers import serving
-from tests.support import until
+from fakes.http.servers import serving
+from fakes.kubernetes.api_server import ApiServer, connected, served
+from fakes.waiting import until
 
 
 @pytest.fixture

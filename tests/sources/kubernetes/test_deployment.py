@@ -7,8 +7,8 @@ from advisor.errors import NothingToAnalyseError
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.deployment import Deployment, Selector, read_config_map
 from advisor.sources.kubernetes.operators import find_operator, read_again
-from tests.sources.kubernetes.fake_api_server import ApiServer, connected, raw, served
-from tests.sources.kubernetes.operator_cluster import install_operator
+from fakes.kubernetes.api_server import ApiServer, connected, raw, served
+from fakes.kubernetes.operator_cluster import install_operator
 
 
 @pytest.fixture

@@ -12,9 +12,9 @@ from advisor.sources.kubernetes.api import reader
 from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import KINDS, PODS, Selection
-from tests.sources.kubernetes.fake_api_server import TOKEN, ApiServer, connected, raw, served, write_kubeconfig
-from tests.sources.servers import serving
-from tests.support import HANG_SECONDS, until
+from fakes.http.servers import serving
+from fakes.kubernetes.api_server import TOKEN, ApiServer, connected, raw, served, write_kubeconfig
+from fakes.waiting import HANG_SECONDS, until
 
 CLUSTERS = Selection(KINDS["RayCluster"])
 

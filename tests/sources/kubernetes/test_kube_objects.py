@@ -13,7 +13,7 @@ from advisor.simulator.queueing.object_store import EventType, OwnerReference, W
 from advisor.sources.kubernetes.api.reader import KubeError, decode_page
 from advisor.sources.kubernetes.kinds import KINDS, PODS, ObservedObject, Writer
 from advisor.sources.kubernetes.objects.decoding import Bookmark, ObjectDecoder
-from tests.sources.kubernetes.fake_api_server import owned_by, raw
+from fakes.kubernetes.api_server import owned_by, raw
 
 CREATED = 1_767_225_600.0
 RAYCLUSTER = raw(

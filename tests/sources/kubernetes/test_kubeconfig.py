@@ -15,7 +15,7 @@ from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.api.kubeconfig import list_files, load_access, merge_files
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import KINDS, Selection
-from tests.sources.kubernetes.fake_api_server import TOKEN, ApiServer, served
+from fakes.kubernetes.api_server import TOKEN, ApiServer, served
 from tests.sources.kubernetes.kubeconfigs import write, write_context, write_plugin
 
 CLUSTERS: Final = Selection(KINDS["RayCluster"])

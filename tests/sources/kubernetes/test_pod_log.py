@@ -14,8 +14,8 @@ from advisor.sources.kubernetes.api import client as client_module
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.pod_log import PodLog, get_pod, make_pod_finder
-from tests.sources.kubernetes.fake_api_server import ApiServer, connected, raw, served
-from tests.support import HANG_SECONDS, until
+from fakes.kubernetes.api_server import ApiServer, connected, raw, served
+from fakes.waiting import HANG_SECONDS, until
 
 BY_CHART = {"app.kubernetes.io/name": "kuberay-operator"}
 BY_MANIFESTS = {"app.kubernetes.io/name": "kuberay", "app.kubernetes.io/component": "kuberay-operator"}

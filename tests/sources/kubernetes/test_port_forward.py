@@ -7,9 +7,9 @@ import pytest
 from wsproto.events import BytesMessage, CloseConnection, Ping
 
 from advisor.sources.kubernetes.api.reader import KubeError, SilenceError
-from tests.sources.kubernetes.fake_api_server import TOKEN, connected
-from tests.sources.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward
-from tests.sources.servers import serving
+from fakes.http.servers import serving
+from fakes.kubernetes.api_server import TOKEN, connected
+from fakes.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward
 
 OK = b"HTTP/1.1 200 OK\r\n"
 

@@ -16,8 +16,8 @@ from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import LONGEST_LINE_BYTES, KubeError, split_lines
 from advisor.sources.kubernetes.informer import Reflector
 from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, Selection
-from tests.sources.kubernetes.fake_api_server import ApiServer, ReceivedRequest, connected, raw, served
-from tests.support import HANG_SECONDS, until
+from fakes.kubernetes.api_server import ApiServer, ReceivedRequest, connected, raw, served
+from fakes.waiting import HANG_SECONDS, until
 
 CLUSTERS = Selection(KINDS["RayCluster"])
 

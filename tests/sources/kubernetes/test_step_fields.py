@@ -5,8 +5,8 @@ import pytest
 
 from advisor.delay.steps.behaviour import SWITCHES
 from advisor.sources.kubernetes.deployment import Container
+from fakes.kubernetes.objects import NOW, ago, container, decode, ended, pod, running
 from tests.reasons.chains.objects import job
-from tests.reasons.cluster import NOW, ago, container, decode, ended, pod, running
 
 SWITCH = "ENABLE_RANDOM_POD_DELETE"
 BY_OUTCOME = {"deletionStrategy": {"onSuccess": {"policy": "DeleteSelf"}, "onFailure": {"policy": "DeleteNone"}}}

@@ -3,7 +3,7 @@
 import pytest
 
 from advisor.sources.recordings.live.tasks import Tasks
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 
 def test_error_of_a_thread_is_raised_by_check():

@@ -17,12 +17,12 @@ from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.net.http_url import HttpUrl
 from advisor.sources.net.proxies import Proxy, find_proxy
 from advisor.sources.net.transport.deadline import Deadline
+from fakes.http.certificates import Authority, server_context
+from fakes.http.servers import FastClock, Server, send, serve_in_thread
+from fakes.kubernetes.port_forward_server import DATA, accept_port_forward
+from fakes.waiting import until
 from tests.sources.kubernetes.kubeconfigs import V1, encode, make_plugin, write_context, write_plugin
-from tests.sources.kubernetes.port_forward_server import DATA, accept_port_forward
 from tests.sources.kubernetes.proxies import proxying
-from tests.sources.prometheus.certificates import Authority, server_context
-from tests.sources.servers import FastClock, Server, send, serve_in_thread
-from tests.support import until
 
 PAST, FUTURE = "2020-01-01T00:00:00Z", "2099-01-01T00:00:00+02:00"
 

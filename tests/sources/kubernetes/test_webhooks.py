@@ -8,7 +8,7 @@ import pytest
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.webhooks import read_webhook_configurations
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
 from tests.sources.kubernetes.webhook_configurations import POD_RULE, install_webhook, serve_list
 
 NAMESPACES = "/api/v1/namespaces"

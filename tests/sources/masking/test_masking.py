@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.sources.text.masking import mask_file, mask_json, mask_lines, mask_result, mask_secrets
+from fakes.paths import ROOT
 from tests.sources.masking.planting import FORMS, MARK, escape, plant
-from tests.support import ROOT
 
 HARMLESS = (Path(__file__).parent / "harmless.txt").read_text().splitlines()
 WRAPPINGS = {

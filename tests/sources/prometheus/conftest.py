@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.sources.prometheus.certificates import Authority, Pair
+from fakes.http.certificates import Authority, Pair
 
 
 @dataclass(frozen=True)

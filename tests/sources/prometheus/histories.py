@@ -14,9 +14,9 @@ from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource
+from fakes.prometheus.targets import target, with_target
+from fakes.reports import UNSIMULATED
 from tests.prometheusserver.remote_write import Histogram, WrittenSeries
-from tests.prometheusserver.targets import target, with_target
-from tests.support import UNSIMULATED
 
 _PART: Final = re.compile(r"_(sum|count|bucket)$")
 _LABEL: Final = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')

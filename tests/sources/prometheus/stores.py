@@ -18,9 +18,9 @@ from advisor.sources.prometheus.client import PrometheusClient, Query
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.query_result import Result
-from tests.sources import servers
-from tests.sources.servers import FastClock, serve_in_thread
-from tests.support import HANG_SECONDS
+from fakes.http import servers
+from fakes.http.servers import FastClock, serve_in_thread
+from fakes.waiting import HANG_SECONDS
 
 JSON: Final = "application/json"
 HTML: Final = "text/html; charset=utf-8"

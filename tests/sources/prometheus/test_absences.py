@@ -9,9 +9,9 @@ from advisor.model.signal import Window
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource
-from tests.prometheusserver.server import create_tsdb, running
+from fakes.prometheus.server import create_tsdb, running
+from fakes.reports import UNSIMULATED
 from tests.prometheusserver.tools import find_or_leave_out, installed
-from tests.support import UNSIMULATED
 
 START = 1_790_000_000
 NO_POD, GAP, FAILING, REMOVED, END = range(20, 30), range(80, 90), range(130, 310), 340, 780  # minutes

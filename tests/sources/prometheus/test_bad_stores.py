@@ -26,6 +26,8 @@ from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.prometheus.client import PrometheusClient, Query
 from advisor.sources.prometheus.http.failures import Failure, classify_exception
 from advisor.sources.prometheus.http.limits import Limits
+from fakes.http.servers import FastClock
+from fakes.waiting import HANG_SECONDS, until
 from tests.messages import Mentions
 from tests.sources.prometheus.stores import (
     AT,
@@ -48,8 +50,7 @@ from tests.sources.prometheus.stores import (
     succeed,
     vector,
 )
-from tests.sources.servers import FastClock
-from tests.support import HANG_SECONDS, skip_unless_linux, until
+from tests.support import skip_unless_linux
 
 ONE = Limits(attempts=1)
 BODY = json.dumps({"status": "success", "data": {"resultType": "vector", "result": []}}).encode()

@@ -13,9 +13,10 @@ from advisor.sources.prometheus.client import PrometheusClient, Query
 from advisor.sources.prometheus.http.authentication import Access, Address
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.secret import Secret
+from fakes.http.certificates import server_context
+from fakes.http.servers import FastClock
 from tests.messages import Mentions
 from tests.sources.kubernetes.proxies import proxying
-from tests.sources.prometheus.certificates import server_context
 from tests.sources.prometheus.conftest import Certificates
 from tests.sources.prometheus.stores import (
     AT,
@@ -31,7 +32,6 @@ from tests.sources.prometheus.stores import (
     serving,
     succeed,
 )
-from tests.sources.servers import FastClock
 
 
 @contextmanager

@@ -13,8 +13,8 @@ from advisor.model.signal import Window
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.copies import check_leaders
 from advisor.sources.prometheus.operators import MARK, OperatorFilter, find_operators
-from tests.prometheusserver.server import create_tsdb, running, served
-from tests.prometheusserver.synthetic import Fleet
+from fakes.prometheus.server import create_tsdb, running, served
+from fakes.prometheus.synthetic import Fleet
 from tests.prometheusserver.tools import find_or_leave_out
 from tests.sources.prometheus.histories import (
     numbers,

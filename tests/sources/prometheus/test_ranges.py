@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from advisor.errors import StoreError, StoreUnreachableError
 from advisor.sources.prometheus.ranges import Chunk, aligned, chunks, gather
-from tests.support import HANG_SECONDS
+from fakes.waiting import HANG_SECONDS
 
 STARTS = st.integers(-(10**6), 2 * 10**9 * 1000)
 STEPS = st.integers(1, 10**7)

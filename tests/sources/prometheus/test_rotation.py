@@ -15,9 +15,9 @@ from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.secret import PASSWORD, TOKEN, CommandSource, FileSource, Secret, run_command
+from fakes.http.servers import FastClock
 from tests.messages import Mentions
 from tests.sources.prometheus.stores import AT, OK, UP, Behaviour, Handler, message, reply, serving
-from tests.sources.servers import FastClock
 
 NO_TOKEN = "no token"
 NO_STATUS = "status.token ... ExecCredential"

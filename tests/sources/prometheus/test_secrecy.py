@@ -16,6 +16,7 @@ from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.credentials import Credentials, SentHeaders
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.secret import FixedSource, Secret
+from fakes.http.servers import FastClock
 from tests.sources.prometheus.stores import (
     AT,
     HTML,
@@ -30,7 +31,6 @@ from tests.sources.prometheus.stores import (
     serving,
     vector,
 )
-from tests.sources.servers import FastClock
 
 SECRET = "S3cr3t-v4lue"
 BASIC = base64.b64encode(f"me:{SECRET}".encode()).decode()

@@ -18,11 +18,13 @@ from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource, _version
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import shared_recordings
+from fakes.prometheus.server import create_tsdb, running, served
+from fakes.prometheus.synthetic import Week
+from fakes.prometheus.tools import Tool
+from fakes.reports import UNSIMULATED
 from tests.messages import Mentions
-from tests.prometheusserver.server import create_tsdb, running, served
-from tests.prometheusserver.synthetic import Week
-from tests.prometheusserver.tools import Tool, find_or_leave_out, installed
-from tests.support import UNSIMULATED, shared_recordings
+from tests.prometheusserver.tools import find_or_leave_out, installed
 
 LOOK_BACK = "--query.lookback-delta=2100ms"
 """Imported blocks have no staleness markers; a lookback of one scrape interval replaces them."""

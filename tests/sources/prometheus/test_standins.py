@@ -18,11 +18,12 @@ from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.operators import OperatorFilter
 from advisor.sources.recordings.recording import RecordingSource
+from fakes.prometheus.server import CLIENT, running, served
+from fakes.prometheus.synthetic import Fleet
+from fakes.prometheus.targets import target
+from fakes.reports import UNSIMULATED
 from tests.messages import Mentions
 from tests.prometheusserver.remote_write import FLAGS, write
-from tests.prometheusserver.server import CLIENT, running, served
-from tests.prometheusserver.synthetic import Fleet
-from tests.prometheusserver.targets import target
 from tests.prometheusserver.tools import find_or_leave_out
 from tests.sources.prometheus.histories import (
     numbers,
@@ -34,7 +35,7 @@ from tests.sources.prometheus.histories import (
     write_history,
 )
 from tests.sources.prometheus.stores import Handler, refuse, send, serving
-from tests.support import UNSIMULATED, run
+from tests.support import run
 
 NAME = "throttled-one-worker"
 Change = Callable[[dict[str, Any]], dict[str, Any]]

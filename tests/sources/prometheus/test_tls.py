@@ -13,8 +13,8 @@ from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.tls import Trust
+from fakes.http.certificates import Pair, server_context
 from tests.messages import Mentions
-from tests.sources.prometheus.certificates import Pair, server_context
 from tests.sources.prometheus.conftest import Certificates
 from tests.sources.prometheus.stores import AT, OK, UP, Handler, ask, failure, message, raw, serving
 

@@ -6,8 +6,8 @@ import pytest
 
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.http.limits import Limits
+from fakes.prometheus.server import served, victoria_metrics
 from scripts.rules.__main__ import main as write_rules
-from tests.prometheusserver.server import served, victoria_metrics
 from tests.prometheusserver.tools import find_or_leave_out
 from tests.sources.prometheus.histories import numbers, read_recording_window, read_text, report_on, report_with
 from tests.support import find_tool

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.shift.channels import Said
-from tests.lab.shift.driver import Shift
-from tests.lab.shift.inputs import LOG
-from tests.lab.shift.loops.cases import LOOPS, draw_loops
-from tests.lab.shift.loops.scores import list_false_loops, score_loops
-from tests.lab.shift.plan import Happening
+from lab.shift.channels import Said
+from lab.shift.driver import Shift
+from lab.shift.inputs import LOG
+from lab.shift.loops.cases import LOOPS, draw_loops
+from lab.shift.loops.scores import list_false_loops, score_loops
+from lab.shift.plan import Happening
 
 _SHIFT = Shift(0, 0.0, 600.0, [], [Happening("rejected-head", 100.0, 400.0, mistaken=("team/a",))])
 

@@ -4,13 +4,13 @@ from typing import Any
 
 import pytest
 
-from tests.lab.scenario import OperatorSettings
-from tests.lab.shift.channels import Said
-from tests.lab.shift.plan import ROLLOUT
-from tests.lab.shift.recurring import recommendations
-from tests.lab.shift.recurring.record import Round, judge_rounds
-from tests.lab.shift.recurring.rounds import ROUND_SECONDS, SWEEP, Story, draw_rounds
-from tests.lab.shift.recurring.verdicts import score_verdicts
+from lab.scenario import OperatorSettings
+from lab.shift.channels import Said
+from lab.shift.plan import ROLLOUT
+from lab.shift.recurring import recommendations
+from lab.shift.recurring.record import Round, judge_rounds
+from lab.shift.recurring.rounds import ROUND_SECONDS, SWEEP, Story, draw_rounds
+from lab.shift.recurring.verdicts import score_verdicts
 
 
 def _make_round(number: int, workers: int, delay_seconds: float, jobs: int = 60) -> Round:

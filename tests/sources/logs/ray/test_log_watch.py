@@ -12,13 +12,13 @@ from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
 from advisor.sources.recordings.pseudonyms import Pseudonyms
+from fakes.kubernetes.api_server import ApiServer, served, write_kubeconfig
+from fakes.kubernetes.objects import NOW, ago, container, decode, ended, make, pod, running, waiting
+from fakes.kubernetes.operator_cluster import install_operator
+from fakes.waiting import until
 from tests.cli.live_cluster import serve_cluster
 from tests.reasons.chains.objects import job, submitter
-from tests.reasons.cluster import NOW, ago, container, decode, ended, make, pod, running, waiting
-from tests.sources.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.sources.kubernetes.operator_cluster import install_operator
 from tests.sources.logs.ray.logs import instance
-from tests.support import until
 
 SUBMISSION_FAILED = {"reason": "SubmissionFailed", "message": "BackoffLimitExceeded", "endTime": ago(40)}
 RUNNING = {"jobDeploymentStatus": "Running", "jobStatus": "RUNNING"}

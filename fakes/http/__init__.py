@@ -1,0 +1,1 @@
+"""HTTP servers on loopback, and their certificates."""

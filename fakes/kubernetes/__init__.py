@@ -1,0 +1,1 @@
+"""A fake API server, its objects and its metrics."""

@@ -1,0 +1,1 @@
+"""A real Prometheus with made-up or recorded data."""

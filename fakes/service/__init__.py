@@ -1,0 +1,1 @@
+"""The service with a made-up history, or in virtual time."""

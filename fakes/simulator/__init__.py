@@ -1,0 +1,1 @@
+"""Independent models to compare the simulator with."""

@@ -1,0 +1,1 @@
+"""Provokes known bugs of KubeRay."""

@@ -1,0 +1,1 @@
+"""A real node, on which real Ray runs."""

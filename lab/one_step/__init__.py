@@ -1,0 +1,1 @@
+"""Follows the advice on late loads, round by round."""

@@ -1,0 +1,1 @@
+"""Compares the answer of quiet minutes with real bursts."""

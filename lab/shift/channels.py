@@ -1,0 +1,64 @@
+"""What the product said during a shift, live or in a replay, as one JSON line for each statement."""
+
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+import httpx
+import msgspec
+
+from lab.shift.inputs import read_lines
+
+SOURCES: Final = ("sidecar", "prometheus")
+"""The service watches the operator twice, under these names."""
+STATE_SECONDS: Final = 15.0
+INSTALL_SECONDS: Final = 90.0
+"""In a replay the service starts this long after the shift, when Prometheus has some samples."""
+LOOP_GAUGE: Final = "kuberay_advisor_loop_steps_per_second"
+_CHANGE_KEYS: Final = ("id", "time", "settings", "outcome", "explanation")
+_RECOMMENDATION_KEYS: Final = ("status", "needed", "why")
+
+
+class Said(msgspec.Struct, frozen=True):
+    """One statement of a source.
+
+    The channel is ``state``, ``notice``, ``incidents``, ``changes``, ``recommendation``, ``reconciles`` (by
+    controller), ``loops`` (the labels of their gauge), ``orders`` and ``texts`` (both by page), ``footprint`` or
+    ``page``.
+    """
+
+    time: float
+    source: str
+    channel: str
+    body: Any
+
+
+def read_channels(client: httpx.Client, source: str) -> Iterator[tuple[str, Any]]:
+    """Yield the channels of the service's API, as far as it has them."""
+    path = f"/api/v1/operators/{source}"
+    if (answer := client.get(path)).is_success:
+        yield "state", _summarise_status(answer.json())
+    if (answer := client.get(f"{path}/incidents")).is_success:
+        yield "incidents", answer.json()
+    if (answer := client.get(f"{path}/changes")).is_success:
+        yield "changes", [{key: change[key] for key in _CHANGE_KEYS} for change in answer.json()["changes"]]
+    if (answer := client.get(f"{path}/recommendation")).is_success:
+        yield "recommendation", {key: answer.json()[key] for key in _RECOMMENDATION_KEYS}
+
+
+def _summarise_status(status: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the parts of an operator's status in the API that are scored, or explain a score."""
+    report = status.get("report") or {}
+    verdict = report.get("verdict") or {}
+    return {
+        "platform_state": status["platform_state"],
+        "state": status["state"],
+        "report": report.get("id"),
+        "finding": verdict.get("finding"),
+        "headline": verdict.get("verdict"),
+        "failure": (status.get("failure") or {}).get("error"),
+    }
+
+
+def read_said(path: Path) -> Iterator[Said]:
+    return map(msgspec.json.Decoder(Said).decode, read_lines(path))

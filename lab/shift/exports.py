@@ -1,0 +1,100 @@
+"""Writes the raw inputs of a shift as a recording of the product, and as what Prometheus would have scraped."""
+
+import gzip
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.kinds import WARNING_EVENTS, ObservedObject, as_object_change
+from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+from advisor.sources.metrics.openmetrics_writer import SampleSpool
+from lab.shift.driver import Shift
+from lab.shift.infrastructure import list_args
+from lab.shift.inputs import EXISTING, LOG, SCRAPE_SECONDS, Scrape, read_lines, read_scrapes, read_watches
+from lab.shift.monitoring import OPERATOR_TARGET_LABELS, PROMETHEUS_SECONDS
+from lab.shift.replayed_sidecar import ObjectReader, parse_scrape
+
+_SAMPLE: Final = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$", re.MULTILINE)
+_INSTANCES: Final = {"operator": "127.0.0.1:8080", "container": "127.0.0.1:10250"}
+_TARGET_LABELS: Final = {
+    "operator": {"job": "kuberay-operator", "instance": _INSTANCES["operator"], **OPERATOR_TARGET_LABELS},
+    "container": {"job": "kubelet", "instance": _INSTANCES["container"]},
+}
+_UNRECORDED_KINDS: Final = ("Service", "Job")
+
+
+def thin_scrapes(inputs: Path) -> Iterator[Scrape]:
+    """Yield the scrapes of each target at Prometheus' interval."""
+    due: dict[str, float] = {}
+    for scrape in read_scrapes(inputs):
+        if scrape.time >= due.setdefault(scrape.target, scrape.time - SCRAPE_SECONDS / 2.0):
+            due[scrape.target] += PROMETHEUS_SECONDS
+            yield scrape
+
+
+def format_prometheus_samples(inputs: Path) -> Iterator[str]:
+    """Yield the operator's and its container's series as OpenMetrics, with the labels of their targets and ``up``."""
+    for scrape in thin_scrapes(inputs):
+        labels = _TARGET_LABELS[scrape.target]
+        target = ",".join(f'{name}="{value}"' for name, value in labels.items())
+        conflicts = re.compile(rf"\b(?={'|'.join(f'{name}=' for name in labels)})")
+        yield f"up{{{target}}} {int(scrape.text is not None)} {scrape.time:.3f}\n"
+        for name, own, value in _SAMPLE.findall(scrape.text or ""):
+            joined = f"{target},{conflicts.sub('exported_', own)}" if own else target
+            yield f"{name}{{{joined}}} {value} {scrape.time:.3f}\n"
+    yield "# EOF\n"
+
+
+def write_recording(shift: Shift, inputs: Path, out: Path) -> None:
+    """Write a recording that ``analyze --recording`` reads, with the first settings of the shift."""
+    out.mkdir(exist_ok=True)
+    (out / "metrics.om.gz").unlink(missing_ok=True)
+    spool = SampleSpool(out / "metrics.om.gz")
+    for scrape in read_scrapes(inputs):
+        if scrape.text is not None:
+            spool.take(scrape.time, parse_scrape(scrape.text, _INSTANCES[scrape.target]))
+    spool.sort()
+    with gzip.open(out / "operator.log.gz", "wb", compresslevel=3) as file:
+        file.writelines(read_lines(inputs / LOG))
+    (out / "objects.jsonl.gz").write_bytes(gzip.compress(b"".join(_format_changes(inputs)), compresslevel=3))
+    _, settings = shift.settings[0]
+    setup = {
+        "version": settings.release,
+        "args": list_args(settings),
+        "start": shift.start,
+        "end": shift.end,
+        "scrape_interval_seconds": SCRAPE_SECONDS,
+    }
+    (out / "setup.json").write_bytes(msgspec.json.format(msgspec.json.encode(setup), indent=1) + b"\n")
+
+
+def _format_changes(inputs: Path) -> list[bytes]:
+    lines: list[bytes] = []
+    latest: dict[tuple[str, str], ObservedObject] = {}
+
+    def write(time: float, change: Change[ObservedObject]) -> None:
+        lines.append(msgspec.json.encode(as_object_change(time, change, get_events=events.get_statements)) + b"\n")
+
+    def write_again(time: float, kind: str, key: str) -> None:
+        if (obj := latest.get((kind, key))) is not None:
+            write(time, Change(ChangeType.UPDATE, obj, obj))
+
+    reader, events = ObjectReader(), WarningEvents(write_again)
+    for watched in read_watches(inputs):
+        if watched.kind in _UNRECORDED_KINDS or (decoded := reader.decode(watched)) is None:
+            continue
+        kind, event = decoded
+        if kind is WARNING_EVENTS:
+            events.event(watched.time, event)
+            continue
+        for change in reader.list_changes(kind, event, is_initial=watched.type == EXISTING):
+            write(watched.time, change)
+            if change.new is not None:
+                latest[kind.name, change.new.key] = change.new
+            elif change.old is not None:
+                del latest[kind.name, change.old.key]
+    return lines

@@ -1,0 +1,1 @@
+"""Shifts that provoke KubeRay's loops."""

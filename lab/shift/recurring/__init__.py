@@ -1,0 +1,1 @@
+"""Shifts with a load that comes again."""

@@ -1,0 +1,1 @@
+"""Lets the real operator show which steps it owed."""
