@@ -87,9 +87,10 @@ def _needs_only_to_end(report: Report) -> bool:
 def _has_just_rolled_out(report: Report) -> bool:
     """Whether an incident goes on after a rollout that is too recent to be judged.
 
-    A rollout is that recent for up to three minutes, until a cause is found for the time after it. The result is False
-    sooner if a further change is recommended that rests on a measurement of the new settings: either on the comparison
-    of the backlog before and after this rollout (its trial), or on a capacity that the API server has shown since.
+    A rollout is that recent for up to `MEASURING_SECONDS`, until a cause is found for the time after it. The result is
+    False sooner if a further change is recommended that rests on a measurement of the new settings: either on the
+    comparison of the backlog before and after this rollout (its trial), or on a capacity that the API server has shown
+    since.
     """
     incident = report.ongoing_incident
     recommendation = report.recommendation
@@ -280,7 +281,7 @@ def _is_no_problem(report: Report) -> bool:
 
 
 def _is_no_longer_late(report: Report) -> bool:
-    """Whether the first finding's incident is not closed yet, although no request has been late for more than 30 s."""
+    """Whether the first finding's incident is still open, over `_MIN_CALM_SECONDS` after its last late request."""
     incident = get_lasting_incident(report)
     return incident is not None and report.data_until - incident.last_late > _MIN_CALM_SECONDS
 
@@ -291,8 +292,8 @@ def _are_settings_on_trial(report: Report) -> bool:
     Only the incident that the first finding causes counts.
 
     Settings get time for a backlog that began before the last restart or outage, and for any backlog while the last
-    rollout is less than two minutes old. They get two minutes of work, and after that more time only if the backlog
-    will be gone within five minutes (`Backlog.awaits_effect`).
+    rollout is less than `TRIAL_SECONDS` old. They get `TRIAL_SECONDS` of work, and after that more time only if the
+    backlog will be gone before another rollout could help (`Backlog.awaits_effect`).
     """
     recommendation = report.recommendation
     if recommendation is None or get_lasting_incident(report) is None:

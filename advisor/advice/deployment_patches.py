@@ -1,12 +1,16 @@
 """Writes the patches that set flags and resource limits in an operator's Deployment, for kubectl and for kustomize.
 
 Flags are set by a JSON patch. Suppose that the container has `command: [/manager]` and `args: [--qps=5]`, and that
-`--qps=20` and `--burst=40` are to be set. Below `/spec/template/spec/containers/0`, the patch does this:
+`--qps=20` and `--burst=40` are to be set. The patch does this:
 
-    test     /name     kuberay-operator
-    test     /args/0   --qps=5
-    replace  /args/0   --qps=20
-    add      /args/0   --burst=40
+>>> flag_places = {"--qps": (0, True)}  # the first argument, with its value in the same word
+>>> deployment = Deployment(Placement(), "kuberay", "kuberay-operator", ("/manager", "--qps=5"), flag_places)
+>>> for operation in list_flag_operations(deployment, [("--qps", "20"), ("--burst", "40")]):
+...     print(*operation.values())
+test /spec/template/spec/containers/0/name kuberay-operator
+test /spec/template/spec/containers/0/args/0 --qps=5
+replace /spec/template/spec/containers/0/args/0 --qps=20
+add /spec/template/spec/containers/0/args/0 --burst=40
 
 - The tests make the patch fail if the Deployment has changed since it was read, so that no other argument is replaced.
 - A flag that is present is replaced in its place. A second copy in front would have no effect, as the last one wins.
@@ -28,9 +32,7 @@ from advisor.model.advice import Patch
 from advisor.model.inputs.placement import Placement
 
 _PLAIN_YAML_NAME: Final = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][a-z0-9.-]*")
-"""Matches the names that YAML reads as text without quotes, such as `kuberay-operator`, but not `no` or `123`. A name
-has to begin with a lower-case letter, and may have only lower-case letters, digits, dots and hyphens. The words y, n,
-yes, no, on, off, true, false and null do not match."""
+"""Matches the names that YAML reads as text without quotes, such as `kuberay-operator`, but not `no` or `123`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,8 +145,10 @@ def _make_kustomization(deployment: Deployment, patches: Sequence[Patch]) -> Pat
 def _quote_for_yaml(name: str) -> str:
     """Return a name in quotes if YAML might read it as a number or a boolean (`123`, `no`), and otherwise as it is.
 
-    To be safe, every name gets double quotes unless it begins with a lower-case letter and has only lower-case letters,
-    digits, dots and hyphens. So `1st-operator` is quoted too.
+    To be safe, every name gets double quotes unless it matches `_PLAIN_YAML_NAME`:
+
+    >>> [_quote_for_yaml(name) for name in ("kuberay-operator", "no", "1st-operator")]
+    ['kuberay-operator', '"no"', '"1st-operator"']
     """
     return name if _PLAIN_YAML_NAME.fullmatch(name) else json.dumps(name)
 

@@ -7,7 +7,14 @@ state is `steady`.
 For example, a sweep queues behind one worker. The analysis finds `BACKLOG` and `SHORTAGE` among other triggers, and the
 recommendation goes from `steady` to `first-step`, with ten workers. The user applies them, and the backlog ends. The
 next analysis finds only `UNTRIED`, so the state is `awaiting`. When the sweep comes again and is in time, an analysis
-finds no trigger, and the state is `steady` again.
+finds no trigger, and the state is `steady` again:
+
+>>> find_next_state(RecommendationState.STEADY, {Trigger.BACKLOG, Trigger.SHORTAGE}).value
+'first-step'
+>>> find_next_state(RecommendationState.FIRST_STEP, {Trigger.UNTRIED}).value
+'awaiting'
+>>> find_next_state(RecommendationState.AWAITING, set()).value
+'steady'
 """
 
 import enum
@@ -27,9 +34,9 @@ class Trigger(enum.StrEnum):
 
     OVERLOAD = "overload"
     """Fewer workers were chosen, because they would get as many Pods through the API server. Either too many workers
-    have done harm there, or the present workers are at least twice those that reach the capacity, and a late load was
-    quicker with fewer. `capacity_step._must_step_back` has the rules. Workers that are lowered only because a finding
-    calls them too many do not count."""
+    have done harm there, or the present workers are at least `FAR_FACTOR` times those that reach the capacity, and a
+    late load was quicker with fewer. `capacity_step._must_step_back` has the rules. Workers that are lowered only
+    because a finding calls them too many do not count."""
     HARM = "harm"
     """The last change of settings did harm, and is to be undone. Usually the ongoing problem began with that change. A
     change that was only measured to do worse counts only if no other change of settings is recommended.

@@ -5,6 +5,12 @@ to N = R x timeout. Nobody states R, but each load shows a rate that R is not be
 
 Suppose that a call takes 0.9 s with one worker, and the timeout is 3 s. Then R is at least 1.1, which allows 2 workers.
 If these get 2.2 answers a second, 5 are allowed. If 5 get no more answers than 2 did, the number stays at 5.
+
+>>> webhook = PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
+>>> count_safe_workers(webhook, calls_per_second=1.1)
+2.0
+>>> count_safe_workers(webhook, calls_per_second=2.2)
+5.0
 """
 
 from collections.abc import Sequence

@@ -6,20 +6,21 @@ settings. The phases are found in four steps:
 
 1. Cut the time at each event that can change the cause abruptly: a rollout of new settings, a start of the operator,
    and the begin and end of an outage or of failing writes. `PhaseFinder._cut_into_parts` says which events make no cut.
-2. Slice the time between two cuts, because the cause of a queue can also change without such an event. The last 90 s
-   are a slice of their own, so that the present cause is found from recent data. A time of less than 180 s is not
-   sliced.
+2. Slice the time between two cuts, because the cause of a queue can also change without such an event. The last
+   `LASTING_SECONDS` are a slice of their own, so that the present cause is found from recent data. A time that is less
+   than twice as long is not sliced.
 3. Diagnose each part.
 4. Join neighbouring parts with the same cause. `advisor.diagnosis.phases` does that.
 
-Suppose that jobs are late from second 0 to second 600, and the operator is down from 300 to 420. The cuts are at 0,
-300, 420 and 600. The first piece is sliced at 105 and 210, the outage is too short to be sliced, and the last piece is
-sliced at 510. That gives six parts. They are joined into three phases: a queue, the outage, and a queue again.
+Suppose that `LASTING_SECONDS` is 90, that jobs are late from second 0 to second 600, and that the operator is down from
+300 to 420. The cuts are at 0, 300, 420 and 600. The first piece is sliced at 105 and 210, the outage is too short to be
+sliced, and the last piece is sliced at 510. That gives six parts. They are joined into three phases: a queue, the
+outage, and a queue again.
 
 The service analyses an ongoing incident again and again. The past phases then stay as they are. The new analysis begins
-180 s before the time that the last analysis has reached, but not before the present phase. If a new rollout is earlier
-than that, the analysis begins with the rollout. The times of 90 s and 180 s in this text are longer if the operator is
-scraped rarely (`PhaseFinder._lasting_seconds`).
+twice `LASTING_SECONDS` before the time that the last analysis has reached, but not before the present phase. If a new
+rollout is earlier than that, the analysis begins with the rollout. If the operator is scraped rarely, a longer time
+takes the place of `LASTING_SECONDS` (`PhaseFinder._lasting_seconds`).
 """
 
 import dataclasses
@@ -58,8 +59,8 @@ _MAX_CUTS: Final = 20
 the rollouts count among the cuts. Rollouts always cut it, even beyond this number, and of the other events the latest
 are taken first. Each part costs a diagnosis, so a crash loop of hours must not give hundreds of parts."""
 _MAX_SLICES: Final = 8
-"""The time between two cuts is divided into at most this many slices, plus a last slice of usually 90 s. A longer time
-gets longer slices, so that an incident of any length costs a bounded number of diagnoses."""
+"""The time between two cuts is divided into at most this many slices, plus a last slice of usually `LASTING_SECONDS`. A
+longer time gets longer slices, so that an incident of any length costs a bounded number of diagnoses."""
 _MIN_PART_SECONDS: Final = 10.0
 """An event that is less than this far from an existing cut makes no further cut. Metrics, log and objects each date the
 same stop of the operator a little differently, and that stop should cut the incident only once. A rollout is an
@@ -68,7 +69,7 @@ compares a rollout with the begin of a phase."""
 _MAX_BASELINE_SECONDS: Final = 600.0
 """The writes during an incident are compared with those of up to this much time before the incident. There is no
 comparison if the samples have none of that time, or if the incident already has phases and the samples have less than
-90 s of that time."""
+`LASTING_SECONDS` of that time."""
 _CATCH_UP_CAUSES: Final = (None, *BACKLOG_CAUSES, FindingCode.API_SERVER_SLOW)
 """What any operator shows while it catches up after a pause: a queue, and workers that are busy with their writes."""
 
@@ -109,8 +110,8 @@ class PhaseFinder:
         not an ongoing incident with a rollout since its last late request.
 
         A past phase changes in only two cases. A stop, in which the operator is down or its writes fail, continues its
-        earlier phase if it returns with the same cause within five minutes and without a rollout (`join_parts`). And an
-        incident with more than 30 phases has some of them merged (`limit_phases`).
+        earlier phase if it returns with the same cause within `BACKOFF_SECONDS` and without a rollout (`join_parts`).
+        And an incident with too many phases has some of them merged (`limit_phases`).
 
         An incident that is only the pause of a rollout has that as its one phase (`_explain_by_handover`).
         """
@@ -200,17 +201,17 @@ class PhaseFinder:
     def _lasting_seconds(self) -> float:
         """The time for which a queue must be observed before a new cause is believed.
 
-        That is 90 s, or the time of ``min_scrapes`` scrapes if that is longer: 240 s for four scrapes a minute apart.
+        That is `LASTING_SECONDS`, or the time of ``min_scrapes`` scrapes if that is longer.
         """
         return max(LASTING_SECONDS, self.min_scrapes * self.observed.usual_pause_seconds)
 
     def _choose_window(self, incident: Incident, rollouts: Sequence[float], *, is_first_analysis: bool) -> Window:
         """Return the time of an incident that has to be diagnosed now. It ends with the last late request.
 
-        The first analysis takes the whole incident. A later analysis begins two lasting times (usually 180 s) before
-        the time that the last analysis has reached, but not before the present phase. If one of the new ``rollouts`` is
-        earlier than that, the window begins with that rollout. If the last late request is before the window's begin,
-        the window has no length.
+        The first analysis takes the whole incident. A later analysis begins twice `_lasting_seconds` before the time
+        that the last analysis has reached, but not before the present phase. If one of the new ``rollouts`` is earlier
+        than that, the window begins with that rollout. If the last late request is before the window's begin, the
+        window has no length.
         """
         present_phase = incident.list_phases()[-1]
         start = present_phase.since
@@ -222,13 +223,14 @@ class PhaseFinder:
     def _list_new_rollouts(self, incident: Incident) -> list[float]:
         """Return the times of the rollouts of new settings that have to begin a new phase of an incident.
 
-        If the present phase began with a rollout, all rollouts up to 90 s after that begin are left out. Otherwise the
-        rollouts from before the present phase are left out. But a rollout less than 10 s before that phase stays, and
-        gets the time of the phase's begin.
+        If the present phase began with a rollout, all rollouts up to `LASTING_SECONDS` after that begin are left out.
+        Otherwise the rollouts from before the present phase are left out. But a rollout less than `_MIN_PART_SECONDS`
+        before that phase stays, and gets the time of the phase's begin.
 
-        A rollout in the first minute of the incident is left out too: it is taken as the begin of the incident itself.
-        The exception is a present phase that is a queue with a known cause. A rollout then stays if it is later than
-        the time up to which that phase was judged, and more than 10 s after the incident's begin.
+        A rollout in the first `USUAL_HANDOVER_SECONDS` of the incident is left out too: it is taken as the begin of the
+        incident itself. The exception is a present phase that is a queue with a known cause. A rollout then stays if it
+        is later than the time up to which that phase was judged, and more than `_MIN_PART_SECONDS` after the incident's
+        begin.
         """
         present_phase = incident.list_phases()[-1]
         if present_phase.is_rollout:
@@ -253,8 +255,8 @@ class PhaseFinder:
     def _date_takeover(self, started_at: float) -> float:
         """Return the time from which a process of the operator that started at ``started_at`` counts as running.
 
-        A new process first has to get the lease. So if a downtime of at least a minute ends within the minute after the
-        start, return the end of that downtime. Otherwise return ``started_at`` itself.
+        A new process first has to get the lease. So if a downtime of at least `USUAL_HANDOVER_SECONDS` ends within that
+        same time after the start, return the end of that downtime. Otherwise return ``started_at`` itself.
         """
         for downtime in self.measure.downtimes:
             is_outage = downtime.seconds >= USUAL_HANDOVER_SECONDS
@@ -264,10 +266,10 @@ class PhaseFinder:
         return started_at
 
     def _list_outages(self, incident: Incident) -> list[Window]:
-        """Return the times in which the operator was down for at least a minute. A rollout takes less than that.
+        """Return the times in which the operator was down for at least `USUAL_HANDOVER_SECONDS`.
 
-        These are the downtimes of the whole observation, and the gaps between scrapes that count as outages. The list
-        is not sorted, and its times may overlap.
+        A rollout takes less than that. The times are the downtimes of the whole observation, and the gaps between
+        scrapes that count as outages. The list is not sorted, and its times may overlap.
         """
         gaps = self.observed.find_outages([incident.window])
         return [window for window in (*self.measure.downtimes, *gaps) if window.seconds >= USUAL_HANDOVER_SECONDS]
@@ -292,9 +294,9 @@ class PhaseFinder:
         """Yield the parts of a window in order of time; none if the window has no length.
 
         The window is cut at each of the ``rollouts``, and wherever the operator or its writes stopped or resumed. A
-        stop or resumption makes no cut if another cut is less than 10 s away, or if there are 20 cuts already; the
-        latest are taken first. The rollouts and both ends of the window count as cuts. The time between two cuts is
-        then sliced.
+        stop or resumption makes no cut if another cut is less than `_MIN_PART_SECONDS` away, or if there are
+        `_MAX_CUTS` cuts already; the latest are taken first. The rollouts and both ends of the window count as cuts.
+        The time between two cuts is then sliced.
         """
         rollout_cuts = [time for time in rollouts if time < window.end]
         cuts = [*rollout_cuts, window.start, window.end]
@@ -311,10 +313,11 @@ class PhaseFinder:
     def _list_slice_bounds(self, start: float, end: float) -> list[float]:
         """Return the bounds of the slices into which the time between two cuts is divided, from ``start`` to ``end``.
 
-        The last slice has the lasting time, usually 90 s. The sampled time before it is divided into as many equal
-        slices of at least that length as fit, but at most eight. So 0 to 300 gives [0, 105, 210, 300]. Any time before
-        the first sample is added to the first slice. A time with less than 180 s of samples is not divided: 0 to 120
-        gives [0, 120].
+        The last slice is `_lasting_seconds` long. The sampled time before it is divided into as many equal slices of at
+        least that length as fit, but at most `_MAX_SLICES`. Any time before the first sample is added to the first
+        slice. A time whose samples do not fill two slices is not divided.
+
+        Suppose that `_lasting_seconds` is 90. Then 0 to 300 gives [0, 105, 210, 300], and 0 to 120 gives [0, 120].
         """
         sampled_start = max(start, self.whole.start)
         last_slice_start = end - self._lasting_seconds
@@ -362,8 +365,8 @@ class PhaseFinder:
     def _can_support_cause(self, sampled: Window, phase: IncidentPhase, *, has_enough_scrapes: bool) -> bool:
         """Whether the samples of a part of an incident are strong enough for the cause that was found in them.
 
-        A queue needs enough scrapes and at least 45 s. The first seconds of a new process show only how it takes over
-        and reads all objects, which says nothing about the queue that follows.
+        A queue needs enough scrapes and at least half of `LASTING_SECONDS`. The first seconds of a new process show
+        only how it takes over and reads all objects, which says nothing about the queue that follows.
 
         Failing writes need a stated error, or at least one write that failed in this time. Metrics assume that failures
         go on until a write succeeds. That assumption may continue a phase, but must not begin one.
@@ -407,11 +410,12 @@ class PhaseFinder:
         return 2.0 * later_seconds > self.measure.sum_waiting(window)
 
     def _make_case_before(self, incident: Incident) -> Case | None:
-        """Return the figures of up to ten minutes before an incident, which show how fast writes usually are.
+        """Return the figures of the time before an incident, which show how fast writes usually are.
 
-        Return None if there are no samples from before the incident. While an incident lasts, the time before it moves
-        out of the analysed range. A last few seconds of that time must not overturn what all of it has shown. So also
-        return None if the incident already has phases, and less than 90 s remain.
+        That time is at most `_MAX_BASELINE_SECONDS` long. Return None if there are no samples from before the incident.
+        While an incident lasts, the time before it moves out of the analysed range. A last few seconds of that time
+        must not overturn what all of it has shown. So also return None if the incident already has phases, and less
+        than `LASTING_SECONDS` remain.
         """
         earliest = max(self.whole.start, incident.since - _MAX_BASELINE_SECONDS)
         window = Window(min(incident.since, earliest), incident.since)

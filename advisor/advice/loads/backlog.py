@@ -2,10 +2,21 @@
 
 `advisor.analysis.backlog_finding` measures a `Backlog`, and `advisor.advice.backlog` chooses settings for it.
 
-The workers have to serve what keeps arriving with some room to spare, and to clear what waits within two minutes.
-Suppose that work for 3.5 workers arrives, and 840 worker-seconds wait in many small objects. At a target utilisation of
-0.7, that takes 3.5 / 0.7 + 840 / 120 = 12 workers. If the workers now spend half of their time waiting for the client
-limiter, each piece of work takes half as long once QPS is raised. Then 6 workers are enough.
+The workers have to serve what keeps arriving with some room to spare, and to clear what waits within
+`_CLEARING_SECONDS`. Suppose that work for 3.5 workers arrives, and 840 worker-seconds wait in many small objects. The
+arrivals then need 5 workers, and the waiting work needs 7 more:
+
+>>> from advisor.delay.work import Waiting
+>>> work = Work(arriving_workers=3.5, waiting=(Waiting(objects=420, seconds=2.0),))
+>>> Demand(work, busy_workers=2.0, working_share=1.0, cpu_share=1.0).count_needed_workers(Policy())
+12.0
+
+If the workers now spend half of their time waiting for the client limiter, each piece of work takes half as long once
+QPS is raised. Then half as many workers are enough:
+
+>>> Demand(work, busy_workers=2.0, working_share=0.5, cpu_share=1.0).count_needed_workers(Policy())
+6.0
+
 `Demand.count_needed_workers` has the exceptions.
 """
 
@@ -19,20 +30,20 @@ from advisor.model.advice import Writes
 from advisor.model.inputs.policy import Policy
 
 _CLEARING_SECONDS: Final = 120.0
-"""New settings should serve all waiting objects within two minutes. The objects wait longer than that until the new
+"""New settings should serve all waiting objects within this time. The objects wait longer than that until the new
 settings are rolled out, so even more workers would hardly shorten their total wait. An object that alone needs more
-than two minutes gets only one worker, because two workers never reconcile the same object."""
+than this time gets only one worker, because two workers never reconcile the same object."""
 _SOON_SECONDS: Final = ACTING_SECONDS + _CLEARING_SECONDS
-"""People need three minutes to act on a recommendation, and the new settings need two more to clear the backlog. So an
-inherited backlog (`Backlog.is_inherited`) that will be gone within five minutes anyway gets no further rollout. This
-limit does not apply to other backlogs."""
+"""People need `ACTING_SECONDS` to act on a recommendation, and the new settings then need `_CLEARING_SECONDS` to clear
+the backlog. So an inherited backlog (`Backlog.is_inherited`) that will be gone within this time anyway gets no further
+rollout. This limit does not apply to other backlogs."""
 
 
 class Demand(NamedTuple):
     """The work of one controller whose reconcile workers are all busy, or nearly so.
 
     While requests are late, that means that at least one of its objects waited for a free worker. While nothing is
-    late, it means that its workers were busy for at least 70% of the time (by default).
+    late, it means that its workers have reached the target utilisation.
     """
 
     work: Work
@@ -46,7 +57,10 @@ class Demand(NamedTuple):
     def working_workers(self) -> float:
         """The number of workers that would get as much done if neither the client limiter nor the CPU quota held them.
 
-        If 8 workers are busy, and wait for these limits for three quarters of their time, the result is 2.
+        If 8 workers are busy, and wait for these limits for three quarters of their time, two would do:
+
+        >>> Demand(Work(), busy_workers=8.0, working_share=0.25, cpu_share=1.0).working_workers
+        2.0
         """
         return self.busy_workers * self.working_share
 
@@ -69,15 +83,15 @@ class Demand(NamedTuple):
 
 
 class Backlog(msgspec.Struct, frozen=True, kw_only=True):
-    """Work that fills the reconcile workers now, with the figures of the last two minutes.
+    """Work that fills the reconcile workers now, with the figures of the last `TRIAL_SECONDS`.
 
     Usually requests are late because of this work. But there is also a backlog before anything is late, if lasting work
-    keeps the workers nearly full. ``is_late`` is then false. For that, a controller's workers must have been at least
-    70% busy (by default) in the last two minutes. Each of the two periods of two minutes before those must have had at
-    least 70% of that busy time.
+    keeps the workers nearly full. ``is_late`` is then false. For that, a controller's workers must have reached
+    `policy.target_utilisation` in the last `TRIAL_SECONDS`, and must not have been much less busy in the periods before
+    (see `advisor.analysis.backlog_finding`).
 
-    The figures of a late backlog cover less than two minutes if the backlog began, the operator restarted or an outage
-    ended within that time.
+    The figures of a late backlog cover less than `TRIAL_SECONDS` if the backlog began, the operator restarted or an
+    outage ended within that time.
     """
 
     # The Unix time at which the incident began, or the series of late requests if that is too mild for an incident. It
@@ -115,10 +129,10 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
         """Whether to recommend nothing new yet, because the present settings have only taken over this backlog.
 
         That applies only if the backlog ``is_inherited``: it is from before the last restart or outage, or the last
-        rollout is less than two minutes old. The present settings always get two minutes of work on such a backlog to
-        show their effect (``is_measured``). After that the result stays true only if the backlog will be gone within
-        five minutes, since another rollout would not be quicker. For a backlog that is not inherited, the result is
-        false.
+        rollout is less than `TRIAL_SECONDS` old. The present settings always get `TRIAL_SECONDS` of work on such a
+        backlog to show their effect (``is_measured``). After that the result stays true only if the backlog will be
+        gone within `_SOON_SECONDS`, since another rollout would not be quicker. For a backlog that is not inherited,
+        the result is false.
         """
         if not self.is_inherited:
             return False

@@ -4,10 +4,17 @@ The run has the same load and the same settings as the measurement. Its work mus
 match only roughly, because near full use a small error in the work makes a large error in the waits.
 
 Suppose that a burst of RayClusters kept the workers busy for 100 s, its clusters waited 1,000 s in total, and its
-requests had a mean delay of 20 s. A run then needs 75 to 125 s of work, 300 to 1,700 s of waiting, and a mean delay of
-at least 9.8 s. If the time until a cluster is ready was measured, the run must usually also match that within a
-quarter. `reproduces_work` has the exceptions, and the check for a load in which polled RayJobs or RayServices suffer
-most.
+requests had a mean delay of 20 s. A run's work may then differ by `_CLOSE_RATIO` of the 100 s, and its waiting by
+`_CLUSTER_WAIT_RATIO` of the 1,000 s. So 40% too much is accepted for the waiting, but not for the work:
+
+>>> _is_close(simulated=1400.0, measured=1000.0, ratio=_CLUSTER_WAIT_RATIO)
+True
+>>> _is_close(simulated=140.0, measured=100.0, ratio=_CLOSE_RATIO)
+False
+
+The run's mean delay must reach about `_MIN_DELAY_SHARE` of the 20 s. If the time until a cluster is ready was measured,
+the run must usually match that as closely as the work. `reproduces_work` has the exceptions, and the check for a load
+in which polled RayJobs or RayServices suffer most.
 """
 
 from collections.abc import Sequence
@@ -18,33 +25,36 @@ from advisor.simulator.fitting.operating_point import OperatingPoint, PollingFig
 from advisor.simulator.run_result import RunResult
 
 _CLOSE_RATIO: Final = 0.25
-"""The simulated work, and the simulated time until a cluster is ready, may differ by a quarter of the measured value.
+"""The simulated work, and the simulated time until a cluster is ready, may differ by this share of the measured value.
 The work is the busy time of the RayCluster workers, or the time of a reconcile if polls are compared
-(`reproduces_work`). The time until ready may always differ by 0.2 s."""
+(`reproduces_work`). The time until ready may always differ by `_NOISE_SECONDS`."""
 _POLL_WAIT_RATIO: Final = 2.0 * _CLOSE_RATIO
-"""The simulated queue wait of polled RayJobs or RayServices may differ by half of the measured wait, or by 0.2 s if
-that is more. It is compared only if it was measured as at least a quarter of the mean wait of RayClusters."""
+"""The simulated queue wait of polled RayJobs or RayServices may differ by this share of the measured wait, or by
+`_NOISE_SECONDS` if that is more. It is compared only if it was measured as at least `_MIN_POLL_WAIT_SHARE` of the mean
+wait of RayClusters."""
 _CLUSTER_WAIT_RATIO: Final = 0.7
-"""The simulated total queue wait of RayClusters may differ by 70% of the measured wait, or by 0.2 s if that is more. It
-is not compared if the waits of polled RayJobs or RayServices are compared instead (`get_leading_polls`)."""
+"""The simulated total queue wait of RayClusters may differ by this share of the measured wait, or by `_NOISE_SECONDS`
+if that is more. It is not compared if the waits of polled RayJobs or RayServices are compared instead
+(`get_leading_polls`)."""
 _NOISE_SECONDS: Final = 0.2
-"""A difference of up to 0.2 s in a queue wait, a delay or the time until ready is noise. It is accepted even if it is a
-large share of that time. The workers' busy time and the time of a reconcile get no such allowance."""
+"""A difference of up to this much in a queue wait, a delay or the time until ready is noise. It is accepted even if it
+is a large share of that time. The workers' busy time and the time of a reconcile get no such allowance."""
 _MIN_DELAY_SHARE: Final = 0.5
-"""The requests of a run must have at least half of the measured mean delay, less 0.2 s for noise. A run with less lacks
-whatever held the real requests up, so it cannot show which settings would help them. If 60 delays were measured, the
-run's mean is that of its 60 slowest requests. There is no upper limit."""
+"""The requests of a run must have at least this share of the measured mean delay, less `_NOISE_SECONDS`. A run with
+less lacks whatever held the real requests up, so it cannot show which settings would help them. If 60 delays were
+measured, the run's mean is that of its 60 slowest requests. There is no upper limit."""
 _MIN_POLL_WAIT_SHARE: Final = 0.25
-"""Polled objects count as suffering most if their queue wait is at least a quarter of that of RayClusters. A shorter
+"""Polled objects count as suffering most if their queue wait is at least this share of that of RayClusters. A shorter
 wait weighs more for them, because they wait again at every poll."""
 
 
 def reproduces_work(run: RunResult, point: OperatingPoint) -> bool:
     """Whether a simulated run with the measured settings has about the measured work and queue waits.
 
-    If polled RayJobs or RayServices suffer most, their controller is compared: its queue wait within a half, and the
-    time of a reconcile within a quarter. Otherwise the RayCluster controller is compared: its total queue wait within
-    `_CLUSTER_WAIT_RATIO`, and its busy time and the time until ready within a quarter.
+    If polled RayJobs or RayServices suffer most, their controller is compared: its queue wait within
+    `_POLL_WAIT_RATIO`, and the time of a reconcile within `_CLOSE_RATIO`. Otherwise the RayCluster controller is
+    compared: its total queue wait within `_CLUSTER_WAIT_RATIO`, and its busy time and the time until ready within
+    `_CLOSE_RATIO`.
 
     A queue wait or a time until ready may always differ by `_NOISE_SECONDS`. The time until ready is not compared if
     the load was rebuilt from metrics, or if RayJobs or RayServices arrive in it.
@@ -73,7 +83,7 @@ def reproduces_work(run: RunResult, point: OperatingPoint) -> bool:
 
 
 def reproduces_delay(run: RunResult, delays: Sequence[float]) -> bool:
-    """Whether simulated requests wait at least half as long as the measured ``delays``, less `_NOISE_SECONDS`.
+    """Whether simulated requests wait at least `_MIN_DELAY_SHARE` of the measured ``delays``, less `_NOISE_SECONDS`.
 
     The run may include quiet time around the measured period, whose quick requests would lower its mean. So if 60
     delays were measured, only the 60 slowest requests of the run count. A run is never rejected for waiting too long.
@@ -89,8 +99,8 @@ def reproduces_delay(run: RunResult, delays: Sequence[float]) -> bool:
 def get_leading_polls(point: OperatingPoint) -> PollingFigures | None:
     """Return the measured figures of the polled RayJobs or RayServices, if these suffer most from the load.
 
-    They do if their mean queue wait is at least a quarter of that of RayClusters, or if the wait of RayClusters is
-    unknown. Otherwise, and if nothing is polled, the result is None.
+    They do if their mean queue wait is at least `_MIN_POLL_WAIT_SHARE` of that of RayClusters, or if the wait of
+    RayClusters is unknown. Otherwise, and if nothing is polled, the result is None.
     """
     polls = point.measured.polling
     if polls is None:

@@ -1,16 +1,18 @@
 """Sizes the client's Burst and the memory limit. The search chooses neither: they follow from other figures.
 
-This module changes Burst only together with QPS, and never lowers Burst. Burst needs twice the recommended QPS, or the
-largest fan-out if that is more, but at most ten times QPS. The fan-out is the number of Pods that one reconcile
-creates. So QPS 100 gets Burst 200, or Burst 500 if one RayCluster needed 500 Pods at a time. For the same RayCluster,
-QPS 20 gets only Burst 200. `advise_burst` has the details.
+This module changes Burst only together with QPS, and never lowers Burst. Burst needs `policy.burst_of_qps` times the
+recommended QPS, or the largest fan-out if that is more, but at most `policy.largest_burst_of_qps` times QPS. The
+fan-out is the number of Pods that one reconcile creates. `size_burst` has examples, and `advise_burst` has the details.
 
-The memory limit follows the memory in use. A limit that is at least 90% used is raised to 1.5 times the use, rounded up
-to a multiple of 64 MiB. So if 480 MiB of 512 MiB are in use, 720 MiB are needed, and the new limit is 768 MiB. The
-limit is also raised after a kill for memory, and from 72% use if more workers are recommended. `advise_memory` and
-`advise_memory_after_kill` have these rules.
+The memory limit follows the memory in use. A limit that is nearly used up is raised to `policy.memory_factor` times the
+use, and rounded up. Suppose that 480 MiB of 512 MiB are in use:
 
-The factors in this module's docstrings are the defaults of `Policy`.
+>>> mebibyte = 1024**2
+>>> _raise_memory(512 * mebibyte, 480 * mebibyte, Policy(), reason="nearly full").value / mebibyte
+768.0
+
+The limit is also raised after a kill for memory, and at a lower use if more workers are recommended. `advise_memory`
+and `advise_memory_after_kill` have these rules.
 """
 
 import math
@@ -24,18 +26,19 @@ from advisor.model.advice import Direction, KnobAdvice, keep_setting, raise_sett
 from advisor.model.inputs.policy import Policy
 
 _MEMORY_UNIT_BYTES: Final = 64.0 * 1024.0**2
-"""A memory limit that is calculated here is rounded up to a multiple of these 64 MiB."""
+"""A memory limit that is calculated here is rounded up to a multiple of this size."""
 
 
 def advise_burst(current: float | None, qps: KnobAdvice, fanout_pods: float, policy: Policy) -> KnobAdvice:
     """Return what to do with the client's Burst, given what is to be done with QPS.
 
     If QPS does not change, Burst does not change either, and gets the reason of QPS. If QPS gets a new value, Burst
-    needs twice that value, or `fanout_pods` (the most Pods that one reconcile creates) if that is more, but at most ten
-    times QPS. A `current` Burst that is high enough already is kept, and so is any known Burst if the new QPS turns the
-    client limiter off. If the new QPS or the current Burst is unknown, the result is to raise Burst, without a value.
+    needs `policy.burst_of_qps` times that value, or `fanout_pods` (the most Pods that one reconcile creates) if that is
+    more, but at most `policy.largest_burst_of_qps` times QPS. A `current` Burst that is high enough already is kept,
+    and so is any known Burst if the new QPS turns the client limiter off. If the new QPS or the current Burst is
+    unknown, the result is to raise Burst, without a value.
 
-    If the cap of ten times QPS leaves Burst below the fan-out, the reason names the cap.
+    If the cap (`policy.largest_burst_of_qps`) leaves Burst below the fan-out, the reason names the cap.
     """
     if not qps.should_change:
         value = current if qps.direction is Direction.KEEP else None
@@ -69,13 +72,14 @@ def advise_memory(
 ) -> KnobAdvice:
     """Return what to do with the memory limit, whose `current` value is in bytes.
 
-    The limit is raised if the operator was killed for memory at this limit or a higher one, or if at least 90% of the
-    limit is in use. If more workers are recommended, the use is expected to grow by a quarter, so 72% is enough. The
-    limit is kept in all other cases, also if the limit is unknown, or if the use is unknown and there was no kill.
+    The limit is raised if the operator was killed for memory at this limit or a higher one, or if at least
+    `policy.memory_used_ratio` of the limit is in use. If more workers are recommended, the use is expected to grow by
+    the factor `policy.memory_growth`, and that expected use counts. The limit is kept in all other cases, also if the
+    limit is unknown, or if the use is unknown and there was no kill.
 
-    The use is the highest among the `loads`. The new limit is 1.5 times the need, rounded up to a multiple of 64 MiB.
-    After a kill, the need is the limit, or the use if that is more. Without a kill, the need is the use plus a quarter
-    if more workers are recommended, and otherwise the use itself.
+    The use is the highest among the `loads`. The new limit is `policy.memory_factor` times the need, rounded up to a
+    multiple of `_MEMORY_UNIT_BYTES`. After a kill, the need is the limit, or the use if that is more. Without a kill,
+    the need is the expected use if more workers are recommended, and otherwise the use itself.
     """
     if not current:
         return keep_setting(current, "no memory limit is known")
@@ -114,9 +118,9 @@ def _count_kills_at_limit(limit_bytes: float, loads: Sequence[Load]) -> float:
 def advise_memory_after_kill(current: float | None, policy: Policy, *, is_kuberay: bool) -> KnobAdvice:
     """Return a higher memory limit for an operator that keeps being killed for memory, so that its need is unknown.
 
-    The new limit is 1.5 times the `current` one, rounded up to a multiple of 64 MiB. KubeRay gets at least the 512 MiB
-    that its chart allows by default, so 128 MiB become 512 MiB. If the current limit is unknown, the result is to raise
-    the limit, without a value.
+    The new limit is `policy.memory_factor` times the `current` one, rounded up to a multiple of `_MEMORY_UNIT_BYTES`.
+    KubeRay gets at least what its chart allows by default (`CHART_MEMORY_LIMIT_BYTES`). If the current limit is
+    unknown, the result is to raise the limit, without a value.
     """
     if not current:
         return raise_setting(None, None, "killed for memory")
@@ -128,6 +132,6 @@ def advise_memory_after_kill(current: float | None, policy: Policy, *, is_kubera
 
 
 def _raise_memory(current: float, needed_bytes: float, policy: Policy, reason: str) -> KnobAdvice:
-    """Recommend a memory limit of 1.5 times the needed bytes, rounded up to a multiple of 64 MiB."""
+    """Recommend a memory limit of `policy.memory_factor` times the needed bytes, rounded up."""
     unit_count = math.ceil(needed_bytes * policy.memory_factor / _MEMORY_UNIT_BYTES)
     return raise_setting(current, unit_count * _MEMORY_UNIT_BYTES, reason)

@@ -8,6 +8,14 @@ Suppose that a Pod took 1.2 s with one worker. With ten workers it takes 3 s, so
 short queue, whose end will show that the capacity has risen. It does not matter whether the two rows are the sides of a
 rollout, two bursts, or the peaks of a load and the time between them.
 
+>>> one = Writes(parallel=1.0, seconds=1.2, count=100)
+>>> ten = Writes(parallel=10.0, seconds=3.0, count=400)
+>>> before = Row(since=0.0, until=120.0, workers=1.0, pressure=Pressure.BACKLOG, pods=one)
+>>> after = Row(since=150.0, until=270.0, workers=10.0, pressure=Pressure.BACKLOG, pods=ten)
+>>> capacity = find_capacity([before, after])
+>>> capacity.served_writes, capacity.workers
+(4.0, 6.0)
+
 Slow or failed Pods alone show nothing, since a webhook can also become slower or drop calls at any load. So each row is
 compared with *lighter* rows, which had fewer Pods under way.
 """

@@ -21,8 +21,8 @@ FAR_FACTOR: Final = 2.0
 MIN_FAILURES: Final = 5
 """Fewer failures than this show no pattern, unless the Pods around them have queued."""
 NEAR_SECONDS: Final = 600.0
-"""Observations within this time are taken to be of the same state of the server. It is twice the usual time between
-two analyses, so that several peaks of a load add up."""
+"""Observations within this time are taken to be of the same state of the server. It is longer than the usual time
+between two analyses, so that several peaks of a load add up."""
 _MAX_CHANCE: Final = 0.01
 _MIN_EXPECTED_FAILURES: Final = 0.5
 

@@ -26,7 +26,7 @@ _SUSTAINED_SECONDS: Final = 2.0 * _AT_ONCE_SECONDS
 _SINGLE_PER_SECOND: Final = 1.0 / RUN_PAUSE_SECONDS
 """Below this rate requests hardly wait for each other, so all such rates are alike."""
 _SMALL_POD_COUNT: Final = 10.0
-"""Single requests up to this size are alike: the objective allows 1 s for that many Pods, which is within the noise."""
+"""Single requests up to this size are alike: what the objective allows for that many Pods is within the noise."""
 
 
 class _Size(NamedTuple):

@@ -38,16 +38,16 @@ class ChangeRules(msgspec.Struct, frozen=True, kw_only=True):
     """Time after a change whose figures are not its effect: the restarted operator waits for the lease (15 s by
     default), and then reconciles all objects. Loads need no such time, since they leave out the handover."""
     onset_seconds: float = 900.0
-    """A problem that begins within this time may be blamed on the change: three analyses at the default interval."""
+    """A problem that begins within this time may be blamed on the change: a few analyses at the default interval."""
     watch_seconds: float = 7 * 86_400.0
     """How long a load is remembered, and a similar one awaited; many loads repeat daily or weekly."""
     memory_seconds: float = 30 * 86_400.0
-    """How long a measured change corrects advice and forecasts: four weekly loads, while clusters keep changing."""
+    """How long a measured change corrects advice and forecasts: several weekly loads, while clusters keep changing."""
     comparison: ComparisonRules = ComparisonRules()
 
     @property
     def patience_seconds(self) -> float:
-        """How long an operator has to run well after a change to be cleared of it: two analyses by default."""
+        """How long an operator has to run well after a change to be cleared of it."""
         return 5.0 * self.settle_seconds
 
 

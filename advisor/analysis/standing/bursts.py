@@ -1,15 +1,15 @@
 """Decides whether a time window is a burst, and says what the burst consists of: its kind, category and size.
 
-A burst is a time in which the operator creates or deletes far more objects than usual: at least 100 more, and at least
-twice as many. Its size is the number of creations beyond the usual ones, or of deletions if it has only those. That
-number is the same under any settings, so a burst is recognised by it later. Many requests that arrive together can also
-show a burst (see `Bursts.count_creations`).
+A burst is a time in which the operator creates or deletes far more objects than usual (`Creations.count_excess`). Its
+size is the number of creations beyond the usual ones, or of deletions if it has only those. That number is the same
+under any settings, so a burst is recognised by it later. Many requests that arrive together can also show a burst (see
+`Bursts.count_creations`).
 
 Suppose that the operator usually creates 0.5 objects a second, and creates 900 within 200 s. The usual ones are 100, so
 this is a burst of size 800. If the requests of that time are known, the sort that brought most creations gives the
 kind: 60 new RayJobs make it a burst of 60 RayJobs. From metrics alone, the series that count Ray objects give the kind.
-If they show fewer than 10 new objects, or too few to explain the creations, it is a burst of Pods whose number is
-unknown.
+If they show fewer than `MIN_RUN_COUNT` new objects, or too few to explain the creations, it is a burst of Pods whose
+number is unknown.
 """
 
 import math
@@ -37,15 +37,16 @@ _OBJECT_KINDS: Final = {
 }
 _MAX_CREATIONS_PER_OBJECT: Final = 100.0
 """Where only metrics were seen, new Ray objects explain a burst only if it has at most this many creations for each of
-them. So 3,000 creations with 12 new RayJobs are a burst of Pods, such as a scale-up, and not a burst of RayJobs. Only
-the creations beyond the usual ones count, and only the kind of Ray object with most new objects. Fewer than 10 new
-objects never explain a burst."""
+them. So thousands of creations beside a few new RayJobs are a burst of Pods, such as a scale-up, and not a burst of
+RayJobs. Only the creations beyond the usual ones count, and only the kind of Ray object with most new objects. Fewer
+than `MIN_RUN_COUNT` new objects never explain a burst."""
 _MIN_BUNCHED_COUNT: Final = 50
 """It takes at least this many requests to tell from their times whether they arrived together, or at an even pace.
 Clean-ups are not counted."""
 _MAX_BUNCHED_SHARE: Final = 0.2
 """Requests arrived together if the middle half of them came within less than this share of the window. At an even pace,
-the middle half takes about half of the window. With 50 requests or more, chance does not bring that down to a fifth."""
+the middle half takes about half of the window. With `_MIN_BUNCHED_COUNT` requests or more, chance does not bring that
+down to this share."""
 
 
 class _Content(NamedTuple):
@@ -93,11 +94,12 @@ class Bursts:
     def count_creations(self, window: Window, requests: Sequence[Request]) -> float:
         """Return the size of the burst in a window: its creations beyond the usual ones; 0 if the window is no burst.
 
-        The window is a burst if it has at least 100 creations more than usual, and at least twice the usual number.
+        The window is a burst if it has far more creations than usual (`Creations.count_excess`).
 
         If a backlog fills all of the data, there is no quiet time from which to learn the usual rate. So in any window
-        that fails this test, the `requests` can still show a burst: at least 50 arrived that are no clean-ups, and the
-        middle half of them within less than a fifth of the window. All creations of the window count then.
+        that fails this test, the `requests` can still show a burst: at least `_MIN_BUNCHED_COUNT` arrived that are no
+        clean-ups, and the middle half of them within less than `_MAX_BUNCHED_SHARE` of the window. All creations of the
+        window count then.
         """
         if excess_count := self.creations.count_excess(window):
             return excess_count
@@ -112,8 +114,9 @@ class Bursts:
         """Return the kind of Ray object whose number rose most during a burst, and by how much it rose.
 
         A few new objects come at any time, also while other clusters scale up. So the result is Pods, without a number,
-        if fewer than 10 objects of that kind are new, or if there are more than 100 creations for each of them. The
-        RayClusters of new RayJobs and RayServices do not count as new RayClusters.
+        if fewer than `MIN_RUN_COUNT` objects of that kind are new, or if there are more than
+        `_MAX_CREATIONS_PER_OBJECT` creations for each of them. The RayClusters of new RayJobs and RayServices do not
+        count as new RayClusters.
         """
         new_counts = self._observed.count_new_objects(window)
         # Each RayJob and each RayService brings its own RayCluster, which must not be counted a second time.

@@ -22,8 +22,8 @@ from advisor.signals.requests.estimate import sum_late_seconds
 def list_days(measure: Measure, start: float) -> tuple[Day, ...]:
     """Return how well the objective was met on each day from the Unix time `start` until now, the oldest day first.
 
-    The result reaches back at most to the beginning of the day that was 14 days ago. A day is left out if it had no
-    requests or, where only metrics were seen, no samples.
+    The result reaches back at most to the beginning of the day that was `KEPT_DAYS` days ago. A day is left out if it
+    had no requests or, where only metrics were seen, no samples.
     """
     oldest_midnight = math.floor((measure.now - KEPT_SECONDS) / DAY_SECONDS) * DAY_SECONDS
     window = Window(max(start, oldest_midnight), measure.now)
@@ -85,5 +85,9 @@ def _rate_by_requests(measure: Measure, part: Window) -> Day | None:
 
 
 def _format_date(time: float) -> str:
-    """Return the date of a Unix time in UTC, such as 2026-01-31."""
+    """Return the date of a Unix time in UTC.
+
+    >>> _format_date(1_769_824_800.0)
+    '2026-01-31'
+    """
     return format_instant(time).partition("T")[0]

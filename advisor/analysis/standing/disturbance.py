@@ -12,16 +12,17 @@ from advisor.model.advice import OUTAGE_RATIO, Occurrence, Writes
 
 _SLOW_SPELL_SECONDS: Final = 3600.0
 """Late bursts that meet a slow API server are excused as one slow spell, which means that they are marked as disturbed.
-A burst is no longer excused if an excused burst with the same settings ended an hour or more before it began. The
+A burst is no longer excused if an excused burst with the same settings ended at least this long before it began. The
 server is then taken to stay slow, and the burst counts as evidence on its settings. A kept load remembers the first
-excused burst of a spell (`hardest._find_begin_of_spell`), so further excused bursts do not prolong the hour."""
+excused burst of a spell (`hardest._find_begin_of_spell`), so further excused bursts do not prolong this time."""
 
 
 def is_outage(writes: Writes) -> bool:
     """Whether so many creations failed that possibly no Pod was created at all.
 
-    That is the case from one failure for every two successes, because Services and Events still succeed while all Pods
-    fail. It is also the case if most failures were server errors that came too quickly for a timeout (`has_outage`).
+    That is the case once the ratio of failures to successes reaches `OUTAGE_RATIO`, because Services and Events still
+    succeed while all Pods fail. It is also the case if most failures were server errors that came too quickly for a
+    timeout (`has_outage`).
     """
     return writes.has_outage or writes.failed_count >= OUTAGE_RATIO * writes.count
 
@@ -31,21 +32,22 @@ def mark_disturbed(burst: Occurrence, earlier: Sequence[Occurrence], around: Seq
 
     A disturbed burst is no evidence against its settings. There are two cases:
 
-    - The burst's writes took at least twice the usual time, and so did even the quickest writes ``around`` it. Writes
-      around it count only if no more of them were under way than in the burst. The server then had a problem of its
-      own, and the burst is marked as disturbed.
-    - Otherwise, the burst's own writes took at least 1.5 times the usual time, and there are comparable earlier bursts.
-      It is open which measurement is the usual one, so the burst is marked as disturbed and as doubtful. This does not
-      apply if writes began to fail, because timeouts and 429 responses must not be risked a second time.
+    - The burst's writes took at least `FAR_FACTOR` times the usual time, and so did even the quickest writes ``around``
+      it. Writes around it count only if no more of them were under way than in the burst. The server then had a problem
+      of its own, and the burst is marked as disturbed.
+    - Otherwise, the burst's own writes took at least `CLEAR_FACTOR` times the usual time, and there are comparable
+      earlier bursts. It is open which measurement is the usual one, so the burst is marked as disturbed and as
+      doubtful. This does not apply if writes began to fail, because timeouts and 429 responses must not be risked a
+      second time.
 
     Comparable bursts had the same settings and about as many parallel writes. The usual time is that of the slowest
     comparable burst in ``earlier``, or of the slowest earlier burst if none is comparable. Disturbed bursts do not
     count. Without any earlier measurement, no burst is marked.
 
     If an earlier burst with these settings was already marked as disturbed, the platform has changed, and this burst is
-    returned unchanged. In the first case, that applies only if the marked burst ended at least an hour before this
-    burst began. A burst is also returned unchanged if it was in time, or if its writes were not measured apart from the
-    operator's own limits.
+    returned unchanged. In the first case, that applies only if the marked burst ended at least `_SLOW_SPELL_SECONDS`
+    before this burst began. A burst is also returned unchanged if it was in time, or if its writes were not measured
+    apart from the operator's own limits.
     """
     writes = burst.writes
     if writes is None or writes.is_distorted or not burst.is_late:
@@ -89,7 +91,7 @@ def _was_disturbed_before(burst: Occurrence, earlier: Iterable[Occurrence], min_
 def _select_comparable_writes(burst: Occurrence, others: Iterable[Occurrence]) -> list[Writes]:
     """Return the writes of the other bursts that had the same settings, and about as many writes in parallel.
 
-    "About as many" means that the larger number is less than a quarter above the smaller one.
+    "About as many" means that the larger number is less than `SAME_FACTOR` times the smaller one.
     """
     if burst.writes is None:
         return []

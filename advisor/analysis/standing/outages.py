@@ -5,8 +5,8 @@ settings. If its delay counted, the advisor would ask for more workers, or blame
 a delay is marked as *disturbed*, and judges no settings.
 
 The same holds for a backlog that new settings have *inherited*. If an incident lasts from 11:00 to 11:20, and the
-settings change at 11:08, the requests from 11:08 on wait behind work that piled up under the old settings. A change
-within an incident's first minute inherits nothing (see `find_inherited`).
+settings change at 11:08, the requests from 11:08 on wait behind work that piled up under the old settings. A change at
+the very beginning of an incident inherits nothing (see `find_inherited`).
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -57,7 +57,12 @@ def find_inherited(incidents: Iterable[Incident], change_times: Collection[float
     """Return the times in which new settings worked on the backlog of an incident that had begun before them.
 
     Each window reaches from a change of settings to the incident's last late request. A change within the incident's
-    first minute gives no window: a rollout takes up to that long, so the change itself may have caused the incident.
+    first `USUAL_HANDOVER_SECONDS` gives no window: a rollout takes up to that long, so the change itself may have
+    caused the incident.
+
+    >>> incident = Incident(since=0.0, until=None, last_late=1200.0, delay_seconds=60.0, longest_seconds=90.0)
+    >>> find_inherited([incident], change_times=[5.0, 480.0])
+    [Window(start=480.0, end=1200.0)]
     """
     inherited = []
     for incident in incidents:

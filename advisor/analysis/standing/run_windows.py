@@ -23,8 +23,8 @@ from advisor.signals.samples.curves import select_scrapes
 
 _MAX_LEASE_WAIT_SECONDS: Final = 17.0
 """A new process of the operator may do no work for this long after its start. The old process's lease lasts 15 s, and
-the new process asks for it every 2 s. So the 17 s after each start count as a time in which the operator was starting.
-And a rollout ends the window of a run of late requests only if it comes more than 17 s after the run began."""
+the new process asks for it every 2 s. So the operator counts as starting for this long after each start. And a rollout
+ends the window of a run of late requests only if it comes more than this long after the run began."""
 
 
 class RunWindows:
@@ -39,7 +39,8 @@ class RunWindows:
         """Return the report's episode that covers about the same work as a window; if there is none, the window itself.
 
         The load and the report then show the same figures. An episode is taken if it is the only one that overlaps the
-        window and is not quiet, if the operator did not start in it, and if its length is within 80 s of the window's.
+        window and is not quiet, if the operator did not start in it, and if its length is within `CALM_SECONDS` of the
+        window's.
         """
         busy_windows = [episode.window for episode in self._episodes if episode.kind is not EpisodeKind.QUIET]
         overlapping = [busy for busy in busy_windows if busy.overlap(window.start, window.end)]
@@ -54,9 +55,9 @@ class RunWindows:
         """Return the window in which to measure the load behind a run of late requests.
 
         The window includes any burst that overlaps the run, and ends at the first rollout in the middle of the run,
-        which means more than 17 s after the run began. If the operator restarted, the window is the part with one
-        process that has most of the run's time. If an episode covers about the same work as that part, the episode's
-        window is returned instead (`fit_to_episode`).
+        which means more than `_MAX_LEASE_WAIT_SECONDS` after the run began. If the operator restarted, the window is
+        the part with one process that has most of the run's time. If an episode covers about the same work as that
+        part, the episode's window is returned instead (`fit_to_episode`).
 
         The result is None if that part has fewer than two scrapes. It is also None if the operator was down or starting
         for at least half of that part, unless the requests waited mostly for busy workers all the same.
@@ -75,9 +76,9 @@ class RunWindows:
     def _find_part_with_one_process(self, run: Incident) -> Window:
         """Return the time around a run in which one process of the operator ran, and that overlaps the run longest.
 
-        The first rollout that comes more than 17 s after the run began ends that time, even if most of the run follows.
-        The new settings have inherited the backlog, so its delay says nothing about them; they are judged by their
-        throughput instead (see `advisor.analysis.server_rows`).
+        The first rollout that comes more than `_MAX_LEASE_WAIT_SECONDS` after the run began ends that time, even if
+        most of the run follows. The new settings have inherited the backlog, so its delay says nothing about them; they
+        are judged by their throughput instead (see `advisor.analysis.server_rows`).
         """
         around = self._widen_to_scrapes_and_bursts(run)
         # A rollout within the run's first 17 s is not in its middle. The requests may have waited for that restart.
@@ -105,7 +106,8 @@ class RunWindows:
         """Whether the operator was down or starting for at least half of a window.
 
         Two estimates of that time are made, and the larger one counts: the episodes in which the operator was down or
-        starting, and 17 s after each start, in which the new process may have waited for the lease.
+        starting, and `_MAX_LEASE_WAIT_SECONDS` after each start, in which the new process may have waited for the
+        lease.
         """
         stops = (episode for episode in self._episodes if episode.is_outage or episode.kind is EpisodeKind.STARTUP)
         stopped_seconds = sum(window.overlap(stop.window.start, stop.window.end) for stop in stops)

@@ -6,15 +6,16 @@ A load is a piece of work that settings can be judged by. There are four sorts:
 - a burst of creations that has no such run;
 - any other *episode* (a period of the report with one kind of load) in which objects queued, but usually not a start of
   the operator or a resync (see `LoadFinder._find_queued_windows`);
-- the ordinary work: the five minutes with most creations apart from all bursts, late requests and starts of the
-  operator, unless the operator was idle in them.
+- the ordinary work: the window of `MIN_OBSERVED_SECONDS` with most creations apart from all bursts, late requests and
+  starts of the operator, unless the operator was idle in it.
 
 The report's episodes alone would not do. A platform with running jobs is never idle, and a burst that is served in time
 hardly shows in the queues. So each load gets its own window, unless an episode covers about the same time.
 
 Suppose that the samples reach from 09:00 to 10:00. A burst at 09:10 was served in time, and requests were late from
-09:30 to 09:36. That gives three sightings: the burst, the late run, and five ordinary minutes. The next analysis has
-most of these samples again. `Seen` tells it up to when each sort of load has been taken, so that none is counted twice.
+09:30 to 09:36. That gives three sightings: the burst, the late run, and a window of ordinary work. The next analysis
+has most of these samples again. `Seen` tells it up to when each sort of load has been taken, so that none is counted
+twice.
 """
 
 import dataclasses
@@ -47,9 +48,9 @@ from advisor.signals.samples.curves import select_scrapes
 
 _MIN_LASTING_SECONDS: Final = 600.0
 """A run of late requests, or a time with a queue, is normally taken as a load only when it is over. Once this much of
-it is in the data, it is taken although its beginning or its end is missing. A shorter run fits whole into the 15
-minutes that a watcher holds, together with the calm time that ends it. If no later analysis follows, a load without an
-end is taken however short it is."""
+it is in the data, it is taken although its beginning or its end is missing. A shorter run fits whole into the data that
+a watcher holds, together with the calm time that ends it. If no later analysis follows, a load without an end is taken
+however short it is."""
 _AROUND_BURST_SECONDS: Final = 600.0
 """The operator's writes are also measured for this long before and after a burst. If they were slow or failed then too,
 the API server had a problem of its own, and the burst was not its cause. `mark_disturbed` has the rule."""
@@ -132,7 +133,8 @@ class LoadFinder:
 
     `is_last` means that no later analysis will see these samples, as when a recording is analysed. A load that the end
     of the data cuts off is then taken as it is. Otherwise such a load is left to a later analysis, which sees it whole.
-    The exception is a run of late requests, or a time with a queue, of which ten minutes are in the data already.
+    The exception is a run of late requests, or a time with a queue, of which `_MIN_LASTING_SECONDS` are in the data
+    already.
     """
 
     def __init__(self, loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *, is_last: bool) -> None:
@@ -152,8 +154,8 @@ class LoadFinder:
         """Return the loads that no earlier analysis has taken, in order of time, and the `Seen` for the next analysis.
 
         `seen` says up to when earlier analyses have taken loads. Unless this is the last analysis, a run of late
-        requests that still goes on is left out until ten minutes of it are in the data. A run or a window that turns
-        out to give no load still counts as taken in the returned `Seen`.
+        requests that still goes on is left out until `_MIN_LASTING_SECONDS` of it are in the data. A run or a window
+        that turns out to give no load still counts as taken in the returned `Seen`.
         """
         runs = [run for run in self._runs if self._can_be_kept(run) and not self._was_taken(run, seen)]
         bursts = [burst for burst in self._bursts_without_run if burst.start >= seen.bursts]
@@ -181,13 +183,13 @@ class LoadFinder:
         """Return the loads behind the runs of late requests that no analysis has taken yet, marked as provisional.
 
         Unlike `list_sightings`, this includes a run that has only just begun, as far as it has come. A run that reaches
-        less than 80 s beyond the last late request that was taken usually counts as taken (see `_was_taken`).
+        less than `CALM_SECONDS` beyond the last late request that was taken usually counts as taken (see `_was_taken`).
         """
         sightings = (self._make_late_sighting(run) for run in self._runs if not self._was_taken(run, seen))
         return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting is not None]
 
     def _make_sighting(self, load: HardLoad) -> Sighting:
-        """Return the sighting of a load. For a burst, it has the writes of the ten minutes before and after as well."""
+        """Return the sighting of a load. For a burst, it also has the writes within `_AROUND_BURST_SECONDS` of it."""
         if not load.is_burst:
             return Sighting(load, self._reader)
         occurrence = load.worst
@@ -199,9 +201,10 @@ class LoadFinder:
     def _was_taken(self, run: Incident, seen: Seen) -> bool:
         """Whether a run of late requests counts as taken by an earlier analysis.
 
-        It does unless it reaches at least 80 s beyond the last late request that was taken. There is one exception: a
-        run that began after a restart since then is new however short it is, as soon as it is over. While such a short
-        run still goes on, it counts as taken. The verdict on the change comes first then, which may be to go back.
+        It does unless it reaches at least `CALM_SECONDS` beyond the last late request that was taken. There is one
+        exception: a run that began after a restart since then is new however short it is, as soon as it is over. While
+        such a short run still goes on, it counts as taken. The verdict on the change comes first then, which may be to
+        go back.
         """
         began_after_restart = any(seen.incidents <= start < run.since for start in self._observed.starts)
         is_over = run.until is not None
@@ -212,7 +215,7 @@ class LoadFinder:
     def _can_be_kept(self, run: Incident) -> bool:
         """Whether enough is known of a run of late requests to keep its load.
 
-        That is so if the run is over, if ten minutes of it are in the data, or if no later analysis follows.
+        That is so if the run is over, if `_MIN_LASTING_SECONDS` of it are in the data, or if no later analysis follows.
         """
         is_over = run.until is not None
         return is_over or self.is_last or self._whole.overlap(run.since, run.last_late) >= _MIN_LASTING_SECONDS
@@ -227,7 +230,7 @@ class LoadFinder:
         return [burst for burst in complete_bursts if self._is_untroubled(burst) or self._is_hidden_by_restart(burst)]
 
     def _is_complete(self, burst: Window) -> bool:
-        """Whether a burst began after the data did, and ended at least 80 s before the data does.
+        """Whether a burst began after the data did, and ended at least `CALM_SECONDS` before the data does.
 
         If no later analysis follows, the burst's end does not matter.
         """
@@ -245,7 +248,8 @@ class LoadFinder:
         A new process first goes through all existing objects. Metrics mix the waits of these objects with those of the
         burst, and so prove neither that the burst was late nor that it was in time. Such a burst is kept as doubtful.
         The result is False for a burst that overlaps a run of late requests, since the run stands for that burst. It is
-        also False for a burst during an outage or in the 80 s after it, which is only the work that has piled up.
+        also False for a burst during an outage or in the `CALM_SECONDS` after it, which is only the work that has piled
+        up.
         """
         if any(burst.overlap(run.since, run.last_late) for run in self._runs):
             return False
@@ -267,9 +271,9 @@ class LoadFinder:
         """Return the episodes after a Unix time in which objects queued, although no burst or late run overlaps them.
 
         An episode is taken if all of it lies after `since` and it is over, or no later analysis follows. Otherwise its
-        part after `since` is taken if that is at least ten minutes long. Only the part after `since` has to be free of
-        late runs, and of bursts that are loads of their own. Quiet episodes, starts of the operator and resyncs are
-        left out, unless theirs is the episode whose findings bound the recommendation.
+        part after `since` is taken if that is at least `_MIN_LASTING_SECONDS` long. Only the part after `since` has to
+        be free of late runs, and of bursts that are loads of their own. Quiet episodes, starts of the operator and
+        resyncs are left out, unless theirs is the episode whose findings bound the recommendation.
         """
         other_loads = [run.window for run in self._runs] + self._bursts_without_run
         windows = []
@@ -289,12 +293,12 @@ class LoadFinder:
         return windows
 
     def _find_ordinary_windows(self, since: float) -> list[Window]:
-        """Return the five minutes of ordinary work after a Unix time that had most creations, as a list of one window.
+        """Return the window of ordinary work after a Unix time that had most creations, as a list of one window.
 
-        Work is ordinary outside of bursts, late requests, starts of the operator and gaps in the samples, and from 80 s
-        after each of these on. The last 80 s of the data are left out too. Each stretch of ordinary work is cut into
-        consecutive windows of five minutes, and only these windows are compared. If several have the most creations,
-        the latest is taken. The list is empty if the data has no five such minutes in a row.
+        Work is ordinary outside of bursts, late requests, starts of the operator and gaps in the samples, and from
+        `CALM_SECONDS` after each of these on. The last `CALM_SECONDS` of the data are left out too. Each stretch of
+        ordinary work is cut into consecutive windows of `MIN_OBSERVED_SECONDS`, and only these windows are compared. If
+        several have the most creations, the latest is taken. The list is empty if no stretch is that long.
         """
         special_times = [*self._troubled_times]
         if self._diagnosed.measure is not None:
@@ -318,8 +322,8 @@ class LoadFinder:
     def _describe_ordinary_work(self, window: Window) -> HardLoad | None:
         """Return the load between a window's first and last scrape; None without two scrapes, or if it was idle.
 
-        The operator was idle if fewer than 0.05 workers (by default) were busy on average. The result is also None if
-        loops did most of the work (see `LoadReader.describe`).
+        The operator was idle if fewer than `cut_rules.busy_workers` workers were busy on average. The result is also
+        None if loops did most of the work (see `LoadReader.describe`).
         """
         times = select_scrapes(self._observed.scrapes, window)
         if len(times) < 2:
@@ -333,9 +337,9 @@ class LoadFinder:
 
         Suppose that a backlog has lasted for five minutes when a webhook goes down. The whole run is then spoilt by the
         outage, but its first five minutes still show that the settings were too low. So if the whole run gives no load,
-        or a failed or disturbed one, and its first outage began at least 80 s into the run, the time before that outage
-        is taken instead. If there is no such time, or it gives no load, the result for the whole run is returned, even
-        if that is failed or disturbed.
+        or a failed or disturbed one, and its first outage began at least `CALM_SECONDS` into the run, the time before
+        that outage is taken instead. If there is no such time, or it gives no load, the result for the whole run is
+        returned, even if that is failed or disturbed.
         """
         sighting = self._make_sighting_in_window(run, self._windows.find_window(run))
         if sighting is not None and not sighting.has_failed and not sighting.load.worst.is_disturbed:
@@ -345,8 +349,8 @@ class LoadFinder:
     def _make_sighting_before_outage(self, run: Incident) -> Sighting | None:
         """Return the load of the part of a run that came before the run's first outage.
 
-        The result is None if no outage began during the run, if the first one began before the run was 80 s old, or if
-        that part of the run gives no load.
+        The result is None if no outage began during the run, if the first one began before the run was `CALM_SECONDS`
+        old, or if that part of the run gives no load.
         """
         outage_starts = [outage.start for outage in self._reader.outages if outage.end > run.since]
         if not outage_starts:
@@ -368,7 +372,7 @@ class LoadFinder:
         that no setting changes: its objects are stuck, its writes fail, or no finding points to a setting. If that work
         is no burst, the result is None too. If it is a burst, the sighting is returned with `has_failed` set, because
         the burst's own parallel writes may have caused the failures. Writes count as failing if they look like an
-        outage, as from one failure for every two successes (`is_outage`).
+        outage (`is_outage`).
 
         A burst that is not stuck and whose writes do not fail needs no finding that points to a setting. It has not
         failed if more workers may help it, or if its objects queued while the API server was not refusing API requests
