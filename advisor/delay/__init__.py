@@ -11,9 +11,10 @@ The modules of this package share these terms:
   that is known (see `blame`). A wait is *charged* if it counts as operator delay. The operator's waits are charged, and
   so are the waits for an admission policy that stops the whole platform (see `policies`).
 - A *turn* is an unbroken time in which the waits of a request are charged. The operator delay of a request is the sum
-  of its turns. Of the turns that are over, only the three longest count.
-- A request is *late* if its operator delay exceeds the objective, which by default allows a start or a repair 10 s and
-  a clean-up 120 s, plus 0.1 s for each Pod. `measure` groups the late requests into *incidents*.
+  of its turns. Of the turns that are over, only the longest few count (`open_request._MAX_TURNS`).
+- A request is *late* if its operator delay exceeds the objective, which allows more time for a clean-up than for a
+  start or a repair, and a little more for each Pod (`Objective.get_allowed_seconds`). `measure` groups the late
+  requests into *incidents*.
 
 For example, a RayJob waits 8 s for its RayCluster and its Pods. The Pods take a minute to start. Then the RayJob waits
 5 s more until the operator has submitted it. This is one request with two turns, and its operator delay is 13 s.

@@ -33,9 +33,9 @@ from advisor.model.inputs.source_data import Subject
 from advisor.model.reason import Statement, StatementSource
 
 _SKEW_SECONDS: Final = 0.5
-"""The operator may get a watch event earlier than the watcher does. So a reconcile up to half a second before the
-watcher saw a change still counts as a reaction to that change. But such an early reconcile is not one of the two
-reconciles that show that the operator has had its chance."""
+"""The operator may get a watch event earlier than the watcher does. So a reconcile up to this long before the watcher
+saw a change still counts as a reaction to that change. But such an early reconcile is not one of the two reconciles
+that show that the operator has had its chance."""
 
 
 class Attribution(NamedTuple):
@@ -73,8 +73,8 @@ class Wait:
         owed: the step for which the request waits.
         since: when the wait began.
         changed_at: when the owed step last changed, for example by asking for more Pods. Failed reconciles and Events
-            from before that time are about something else, and are no failure of this step. Half a second is tolerated
-            (`_SKEW_SECONDS`). A condition counts at any age.
+            from before that time are about something else, and are no failure of this step. A difference of
+            `_SKEW_SECONDS` is tolerated. A condition counts at any age.
         attribution: who is responsible. It is None until there is evidence, if the wait began before the observation or
             if the step may not be owed at all. It is also None while the request only waits for others, such as the
             scheduler. But if a terminating Pod or a mistake in the spec holds such a request up, the wait is the
@@ -84,8 +84,8 @@ class Wait:
             has the further conditions. The wait is the platform's fault, and counts as operator delay.
         is_queued: the wait began with an event for which KubeRay puts the object in its work queue. So a reconcile has
             to follow, even if our model is wrong about the step.
-        was_reconciled: the log has shown a reconcile of the object that began after that event, or in the 4 s before
-            it. This is remembered here, because the log keeps only recent reconciles.
+        was_reconciled: the log has shown a reconcile of the object that began after that event, or in the
+            `SETTLE_SECONDS` before it. This is remembered here, because the log keeps only recent reconciles.
         refusal: the team's fault, such as a quota, that held the object up before a failure of the operator hid it.
     """
 
@@ -152,9 +152,10 @@ class OperatorActivity:
 
         The operator has had its chance if it has reconciled the object twice without a known failure, or if the metrics
         show that its queue has passed the object. Both reconciles must have begun after the step changed and after the
-        object's latest version was seen, and must have ended at least 4 s ago. A write conflict is a known failure, but
-        an error that is not understood is none. A back-off after a mistake of the object's team counts as a chance too.
-        The result is always None in the first 4 s after the step changed, and if the operator missed the event.
+        object's latest version was seen, and must have ended at least `SETTLE_SECONDS` ago. A write conflict is a known
+        failure, but an error that is not understood is none. A back-off after a mistake of the object's team counts as
+        a chance too. The result is always None in the first `SETTLE_SECONDS` after the step changed, and if the
+        operator missed the event.
 
         After its chance, the wait is the team's if the step names a terminating Pod (`Owed.terminating_pod`). Otherwise
         the wait is unexplained, and quotes the error of the last reconcile since the step changed, if that reconcile
@@ -185,12 +186,12 @@ class OperatorActivity:
         """Whether the operator has failed to react to the event that began a wait, which means that its cache is stale.
 
         That is so if KubeRay always reconciles an object after such an event, and the operator's log shows no reconcile
-        of this object from 4 s before the event on. The log must have begun at least 4 s before the event, and must
-        show the begin of some reconcile after the event. Without such a log the answer is False, and also in the first
-        4 s after the event.
+        of this object from `SETTLE_SECONDS` before the event on. The log must have begun at least `SETTLE_SECONDS`
+        before the event, and must show the begin of some reconcile after the event. Without such a log the answer is
+        False, and also in the first `SETTLE_SECONDS` after the event.
 
-        A reconcile that began in the last 4 s is ignored, since it may be the late reconcile that finally takes the
-        step. Otherwise the wait would lose its evidence just before it ends.
+        A reconcile that began in the last `SETTLE_SECONDS` is ignored, since it may be the late reconcile that finally
+        takes the step. Otherwise the wait would lose its evidence just before it ends.
         """
         since = wait.changed_at - SETTLE_SECONDS
         until = now - SETTLE_SECONDS
@@ -205,10 +206,10 @@ class OperatorActivity:
     def is_unproven(self, wait: Wait, now: float) -> bool:
         """Whether a wait is charged to the operator only by default, although the operator has looked healthy.
 
-        That is so if the wait has lasted at least 4 s without a failed attempt, no scrape in that time shows any
-        trouble, and the operator has missed no event. Later scrapes will show whose wait it is. If the metrics do not
-        cover the whole wait, the answer is False. It is also False for a wait that is not charged, or that is charged
-        because of a failure.
+        That is so if the wait has lasted at least `SETTLE_SECONDS` without a failed attempt, no scrape in that time
+        shows any trouble, and the operator has missed no event. Later scrapes will show whose wait it is. If the
+        metrics do not cover the whole wait, the answer is False. It is also False for a wait that is not charged, or
+        that is charged because of a failure.
         """
         if wait.attribution != NOT_TRIED or now - wait.since < SETTLE_SECONDS:
             return False
@@ -250,8 +251,8 @@ class OperatorActivity:
         """Whether a later reconcile has followed a failed reconcile, and has ended without an error.
 
         A successful reconcile may write no line about its end, so in the log it seems to be still running. It counts as
-        ended if the log has gone on for 4 s since it began, and the metrics show that the operator has finished all
-        work from that time. Without metrics the answer is False.
+        ended if the log has gone on for `SETTLE_SECONDS` since it began, and the metrics show that the operator has
+        finished all work from that time. Without metrics the answer is False.
         """
         actor = wait.owed.actor
         settled_until = min(self.log.until - SETTLE_SECONDS, self.health.get_drained_at(actor.kind))
@@ -309,8 +310,9 @@ class OperatorActivity:
         """Whether the metrics show that the object is neither queued, nor being reconciled, nor in a back-off.
 
         The metrics do not say whose write has failed, so any failed write may have put this object in a back-off. The
-        pause before a retry doubles each time, so it is at most as long as the wait before it, and at most 1000 s. If
-        the wait began at 100 s and a write last failed at 120 s, the operator must have finished all work up to 140 s.
+        pause before a retry doubles each time, so it is at most as long as the wait before it, and at most
+        `MAX_BACKOFF_SECONDS`. If the wait began at 100 s and a write last failed at 120 s, the operator must have
+        finished all work up to 140 s.
 
         In any case, the operator must have finished all work up to the last change of the step. Without metrics the
         answer is False.
@@ -329,7 +331,7 @@ def _is_about_step(statement: Statement, wait: Wait) -> bool:
     """Whether an Event, a condition or a status of the object can explain why this step has not been taken.
 
     An Event outlives the failure that it reports. So it counts only if it is a Warning about the object itself, and has
-    occurred since the step last changed (less half a second, rounded down to a whole second). KubeRay removes a
+    occurred since the step last changed (less `_SKEW_SECONDS`, rounded down to a whole second). KubeRay removes a
     condition with the next success, so a condition's age does not matter. ReplicaFailure counts, but a failed creation
     explains only the step that creates Pods. Any other statement counts only if it reports a failed validation, or if
     the object's state is "failed".

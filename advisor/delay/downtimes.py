@@ -1,11 +1,14 @@
 """Finds the times in which no replica of the operator was running as the leader.
 
-Such a *downtime* can be an incident even if no request waits, because any request would have had to wait. Suppose that
-the scrapes of the operator's metrics fail from 100 s to 400 s. From 160 s on, the silence is too long for an ordinary
-restart, so it is recorded as a downtime that began at 100 s and grows until 400 s. But if the operator creates a Pod at
-130 s, only its metrics are out of reach, and no downtime is recorded. If it creates its first Pod only at 300 s, the
-downtime that was recorded until then is kept, but ends at the last scrape before 300 s. `Downtimes.add_work` has the
-details.
+Such a *downtime* can be an incident even if no request waits, because any request would have had to wait. A silence
+becomes a downtime once it has lasted `USUAL_HANDOVER_SECONDS`, which is too long for an ordinary restart. Suppose that
+the scrapes of the operator's metrics fail from 100 s to 400 s:
+
+>>> downtimes = Downtimes()
+>>> downtimes.add_silence(100.0)
+>>> downtimes.add_silence(400.0)
+>>> downtimes.list_since(0.0)
+((100.0, 400.0),)
 """
 
 import math
@@ -37,8 +40,18 @@ class Downtimes:
 
         An operator that works but answers no scrape is not down. Only its metrics are out of reach, so the rest of the
         present silence is no downtime, unless `add_silence` later learns that the operator has no ready Pod. A downtime
-        that was already recorded is kept, but stops growing. Work in the first 4 s of a silence is ignored, since it
-        may have been done just before the operator stopped. Work while a leader answers is ignored too.
+        that was already recorded is kept, but stops growing. Here the scrapes fail from 100 s on, but the operator
+        creates a Pod at 130 s:
+
+        >>> downtimes = Downtimes()
+        >>> downtimes.add_silence(100.0)
+        >>> downtimes.add_work(130.0)
+        >>> downtimes.add_silence(400.0)
+        >>> downtimes.list_since(0.0)
+        ()
+
+        Work in the first `SETTLE_SECONDS` of a silence is ignored, since it may have been done just before the operator
+        stopped. Work while a leader answers is ignored too.
         """
         if time > self._silent_since + SETTLE_SECONDS:
             self._has_worked_in_silence = True
@@ -46,9 +59,9 @@ class Downtimes:
     def add_silence(self, time: float, *, has_no_pod: bool = False) -> None:
         """Note a scrape that no leading operator has answered.
 
-        Once the silence has lasted 60 s without any work of the operator, it is a downtime from its first scrape on.
-        ``has_no_pod`` says that the operator is known to have no ready Pod. An operator that still worked earlier in
-        this silence has then really stopped, so the silence is counted again from ``time``.
+        Once the silence has lasted `USUAL_HANDOVER_SECONDS` without any work of the operator, it is a downtime from its
+        first scrape on. ``has_no_pod`` says that the operator is known to have no ready Pod. An operator that still
+        worked earlier in this silence has then really stopped, so the silence is counted again from ``time``.
         """
         if self._has_worked_in_silence and has_no_pod:
             self._silent_since = time

@@ -6,12 +6,19 @@ second total is the first plus the depth of the queue. A key has reached a worke
 second total was when the key arrived.
 
 For example, at 100 s a queue has handed out 1,000 keys and holds 50, so a key that arrives then is number 1,050. At
-105 s, the queue has handed out 1,050 keys. That key has waited 5 s, and since this is 4 s or more, the operator is
-behind. Unlike waiting for an empty queue, this method also works beside hundreds of running jobs, which KubeRay
-reconciles every few seconds, so that the queue is never empty.
+105 s, the queue has handed out 1,050 keys. That key has waited 5 s, and since this is at least `SETTLE_SECONDS`, the
+operator is behind:
 
-The operator also counts as behind if the keys that were handed out between two scrapes waited 4 s or more on average,
-or if a reconcile has been running for 4 s or more. Each controller's queue is judged by itself.
+>>> progress = _QueueProgress(100.0, Queue(handed_out=1000, depth=50))
+>>> progress.add(105.0, Queue(handed_out=1050, depth=50))
+>>> progress.behind_at
+105.0
+
+Unlike waiting for an empty queue, this method also works beside hundreds of running jobs, which KubeRay reconciles
+every few seconds, so that the queue is never empty.
+
+The operator also counts as behind if the keys that were handed out between two scrapes waited `SETTLE_SECONDS` or more
+on average, or if a reconcile has been running for that long. Each controller's queue is judged by itself.
 
 All times are Unix seconds.
 """
@@ -31,8 +38,8 @@ _WATCH_SECONDS: Final = 1.0
 _REQUEUE_SECONDS: Final = 3.0
 """The longest pause that KubeRay itself makes between two operator steps of one object."""
 SETTLE_SECONDS: Final = _WATCH_SECONDS + _REQUEUE_SECONDS
-"""The watcher sees a healthy operator take an owed step within these 4 s: 3 s for KubeRay's own pause, and 1 s for the
-watch. So a shorter wait is no sign of trouble."""
+"""The watcher sees a healthy operator take an owed step within this time, which allows for KubeRay's own pause and for
+the watch. So a shorter wait is no sign of trouble."""
 _MAX_SILENT_INTERVALS: Final = 3.0
 """The operator counts as down once its last scrape is older than this many scrape intervals. The interval is the time
 between the last two scrapes. `Health._is_down` has the other cases in which the operator counts as down."""
@@ -153,9 +160,9 @@ class _QueueProgress:
         latest: the queue in the latest scrape.
         drained_at: any key that was queued by this time has had time for two reconciles, and a watch would have shown
             their results. It is minus infinity until the scrapes show such a time.
-        behind_at: the latest scrape at which keys took at least 4 s (`SETTLE_SECONDS`) to be served; minus infinity if
-            there was none. A reconcile that has been running for 4 s counts too, even beside an empty queue, provided
-            that the scrapes have covered 4 s.
+        behind_at: the latest scrape at which keys took at least `SETTLE_SECONDS` to be served; minus infinity if there
+            was none. A reconcile that has been running for that long counts too, even beside an empty queue, provided
+            that the scrapes have covered that much time.
     """
 
     def __init__(self, time: float, queue: Queue) -> None:
@@ -257,8 +264,8 @@ class Health:
     def add(self, scrape: Scrape) -> None:
         """Add the next scrape. A scrape that is not later than the previous scrape is ignored.
 
-        After a restart of the operator, or after a gap of more than three scrape intervals, the progress of the queues
-        is measured afresh.
+        After a restart of the operator, or after a gap of more than `_MAX_SILENT_INTERVALS` scrape intervals, the
+        progress of the queues is measured afresh.
         """
         previous = self._latest
         if previous is not None and scrape.time <= previous.time:
@@ -295,9 +302,9 @@ class Health:
     def shows_trouble(self, kind: str, now: float) -> bool:
         """Whether the operator is down, or its latest scrape shows new failed writes or a slow queue for this kind.
 
-        A queue is slow if its keys take at least 4 s to be served. Only the queue of this kind counts, but the failed
-        writes of every controller do. Without any scrape the answer is True, since the operator cannot be told from one
-        that is down.
+        A queue is slow if its keys take at least `SETTLE_SECONDS` to be served. Only the queue of this kind counts, but
+        the failed writes of every controller do. Without any scrape the answer is True, since the operator cannot be
+        told from one that is down.
         """
         return self._latest is None or self._is_down(now) or self._get_troubled_at(kind) == self._latest.time
 
@@ -325,8 +332,8 @@ class Health:
         """Set `failed_at` if writes have failed between two scrapes for a reason that is no team's fault.
 
         That is so for 5xx, 429 and unanswered writes. An update or deletion that gets 401 or 403 counts only if a read
-        was also refused within the last minute. An admission policy answers 403 too, but never to a read, so a refused
-        read shows that the operator itself lacks permissions.
+        was also refused within the last `_READ_RETRY_SECONDS`. An admission policy answers 403 too, but never to a
+        read, so a refused read shows that the operator itself lacks permissions.
         """
         if scrape.forbidden_reads > previous.forbidden_reads:
             self._read_forbidden_at = scrape.time
@@ -342,7 +349,7 @@ class Health:
         return max(self.failed_at, behind_at)
 
     def _is_down(self, now: float) -> bool:
-        """Whether there is no scrape, or the latest scrape has no work queues or is more than three intervals old."""
+        """Whether there is no scrape, or the latest one has no work queues or is too old (`_MAX_SILENT_INTERVALS`)."""
         if self._latest is None or not self._latest.queues:
             return True
         return now - self._latest.time > _MAX_SILENT_INTERVALS * self._interval_seconds

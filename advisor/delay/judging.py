@@ -6,9 +6,10 @@ exceptions.
 
 A wait that was *found* has no attribution at first, because it began before the watcher saw the object. Its first
 evidence also decides when the wait began. Suppose that the watcher starts at 190 s, and finds a RayJob that was created
-at 100 s and has no status. The operator's last trace in any object is a Pod from 130 s. From 194 s on, the wait has
-lasted long enough to be judged. If the operator is down then, the wait is charged from 130 s. It is not charged from
-100 s, since the operator still worked until 130 s, and the RayJob may have been stuck for a reason of its own.
+at 100 s and has no status. The operator's last trace in any object is a Pod from 130 s. After `SETTLE_SECONDS` of
+observation, the wait has lasted long enough to be judged. If the operator is down then, the wait is charged from 130 s.
+It is not charged from 100 s, since the operator still worked until 130 s, and the RayJob may have been stuck for a
+reason of its own.
 """
 
 import math
@@ -36,9 +37,9 @@ def judge_wait(
     wait that is a team's fault, or for an uncertain step whose wait has no attribution yet.
 
     If neither is known, the wait keeps its attribution, with two exceptions. An unexplained wait is the operator's
-    again if the log shows that the operator missed its event. And a wait without an attribution is charged from 4 s
-    after it was first seen, if its step is certainly owed and `Health.shows_trouble` is True, as it also is without
-    metrics.
+    again if the log shows that the operator missed its event. And a wait without an attribution is charged from
+    `SETTLE_SECONDS` after it was first seen, if its step is certainly owed and `Health.shows_trouble` is True, as it
+    also is without metrics.
 
     Args:
         request: the request to judge. It is changed in place.

@@ -2,7 +2,7 @@
 
 After each change, the ledger asks `list_owed` which operator steps are owed to the changed *family*: a RayJob or
 RayService with its RayClusters and their Pods, or a RayCluster without an owner. A request opens with its first owed
-step, and finishes when no step is left for it. Only a repair stays open for another 4 s. For example:
+step, and finishes when no step is left for it. Only a repair stays open for another `SETTLE_SECONDS`. For example:
 
     100 s  a user creates a RayJob            the request opens, and the operator's first turn begins
     104 s  the RayCluster appears             the Pods are owed next, so the turn goes on
@@ -233,9 +233,9 @@ class Ledger:
     def _freeze(self, request: OpenRequest, now: float) -> Request:
         """Return an open request as an immutable `Request`, with only as much operator delay as the evidence supports.
 
-        If the present wait is charged without any failure, and has lasted at least 4 s although the operator looks
-        healthy, the wait is shown as unexplained (see `OperatorActivity.is_unproven`). While the ledger is blind, the
-        present wait is not shown as continuing, since it may have ended.
+        If the present wait is charged without any failure, and has lasted at least `SETTLE_SECONDS` although the
+        operator looks healthy, the wait is shown as unexplained (see `OperatorActivity.is_unproven`). While the ledger
+        is blind, the present wait is not shown as continuing, since it may have ended.
         """
         if self._activity.is_unproven(request.wait, now):
             unproven = request.freeze_unproven()
@@ -462,9 +462,9 @@ class Ledger:
         """Hand a request over to `take_finished`, unless the request never really waited for the operator.
 
         A request without any turn is dropped. So is a request whose last step was a creation although no object has
-        appeared in its family since the request opened, if the request was found or waited less than 4 s. Its Pod or
-        RayCluster only seemed to be missing: the data lacked that object, or the object's deletion was seen just before
-        the deletion of its owner.
+        appeared in its family since the request opened, if the request was found or waited less than `SETTLE_SECONDS`.
+        Its Pod or RayCluster only seemed to be missing: the data lacked that object, or the object's deletion was seen
+        just before the deletion of its owner.
         """
         finished = request.freeze()
         is_doubtful = request.is_found or finished.get_delay_seconds(0.0) < SETTLE_SECONDS

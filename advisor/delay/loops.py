@@ -7,9 +7,17 @@ of its own last round: it deletes the Pod that it has just created, or an object
 object is unknown, only the time separates the rounds (see `Run.add`).
 
 Suppose that a correction needs three rounds and allows pauses of 300 s. The operator deletes a failed worker Pod at
-0 s, its replacement at 40 s, and the next replacement at 80 s. That is a loop. If nothing follows, the loop ends at
-200 s, when three more rounds of 40 s have failed to come. In contrast, 50 old Pods that are lost together make only one
-round, however long their deletion takes.
+0 s, its replacement at 40 s, and the next replacement at 80 s. That is a loop. If nothing follows, the loop ends when
+`_CALM_ROUNDS` more rounds of 40 s have failed to come:
+
+>>> correction = Correction(OperatorStep.DELETE_FAILED_PODS, "replaces a Pod", min_rounds=3, max_pause_seconds=300.0)
+>>> run = Run(ObjectId("RayCluster", "team", "train"), correction, Repeat(0.0), evidence=None)
+>>> run.add(Repeat(40.0, made_at=1.0))
+>>> run.add(Repeat(80.0, made_at=41.0))
+>>> run.is_loop, run.expires
+(True, 200.0)
+
+In contrast, 50 old Pods that are lost together make only one round, however long their deletion takes.
 
 `advisor.reasons.sequences` finds the corrections in object changes and logs, and finds out what drives them.
 """
@@ -27,11 +35,11 @@ _SKEW_SECONDS: Final = 2.0
 """The tolerance when the times of two sources are compared. Kubernetes cuts its timestamps to whole seconds, and a
 watch lags slightly."""
 _MIN_CALM_SECONDS: Final = 60.0
-"""However fast a loop is, it has ended only after a minute without a repetition, unless its `Correction` sets a shorter
-longest pause or its object is deleted. See `Run.expires`."""
+"""However fast a loop is, it has ended only after this long without a repetition, unless its `Correction` sets a
+shorter longest pause or its object is deleted. See `Run.expires`."""
 _CALM_ROUNDS: Final = 3.0
-"""A slow loop has ended when this many rounds have failed to come: after 120 s, if its rounds were 40 s apart on
-average. The time is at least 60 s, and the loop's `Correction` can shorten or extend it. See `Run.expires`."""
+"""A slow loop has ended when this many rounds have failed to come, at its average pace. The time is at least
+`_MIN_CALM_SECONDS`, and the loop's `Correction` can shorten or extend it. See `Run.expires`."""
 _MAX_KEPT_ROUNDS: Final = 24
 """A run keeps only this many of its latest rounds, and its rates are measured over those rounds. `Run.count` and
 `Run.round_count` still include the earlier rounds."""
@@ -153,9 +161,9 @@ class Run(Generic[_Evidence]):
     def expires(self) -> float:
         """The Unix time at which the loop counts as ended, unless the correction occurs again before.
 
-        That is three average rounds after the latest occurrence, but at least `_MIN_CALM_SECONDS` after it. The pause
-        is capped at `Correction.max_pause_seconds`, and then extended to `Correction.silent_seconds` if that is longer.
-        If the object was deleted earlier, the loop ends with the deletion.
+        That is `_CALM_ROUNDS` average rounds after the latest occurrence, but at least `_MIN_CALM_SECONDS` after it.
+        The pause is capped at `Correction.max_pause_seconds`, and then extended to `Correction.silent_seconds` if that
+        is longer. If the object was deleted earlier, the loop ends with the deletion.
         """
         mean_round_seconds = (self._rounds[-1].time - self._rounds[0].time) / max(1, len(self._rounds) - 1)
         calm_seconds = max(_MIN_CALM_SECONDS, _CALM_ROUNDS * mean_round_seconds)

@@ -4,16 +4,24 @@ A mean over all reconciles would hide a slow sweep of jobs among thousands of qu
 each *request* (a start, a repair or a clean-up that a user needs) is judged by itself. It is *late* if it has waited
 longer for the operator than the objective allows. Late waits become an incident in three stages:
 
-1. A late wait *counts* if, over five minutes, more requests of its category were late than the objective allows. The
-   five minutes may end up to 80 s after the wait became late (see `Measure.select_counting`).
-2. Counting waits form one group until there is a *calm time*: 80 s of data in which no counting request is late.
-3. A group is an *incident* if it has more than one request, and they exceed their limits by 60 s in all. It is also an
-   incident if it has at least five requests, and the last became late at least 60 s after the first began.
+1. A late wait *counts* if, over a time of `_RECENT_SECONDS`, more requests of its category were late than the objective
+   allows. That time may end up to `CALM_SECONDS` after the wait became late (see `Measure.select_counting`).
+2. Counting waits form one group until there is a *calm time*: `CALM_SECONDS` of data in which no counting request is
+   late.
+3. A group is an *incident* if it has more than one request, and they exceed their limits by `_MIN_INCIDENT_SECONDS` in
+   all. It is also an incident if it has at least `_MIN_LASTING_COUNT` requests, and the last became late at least
+   `_MIN_INCIDENT_SECONDS` after the first began.
 
-Suppose that the objective allows 10 s for 95% of the requests, and that 100 jobs start in every five minutes. If three
-jobs wait 40 s each, nothing counts, since five may be late. If eight jobs that arrive together wait 40 s each, all
-eight count. They exceed their limits by 8 x 30 = 240 s, so they are an incident. The incident begins when the first of
-those jobs began to wait, so its begin does not depend on the time range that is analysed.
+Suppose that the objective allows 10 s for 95% of the requests, and that 100 jobs start within `_RECENT_SECONDS`. If
+three jobs wait 40 s each, nothing counts, since five may be late. If eight jobs that arrive together wait 40 s each,
+all eight count. They exceed their limits by 8 x 30 = 240 s, so they are an incident:
+
+>>> wait = LateWait(since=0.0, until=40.0, seconds=40.0, allowed_seconds=10.0, is_waiting=False)
+>>> _is_incident(8 * [wait])
+True
+
+The incident begins when the first of those jobs began to wait, so its begin does not depend on the time range that is
+analysed.
 
 Metrics alone show no requests. `advisor.signals.requests` then estimates late waits for the requests that would have
 arrived, and the same rules apply to those *assumed* requests. All times are Unix seconds.
@@ -52,29 +60,29 @@ CALM_SECONDS: Final = 80.0
 requests arrive in a minute, a pause of this length occurs by chance in only one case of 200. And the end of an incident
 is still announced within two minutes.
 
-A gap in the data does not count towards this time, but six hours after the last late request the incident is over even
-without data (see `Measure.has_ended`). An estimate from metrics uses two scrape intervals instead of the 80 s, if that
-is longer."""
+A gap in the data does not count towards this time, but `MAX_BLIND_SECONDS` after the last late request the incident is
+over even without data (see `Measure.has_ended`). An estimate from metrics uses two scrape intervals instead of this
+time, if that is longer."""
 MIN_OBSERVED_SECONDS: Final = 300.0
 """An observation must be at least this long to prove that the objective is met (`Measure.has_enough_data`). The
 findings of a shorter observation are not dismissed as harmless merely because no request was late. KubeRay reconciles
 every RayCluster at least once in this time, so a shorter observation can miss a part of the operator's regular work. A
 shorter observation can still show an incident."""
 MAX_BLIND_SECONDS: Final = 6 * 3600.0
-"""An incident stays open during a gap in the data, until six hours after its last late request. The service also ends
-an open incident once it has had no data of the operator for this long. Six hours are longer than the repair of a node,
+"""An incident stays open during a gap in the data, until this long after its last late request. The service also ends
+an open incident once it has had no data of the operator for this long. The time is longer than the repair of a node,
 and shorter than a night."""
 _RECENT_SECONDS: Final = 300.0
 """The share of late requests is measured over this much time. It is the short window of the SRE workbook's fastest
 alert (sre.google/workbook/alerting-on-slos)."""
 _MIN_INCIDENT_SECONDS: Final = 60.0
 """The late requests of an incident exceed their limits by at least this much in all, which takes more than one request.
-Or they span at least this much time, which takes five requests. See `_is_incident`. An ordinary restart of the
-operator, which waits 15 s for its lease, does neither."""
+Or they span at least this much time, which takes `_MIN_LASTING_COUNT` requests. See `_is_incident`. An ordinary restart
+of the operator, which waits 15 s for its lease, does neither."""
 _MIN_LASTING_COUNT: Final = 5
-"""This many late requests make an incident if they span a minute, even if each of them is only slightly late. If the
-observation as a whole meets the objective, `Measure.list_late_runs` also needs this many for a run that is too mild to
-be an incident."""
+"""This many late requests make an incident if they span `_MIN_INCIDENT_SECONDS`, even if each of them is only slightly
+late. If the observation as a whole meets the objective, `Measure.list_late_runs` also needs this many for a run that is
+too mild to be an incident."""
 _MIN_OBSERVED_REQUESTS: Final = 5
 """An observation with fewer requests than this, in all categories together, is not enough to say that the objective is
 met. It can still show an incident."""
@@ -84,7 +92,7 @@ _MAX_SCRAPE_AGE_SECONDS: Final = 15.0
 """`Measure.is_down` takes a downtime to be still going on if it ends less than this long before `Measure.now`. In a
 watcher's list of requests and in an estimate from metrics, such a downtime ends exactly at `now`, however far apart the
 scrapes are. The allowance is for recordings with requests and for the watchers of earlier releases. There the downtime
-ends at its latest unanswered scrape, which is by default at most 5 s old."""
+ends at its latest unanswered scrape, which is at most one scrape interval old."""
 
 
 class LateWait(NamedTuple):
@@ -130,15 +138,16 @@ class Measure:
         late: the waits that were longer than the objective allows, whether or not they count towards an incident.
         count_requests: returns how many requests, late or not, began between two times. For an estimate from metrics,
             those are assumed requests, which arrive at a steady rate.
-        has_enough_data: the observation can prove that the objective is met. That takes at least five minutes and five
-            requests. An estimate from metrics needs only five minutes of data.
+        has_enough_data: the observation can prove that the objective is met. That takes at least `MIN_OBSERVED_SECONDS`
+            and `_MIN_OBSERVED_REQUESTS` requests. An estimate from metrics needs only the time.
         calm_seconds: an incident is over after this much observed time without a late request that counts.
         observed: the times that have data, in order. It may be empty if the data has no gap.
         vanished_at: the operator's last scrape, answered or not, if the operator is no scrape target any more at `now`.
             Otherwise it is None, and it is always None if the delay is measured from observed requests.
         downtimes: the times in which no leading operator answered a scrape.
         idle_starts: the times in which a new operator process had not reconciled anything yet. Each reaches from the
-            start of the process to its last scrape without a reconcile, and covers at most the first 60 s.
+            start of the process to its last scrape without a reconcile, and covers at most the first
+            `USUAL_HANDOVER_SECONDS`.
         begins: for each category, the times at which its requests began their longest turn, in order. It is empty for
             metrics.
         measure_work: returns the work that waits, arrives and is served in a window.
@@ -164,7 +173,7 @@ class Measure:
 
     @property
     def is_down(self) -> bool:
-        """Whether the operator is down now, and has been for `_MIN_INCIDENT_SECONDS`: longer than a rollout takes.
+        """Whether the operator is down now, and has been for `USUAL_HANDOVER_SECONDS`: longer than a rollout takes.
 
         Only the latest downtime is looked at. It counts as going on if its recorded end is less than
         `_MAX_SCRAPE_AGE_SECONDS` before `now`.
@@ -207,7 +216,7 @@ class Measure:
         """Return the incidents, and also the runs of late requests that were too mild to be one, in order of time.
 
         A mild run is returned as an `Incident` too. If the observation as a whole meets the objective, a mild run needs
-        at least five late requests. Otherwise one late request is enough.
+        at least `_MIN_LASTING_COUNT` late requests. Otherwise one late request is enough.
 
         A mild run consists only of waits that count (see `select_counting`) and that overlap no incident. A calm time
         separates two mild runs.
@@ -230,9 +239,9 @@ class Measure:
         """Divide late waits into groups, and return the groups that are incidents, in order of time.
 
         A new group begins after a calm time (`calm_seconds`, usually `CALM_SECONDS`) without a late request. A gap in
-        the data does not count as calm, so an incident goes on across the gap, for up to six hours after its last late
-        request. But waits that were no incident before a gap are not joined to the waits after it. Otherwise one slow
-        request would set the begin of an incident hours later.
+        the data does not count as calm, so an incident goes on across the gap, for up to `MAX_BLIND_SECONDS` after its
+        last late request. But waits that were no incident before a gap are not joined to the waits after it. Otherwise
+        one slow request would set the begin of an incident hours later.
         """
         groups: list[list[LateWait]] = []
         late_until = -math.inf
@@ -248,8 +257,8 @@ class Measure:
         """Whether an incident is over at ``time``, if no request was seen to be late since ``last_late``.
 
         The incident is over after `calm_seconds` (usually `CALM_SECONDS`) of observed time, so a gap in the data does
-        not count. Six hours after ``last_late``, the incident is over even without any data. If `observed` is empty,
-        all time counts as observed.
+        not count. Once `MAX_BLIND_SECONDS` have passed since ``last_late``, the incident is over even without any data.
+        If `observed` is empty, all time counts as observed.
         """
         seconds = time - last_late
         if self.observed and seconds < MAX_BLIND_SECONDS:
@@ -290,12 +299,11 @@ class Measure:
     def select_counting(self) -> list[LateWait]:
         """Return the late waits that count towards an incident, in the order in which they became late.
 
-        The objective allows a share of the requests to be late, by default 5%. A wait counts if that share was exceeded
-        in the five minutes up to when the wait became late. The share compares the requests that became late in those
-        five minutes with the requests that began in them. A wait also counts if the share was exceeded when another
-        wait became late, less than `calm_seconds` (usually `CALM_SECONDS`) later, so that an incident includes its
-        first late requests. Starts, repairs and clean-ups are judged separately, so many quick repairs cannot hide late
-        starts.
+        The objective allows a share of the requests to be late. A wait counts if that share was exceeded in the
+        `_RECENT_SECONDS` up to when the wait became late. The share compares the requests that became late in that time
+        with the requests that began in it. A wait also counts if the share was exceeded when another wait became late,
+        less than `calm_seconds` (usually `CALM_SECONDS`) later, so that an incident includes its first late requests.
+        Starts, repairs and clean-ups are judged separately, so many quick repairs cannot hide late starts.
         """
         counting = (wait for category in Category for wait in self._select_counting_of(category))
         return sorted(counting, key=attrgetter("late_at"))
@@ -375,10 +383,13 @@ def _overlaps(wait: LateWait, incident: Incident) -> bool:
 def _is_incident(group: Sequence[LateWait]) -> bool:
     """Whether a group of late waits, in the order in which they became late, is serious enough to be an incident.
 
-    Either the group has more than one request, and they exceed their limits by at least `_MIN_INCIDENT_SECONDS` in all:
-    for example, two requests that each wait 40 s where 10 s are allowed. Or it has at least five requests, and the last
-    became late at least `_MIN_INCIDENT_SECONDS` after the first began. A single request is never an incident, however
-    long it waits.
+    Either the group has more than one request, and they exceed their limits by at least `_MIN_INCIDENT_SECONDS` in all.
+    Or it has at least `_MIN_LASTING_COUNT` requests, and the last became late at least `_MIN_INCIDENT_SECONDS` after
+    the first began. A single request is never an incident, however long it waits:
+
+    >>> wait = LateWait(since=0.0, until=900.0, seconds=900.0, allowed_seconds=10.0, is_waiting=False)
+    >>> _is_incident([wait]), _is_incident([wait, wait])
+    (False, True)
     """
     count = _sum_weights(group)
     excess_seconds = sum(wait.weight * (wait.seconds - wait.allowed_seconds) for wait in group)
@@ -516,10 +527,11 @@ def _make_late_wait(request: Request, now: float, objective: Objective, served: 
     the first case takes precedence. The delay (``seconds``) is always the real sum of the request's turns.
 
     - The request became late, and a request that began after that was served in time. If this request still waited
-      1000 s (the longest back-off) after the first such request began, it is stuck for a reason of its own. Its wait is
-      cut off there and no longer counts as waiting, so that one stuck object does not keep an incident open for ever.
+      `MAX_BACKOFF_SECONDS` after the first such request began, it is stuck for a reason of its own. Its wait is cut off
+      there and no longer counts as waiting, so that one stuck object does not keep an incident open for ever.
     - The user cancelled the request while its writes were failing. That shows no recovery. So its wait goes on until
-      another request has been served since it became late, but for at most 1000 s more, and not beyond ``now``.
+      another request has been served since it became late, but for at most `MAX_BACKOFF_SECONDS` more, and not beyond
+      ``now``.
     """
     since, until = request.get_longest_turn(now)
     allowed_seconds = objective.get_allowed_seconds(request.pod_count, request.category)

@@ -19,9 +19,9 @@ from advisor.delay.steps import OperatorStep, Owed
 from advisor.model.incident import Blame, Request
 
 _MAX_TURNS: Final = 3
-"""Of its turns that are over, a request keeps only the three longest. A turn that still goes on counts in addition. An
-ordinary start has no more than three. Without this limit, a Pod that fails and is replaced within half a second, 500
-times in a row, would add up to minutes of operator delay."""
+"""Of its turns that are over, a request keeps only this many, the longest ones. A turn that still goes on counts in
+addition. An ordinary start has no more than three. Without this limit, a Pod that fails and is replaced within half a
+second, 500 times in a row, would add up to minutes of operator delay."""
 _MAX_QUOTE_CHARACTERS: Final = 500
 """The error message that a `Request` quotes is cut off after this many characters."""
 
@@ -40,7 +40,7 @@ class OpenRequest:
             that was found does not make this True if it is dated from the time at which the objects say that it became
             due.
         pod_count: the largest number of Pods that the request has been about.
-        turns: the start and end of the turns that are over; of more than three, only the three longest.
+        turns: the start and end of the turns that are over. Only the `_MAX_TURNS` longest are kept.
         turn_since: when the present turn began, if it began with an earlier wait than the present one; otherwise None.
         last_step: the last operator step before the present wait; None if there was none.
         failure: the last failed attempt that was charged as operator delay and has an error to quote; `NOT_TRIED` if
@@ -277,7 +277,7 @@ class OpenRequest:
     def _end_turn(self, time: float) -> None:
         """Record the turn from `turn_since` until ``time``. Nothing happens if `turn_since` is None.
 
-        If the request then has more than three turns, its shortest turn is dropped.
+        If the request then has more than `_MAX_TURNS` turns, its shortest turn is dropped.
         """
         if self.turn_since is None:
             return

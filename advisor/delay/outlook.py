@@ -1,9 +1,15 @@
 """Says how an ongoing incident is going, and when its backlog will be gone. Both follow from its `Work`.
 
 An incident consists of *phases*, each with one cause and one set of operator settings. The rate of serving is measured
-in the present phase, and in at most its last five minutes. Suppose that 60 similar requests wait, the operator serves
-30 a minute, and 10 a minute arrive. The backlog then drains, and it will be gone in 60 / (30 - 10) = 3 minutes. If
-serving and arriving differ by no more than chance, the backlog is steady, and no end is given. Nor is an end given
+in the present phase, and in at most its last `_RATE_SECONDS`. Suppose that 60 requests wait, and each needs 6
+worker-seconds. Three workers serve 30 a minute, and 10 a minute arrive. The backlog then drains, and it will be gone in
+60 / (30 - 10) = 3 minutes:
+
+>>> from advisor.delay.work import Waiting
+>>> Work(waiting=(Waiting(objects=60, seconds=6.0),), serving_workers=3.0, arriving_workers=1.0).clearing_seconds
+180.0
+
+If serving and arriving differ by no more than chance, the backlog is steady, and no end is given. Nor is an end given
 while the operator is down or requests await their retries (see `_find_trend`).
 """
 
@@ -18,9 +24,9 @@ from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 
 _RATE_SECONDS: Final = 300.0
-"""Rates are measured over up to five minutes. A shorter time would make them swing, because waves of requests that need
-their Pods and waves that need only a status pass through the queue in turn. Observed requests are an exception for the
-rate of arriving, which is measured over at most two minutes (see `work.measure_work`)."""
+"""Rates are measured over up to this much time. A shorter time would make them swing, because waves of requests that
+need their Pods and waves that need only a status pass through the queue in turn. Observed requests are an exception for
+the rate of arriving, which is measured over at most `work.TRIAL_SECONDS` (see `work.measure_work`)."""
 _MIN_RATE_SECONDS: Final = 30.0
 """A phase that has lasted less than this is too short to measure a rate. While the present phase is that young, there
 is no outlook, unless the operator is down or the requests await their retries."""
@@ -113,9 +119,9 @@ def _count_per_minute(workers: float, work: Work) -> float:
 def _find_trend(measure: Measure, present: IncidentPhase, work: Work) -> BacklogTrend | None:
     """Return how the backlog develops in the present phase.
 
-    The backlog has stopped if the operator has been down for at least 60 s, or if the phase is a downtime and no
-    request was served in the last minute. Otherwise it awaits retries if the phase is one of failing writes or of their
-    back-off.
+    The backlog has stopped if the operator has been down for longer than a rollout takes (`Measure.is_down`), or if the
+    phase is a downtime and no request was served in the last minute. Otherwise it awaits retries if the phase is one of
+    failing writes or of their back-off.
 
     In all other cases the result is None if the phase is younger than `_MIN_RATE_SECONDS`, or if no late request is
     waiting. Otherwise the backlog drains if serving exceeds arriving by more than chance, grows if arriving exceeds

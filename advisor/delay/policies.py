@@ -4,12 +4,13 @@ A policy that refuses one team's wrong Pod works as intended, and that wait is n
 can stop the whole platform, and that has to be an incident. The advisor cannot read policies, so it looks for two
 patterns in the refusals of one policy:
 
-- The policy refuses objects in at least two namespaces, and the refused step has succeeded for no object since those
-  waits began. For example, one team's RayCluster waits for its Pods from 10 s on, and another team's from 20 s on. If
-  the same policy refuses both, that is an outage. If a third team got a Pod at 15 s, it is not.
-- The policy refuses at least two RayClusters whose Pod templates were admitted before, one of them has waited for two
-  minutes, and since their waits began, no Pod has been created from those templates or in another namespace. This
-  covers a platform on which only one team is active.
+- The policy refuses objects in at least `_MIN_REFUSED_NAMESPACES` namespaces, and the refused step has succeeded for no
+  object since those waits began. Suppose that two namespaces are enough. One team's RayCluster waits for its Pods from
+  10 s on, and another team's from 20 s on. If the same policy refuses both, that is an outage. If a third team got a
+  Pod at 15 s, it is not.
+- The policy refuses at least `_MIN_REFUSED_CLUSTERS` RayClusters whose Pod templates were admitted before, one of them
+  has waited for `_MIN_ONE_TEAM_SECONDS`, and since their waits began, no Pod has been created from those templates or
+  in another namespace. This covers a platform on which only one team is active.
 
 All times are Unix seconds.
 """
@@ -32,8 +33,8 @@ _MIN_REFUSED_NAMESPACES: Final = 2
 succeeded for no object since those waits began."""
 _MIN_REFUSED_CLUSTERS: Final = 2
 """Within a single namespace, an outage needs at least this many refused RayClusters whose Pod templates were admitted
-before. One of them also has to have waited for two minutes. And since their waits began, no Pod may have been created
-from those templates or in another namespace."""
+before. One of them also has to have waited for `_MIN_ONE_TEAM_SECONDS`. And since their waits began, no Pod may have
+been created from those templates or in another namespace."""
 _MIN_ONE_TEAM_SECONDS: Final = 120.0
 """Refusals in one namespace are weaker evidence of an outage than refusals in two, so at least one of the refused
 RayClusters also has to have waited this long."""
@@ -41,8 +42,8 @@ _MAX_TEMPLATES: Final = 4096
 """The number of admitted Pod templates that are remembered. The template that was noted longest ago is dropped, and
 then counts as never admitted until it is noted again."""
 _MAX_NAMESPACES: Final = 2
-"""The time of the newest Pod is kept only for the two namespaces that got a Pod last. That is enough to know, for any
-namespace, when another namespace last got a Pod."""
+"""The time of the newest Pod is kept only for this many namespaces, those that got a Pod last. Two are enough to know,
+for any namespace, when another namespace last got a Pod."""
 
 
 class PolicyOutages:
@@ -93,10 +94,8 @@ class PolicyOutages:
     def select_stopped(self, waits: Iterable[Wait], now: float) -> set[Wait]:
         """Return the waits that are refused by an admission policy which stops the whole platform; usually none.
 
-        A policy stops the platform in two cases. Either it refuses at least two namespaces, and the step has succeeded
-        for no object since those waits began. Or it refuses at least two RayClusters whose Pod templates were admitted
-        before, one of them for `_MIN_ONE_TEAM_SECONDS`, and no Pod has been created since from those templates or in
-        another namespace. Only the waits that fulfil these conditions are returned.
+        A policy stops the platform if its refusals have one of the two patterns that this module's docstring describes.
+        Only the waits that are a part of such a pattern are returned.
 
         Each policy and each operator step is judged by itself, so two teams that break two different policies are no
         outage.
@@ -118,7 +117,7 @@ class PolicyOutages:
 
         The outage is over once the same step has succeeded for any object since the wait began. But this object may
         only be waiting for its retry, and that back-off still belongs to the outage. So the answer is True only if the
-        object has failed again after that success, if more than 1004 s (the longest back-off, and 4 s to see the
+        object has failed again after that success, if more than `MAX_BACKOFF_SECONDS` (and `SETTLE_SECONDS` to see the
         result) have passed since its last failure, or if no time of a failure is known. While the outage lasts, the
         answer is always False.
         """
@@ -135,7 +134,7 @@ class PolicyOutages:
     def _select_of_several_teams(self, waits: Sequence[Wait]) -> list[Wait]:
         """Return the refused waits that began after their step last succeeded for any object.
 
-        The result is empty unless those waits are in at least two namespaces.
+        The result is empty unless those waits are in at least `_MIN_REFUSED_NAMESPACES` namespaces.
         """
         unserved = [wait for wait in waits if _get_begin(wait) > self._served_at.get(wait.owed.step, -math.inf)]
         namespaces = {wait.owed.actor.namespace for wait in unserved}
@@ -144,8 +143,8 @@ class PolicyOutages:
     def _select_admitted_before(self, waits: Sequence[Wait], now: float) -> list[Wait]:
         """Return the refused waits for Pods whose unchanged templates were admitted before.
 
-        The result is empty unless those waits are of at least two RayClusters, and one of them has lasted
-        `_MIN_ONE_TEAM_SECONDS`.
+        The result is empty unless those waits are of at least `_MIN_REFUSED_CLUSTERS` RayClusters, and one of them has
+        lasted `_MIN_ONE_TEAM_SECONDS`.
         """
         admitted_before = [wait for wait in waits if self._was_admitted_before(wait)]
         has_lasted = any(now - _get_begin(wait) >= _MIN_ONE_TEAM_SECONDS for wait in admitted_before)

@@ -1,8 +1,8 @@
 """A set of namespaces with a bounded size.
 
 Some platforms create a namespace for each job, so a plain set would grow for as long as the watcher runs. This set
-holds at most 10,000 names. When one more name is added, the set forgets the name that has gone longest without being
-added.
+holds at most `MAX_NAMESPACES` names. When one more name is added, the set forgets the name that has gone longest
+without being added.
 """
 
 from collections import OrderedDict
@@ -14,7 +14,7 @@ sig-scalability/configs-and-limits/thresholds.md)."""
 
 
 class RecentNamespaces:
-    """The 10,000 namespaces that were added most recently. Looking a namespace up does not count as a use."""
+    """The `MAX_NAMESPACES` namespaces that were added most recently. Looking a namespace up does not count as a use."""
 
     def __init__(self) -> None:
         self._names = OrderedDict[str, None]()

@@ -57,7 +57,8 @@ class ReconcileLog:
     Attributes:
         since: when the first logged reconcile began; infinite while the log is empty.
         until: when the latest logged reconcile began; minus infinity while the log is empty.
-        namespaces: the namespaces in which the operator has reconciled any object; at most the 10,000 most recent.
+        namespaces: the namespaces in which the operator has reconciled any object; at most the `MAX_NAMESPACES` most
+            recent.
     """
 
     def __init__(self) -> None:
@@ -120,7 +121,10 @@ class ReconcileLog:
         return is_covered and not has_reconcile
 
     def forget_before(self, time: float) -> None:
-        """Forget the objects whose last reconcile began before ``time``. The rest keep their last three reconciles."""
+        """Forget the objects whose last reconcile began before ``time``.
+
+        Each other object keeps its last `_MAX_KEPT_RECONCILES` reconciles.
+        """
         self._assembler.forget_before(time)
         self._objects = {key: log for key, log in self._objects.items() if log.begins[-1] >= time}
         for log in self._objects.values():

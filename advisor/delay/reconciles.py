@@ -4,9 +4,18 @@ Each line has the id of its reconcile, and a *key* (one object of one controller
 a line with a new id shows that the key's previous reconcile is over, even if that reconcile logged no end.
 
 For example, the RayCluster "a" has lines with the id x at 10.0 s and 10.4 s, and a line with the id y at 12.0 s. That
-makes one reconcile from 10.0 s to 10.4 s, and a second reconcile that begins at 12.0 s. At the log level "info", the
-last line comes before the reconcile's final write, so 0.4 s is only a lower bound of the duration. A verbose log has
-lines for the exact start and end. All times are Unix seconds.
+makes one reconcile from 10.0 s to 10.4 s, and a second reconcile that begins at 12.0 s:
+
+>>> assembler = ReconcileAssembler()
+>>> for time, identity in [(10.0, "x"), (10.4, "x"), (12.0, "y")]:
+...     reconcile = assembler.add(LogRecord(time=time, subject=Subject.LINE, name="a", reconcile_id=identity))
+...     print(reconcile.identity, reconcile.began, reconcile.last_line)
+x 10.0 10.0
+x 10.0 10.4
+y 12.0 12.0
+
+At the log level "info", the last line comes before the reconcile's final write, so 0.4 s is only a lower bound of the
+duration. A verbose log has lines for the exact start and end. All times are Unix seconds.
 """
 
 from dataclasses import dataclass

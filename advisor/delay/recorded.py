@@ -64,8 +64,8 @@ class RecordedRequests:
     def list_downtimes(self) -> tuple[tuple[float, float], ...]:
         """Return the start and end of each time in which the operator was down. Call `finish` first.
 
-        A time counts only if the scrapes failed for at least 60 s. If the operator creates a Pod or RayCluster more
-        than 4 s into such a silence, the rest of the silence does not count. At most the latest 100 times are returned.
+        A silence as short as an ordinary restart does not count, and neither does the rest of a silence in which the
+        operator has created a Pod or RayCluster. `Downtimes` has the limits, and keeps only the latest times.
         """
         return self._ledger.downtimes.list_since(0.0)
 

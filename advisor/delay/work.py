@@ -2,9 +2,14 @@
 
 A start needs the operator twice: in a first *turn* to create its Pods, and in a later turn to report them ready. Counts
 of waiting requests mislead, because those turns differ in cost. Suppose that a Pod takes 0.7 s to create, and a status
-0.02 s to write. Of 120 waiting RayClusters, 40 still lack their four Pods, and 80 need only their status. Then
-40 x 2.82 + 80 x 0.02 = 114 worker-seconds wait. One worker serves one worker-second each second. If work for 0.2
-workers keeps arriving, the backlog is gone after 114 / 0.8 = 143 s.
+0.02 s to write. Of 120 waiting RayClusters, 40 still lack their four Pods, and 80 need only their status. One worker
+serves one worker-second each second, and work for 0.2 workers keeps arriving. Then 114 worker-seconds wait, and the
+backlog is gone after 114 / 0.8 = 143 s:
+
+>>> waiting = (Waiting(objects=40, seconds=4 * 0.7 + 0.02), Waiting(objects=80, seconds=0.02))
+>>> work = Work(waiting=waiting, serving_workers=1.0, arriving_workers=0.2)
+>>> round(work.waiting_seconds), round(work.clearing_seconds)
+(114, 143)
 
 The outlook of an incident, the workers that a backlog needs, and the choice between a restart and waiting all follow
 from `Work`. This module measures it from requests, and `advisor.signals.requests.queue_work` estimates it from metrics.
@@ -36,9 +41,9 @@ further conditions). The arrival of observed requests is measured over at most t
 One worker behind a slow webhook starts about twenty clusters in this time, so one cluster more or less changes the
 measured rate by only a twentieth."""
 ACTING_SECONDS: Final = 180.0
-"""People need about three minutes to act on a notice. So if a backlog is predicted to be gone within this time, a new
-phase of its incident gets no notice. The notice of the incident's begin does not depend on this limit. The
-recommendation uses this time too, to avoid a rollout that would come too late (`advisor.advice.loads.backlog`)."""
+"""People need about this long to act on a notice. So if a backlog is predicted to be gone within this time, a new phase
+of its incident gets no notice. The notice of the incident's begin does not depend on this limit. The recommendation
+uses this time too, to avoid a rollout that would come too late (`advisor.advice.loads.backlog`)."""
 STARVED_SECONDS: Final = 90.0
 """After a restart of the operator, no object counts as starved for this long, because a new process with spare workers
 serves all existing objects in less time. Afterwards, `count_starved` looks back over this much time to see whether
@@ -145,8 +150,12 @@ class Work(NamedTuple):
         """Return how many workers it would take to serve all waiting objects within ``seconds``.
 
         An object is never reconciled by two workers at the same time. So a RayCluster that lacks 500 Pods can use only
-        one worker, however long it takes. With 60 s, ten objects that need 30 s each count as five workers, and one
-        object that needs 600 s counts as one worker.
+        one worker, however long it takes.
+
+        >>> Work(waiting=(Waiting(objects=10, seconds=30.0),)).count_clearing_workers(60.0)
+        5.0
+        >>> Work(waiting=(Waiting(objects=1, seconds=600.0),)).count_clearing_workers(60.0)
+        1.0
         """
         return sum(group.objects * min(1.0, group.seconds / seconds) for group in self.waiting)
 
@@ -174,7 +183,10 @@ class _Prices(NamedTuple):
         return self.write_seconds + self.pod_seconds * (request.pod_count or self.usual_pod_count)
 
     def get_later_turn_seconds(self, request: Request) -> float:
-        """Return the worker-seconds that a request needs once its Pods are ready: one write, or three for a RayJob."""
+        """Return the worker-seconds that a request needs once its Pods are ready.
+
+        That is one write, or `_SUBMISSION_WRITES` writes for a RayJob.
+        """
         write_count = _SUBMISSION_WRITES if request.kind is RequestKind.RAYJOB else 1
         return self.write_seconds * write_count
 
@@ -326,9 +338,9 @@ def _skip_idle_time(window: Window, served_times: Sequence[float]) -> Window:
 def _measure_arrivals(requests: Sequence[Request], window: Window, prices: _Prices) -> float:
     """Return the rate at which new work keeps arriving in a window, as the number of workers that it would keep busy.
 
-    A burst that is over says nothing about the next minutes. So the window is cut into four slices, and the work of
-    each slice is capped. The cap is twice the sum of the second-quietest slice and one usual request. If 100 requests
-    arrive in one slice and none in the others, they count as only two requests.
+    A burst that is over says nothing about the next minutes. So the window is cut into `_ARRIVAL_SLICES` slices, and
+    the work of each slice is capped. The cap is twice the sum of the median slice (the quieter of two middle ones) and
+    one usual request. If 100 requests arrive in one slice and none in the others, they count as only two requests.
     """
     slice_seconds = window.seconds / _ARRIVAL_SLICES
     work_by_slice = [0.0] * _ARRIVAL_SLICES  # in worker-seconds, the latest slice first

@@ -4,8 +4,8 @@ Each candidate has a weight, which is a rough estimate of how likely the cause i
 report, and decide whether a finding that needs their absence is certain enough. They never prove or exclude a cause.
 
 Suppose that all workers are busy, and nothing is known about the operator's CPU. If the rule ``cpu-limited`` gives its
-candidate the weight `SLIGHT`, 0.2, the report still says that workers are lacking, but with medium confidence. With the
-weight `EVEN`, 0.5, it lists both causes as possible, and asks for the CPU figures. `engine` has the limits.
+candidate the weight `SLIGHT`, the report still says that workers are lacking, but with medium confidence. With the
+weight `EVEN`, it lists both causes as possible, and asks for the CPU figures. `engine` has the limits.
 
 All weights are assumed, not measured.
 """
@@ -64,7 +64,7 @@ class Candidate:
 
 
 def get_support(weight: float) -> Support:
-    """Return ``Support.FIGURE`` for a weight above `SLIGHT` (0.2), and ``Support.NONE`` for any other weight.
+    """Return ``Support.FIGURE`` for a weight above `SLIGHT`, and ``Support.NONE`` for any other weight.
 
     This is for rules that give a possible cause a higher weight only when a figure points to that cause.
     """
@@ -74,10 +74,10 @@ def get_support(weight: float) -> Support:
 def get_main_controller(case: Case) -> ControllerSignals | None:
     """Return the controller that most probably delays objects, so that questions to the user are about that controller.
 
-    If the queue wait of any controller is long enough for a warning (`Case.harm`, such as a mean of 1 s), it is the
-    controller with the largest sum of waits. Otherwise, or if no such sum is known, it is the best guess. Controllers
-    that are known to reconcile nothing are then left out, unless all are. Of the rest, the more severe wait decides,
-    then an unknown wait before a known one, and then the larger share of busy workers.
+    If the queue wait of any controller is long enough for a warning (`Case.harm`), it is the controller with the
+    largest sum of waits. Otherwise, or if no such sum is known, it is the best guess. Controllers that are known to
+    reconcile nothing are then left out, unless all are. Of the rest, the more severe wait decides, then an unknown wait
+    before a known one, and then the larger share of busy workers.
 
     Return None if there is no controller, or only controllers whose workers have never started.
     """
@@ -113,8 +113,8 @@ def name_figures(case: Case, *names: str) -> tuple[str, ...]:
 def estimate_request_seconds(case: Case) -> float:
     """Return how long an API request would take if reconciles spent all their time on API requests; 0 if unknown.
 
-    A reconcile of 2 s with 4 API requests gives 0.5 s. If the number of API requests is unknown or 0, 5 are assumed. Of
-    several controllers, the highest result counts.
+    A reconcile of 2 s with 4 API requests gives 0.5 s. If the number of API requests is unknown or 0, `USUAL_CALLS` are
+    assumed. Of several controllers, the highest result counts.
     """
     request_seconds = (
         controller.work_seconds_mean.or_else(0.0) / (controller.api_calls_per_reconcile.value or USUAL_CALLS)

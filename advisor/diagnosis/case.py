@@ -8,8 +8,8 @@ help. If a worker is still reconciling the same key, the key is blocked, and no 
 
 Suppose that an episode lasts 100 s, and a controller's only worker is busy throughout. On average 21 keys are queued,
 of which 20 are in the backlog. Then `backlog_key_seconds` is 2,000, `blocked_key_seconds` is 100, `busy_seconds` is
-100, and `operator_seconds` is their sum, 2,200. If a key waits 6 s on average, the `harm` is critical, because the
-target for a queue wait is 5 s. Waits for the operator's start are an exception, which `Case.harm_of` describes.
+100, and `operator_seconds` is their sum, 2,200. If the mean wait of a key reaches `thresholds.wait_target_seconds`, the
+`harm` is critical. Waits for the operator's start are an exception, which `Case.harm_of` describes.
 
 The figures come from one of two kinds of input:
 
@@ -18,7 +18,7 @@ The figures come from one of two kinds of input:
   totals of an excerpt: saved scrapes of the metrics, or a piece of the log. For facts, `Case.scrapes` is None.
 
 Any figure can be unknown. `Signal.at_least` and `Signal.below` are then both False, so ``not signal.below(1.0)`` means
-"at least 1, or unknown". The numbers in the docstrings of this package are the defaults of `Thresholds`.
+"at least 1, or unknown". A name such as `thresholds.idle_workers` is a field of `Thresholds`, which users can change.
 """
 
 import math
@@ -34,9 +34,9 @@ from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0
 """A reconcile that has run for this long is taken to hang, if no reconcile of its controller is known to end. If some
-do end, the limit is ten times their mean duration instead (`causes.count_unfinished_workers`). In either case, a
-reconcile that keeps creating or deleting objects does not hang. The value is assumed: no client is set to wait ten
-minutes for an answer.
+do end, the limit is `STUCK_RUNS` times their mean duration instead (`causes.count_unfinished_workers`). In either case,
+a reconcile that keeps creating or deleting objects does not hang. The value is assumed: no client is set to wait so
+long for an answer.
 
 A controller with such a long reconcile is also taken to call other services, unless the advisor knows whether that
 controller does."""
@@ -246,8 +246,8 @@ class Case:
     def holding_server(self) -> ApiServerSignals | None:
         """The API server's own figures, if its writes can be what the operator's workers wait for.
 
-        Those figures cover the writes of all clients. A worker has at most one API request in flight. So if 10 workers
-        are busy, at least 5 writes must be in flight for the API server to hold half of them. The result is None if
+        Those figures cover the writes of all clients. A worker has at most one API request in flight. So the API server
+        can hold `thresholds.api_share` of the busy workers only if as many writes are in flight. The result is None if
         fewer are in flight, if a write takes less than `thresholds.usual_write_seconds`, or if the API server's metrics
         were not read. It is also None if the number of writes in flight is unknown. An unknown time of a write is no
         obstacle.
@@ -308,7 +308,7 @@ class Case:
 
     @cached_property
     def idle(self) -> bool:
-        """Whether less than half a worker is busy on average, in all controllers together, and no key waits for one.
+        """Whether fewer than `thresholds.idle_workers` workers in all are busy on average, and no key waits for one.
 
         False if the busy workers are unknown for every controller, or for any controller that has keys.
         """
@@ -485,8 +485,9 @@ class Case:
         """Whether any figure suggests that the operator delays its objects.
 
         One of these is enough: a queue wait is worth a warning (`harm`), keys wait for a free worker, a batch of
-        objects takes `thresholds.wait_target_seconds` or more, a controller's workers are at least 70% busy, or keys
-        are queued for an unknown time. The last two do not count for a controller whose workers have never started.
+        objects takes `thresholds.wait_target_seconds` or more, a controller's workers are at least
+        `thresholds.target_utilisation` busy, or keys are queued for an unknown time. The last two do not count for a
+        controller whose workers have never started.
         """
         has_waiting_keys = self.harm is not Severity.INFO or self.backlogged
         is_batch_slow = self.signals.demand.drain_seconds.at_least(self.thresholds.wait_target_seconds)
@@ -500,9 +501,8 @@ class Case:
     def seems_idle(self) -> bool:
         """Whether the workers are measured to be idle, or the input is saved scrapes or a log that show no delay.
 
-        Idle means that less than half a worker is busy on average, and no key waits for one (`idle`). `shows_delay`
-        says what counts as a delay. Long reconciles of such an operator hold nobody up, so the rules do not take them
-        for a sign of a cause.
+        `idle` says what counts as idle, and `shows_delay` what counts as a delay. Long reconciles of such an operator
+        hold nobody up, so the rules do not take them for a sign of a cause.
         """
         return self.idle or (self.is_excerpt and not self.shows_delay)
 
@@ -526,9 +526,9 @@ class Case:
     def waiting_is_known(self) -> bool:
         """Whether, for every controller, the figures give the queue wait or show that no key can have waited long.
 
-        No key can have waited long if the controller had nothing to do, or if its reconciles take less than 1 s and its
-        objects are few (`cannot_queue`): each has a worker, or all are reconciled in less than 1 s. False if the
-        figures have no controller at all.
+        No key can have waited long if the controller had nothing to do, or if its reconciles take less than
+        `thresholds.wait_warning_seconds` and its objects are few (`cannot_queue`): each has a worker, or all are
+        reconciled in less than that time. False if the figures have no controller at all.
         """
         controllers = self.signals.controllers
         return bool(controllers) and all(map(self._is_wait_known, controllers))

@@ -8,10 +8,10 @@ Some claims are right only if other causes are absent. "All workers are busy, so
 are busy because the CPU limit stops them. When the figures neither prove nor exclude such a rival cause, its rule
 returns it as a candidate with a weight, which says how likely it is. The weights of all rivals add up to the doubt.
 
-Suppose that the claim is ``workers-saturated``. With one rival of weight 0.2, the claim is reported, but only with
-medium confidence. With rivals of 0.2 and 0.5, the doubt is 0.7, which is above the limit of 0.45. The diagnosis then
-names no cause. It lists the claim (with the weight 0.55) and both rivals as possible, and asks for the missing figures.
-Only a claim that all is well can stand against so much doubt (`_can_keep_all_clear`).
+Suppose that the claim is ``workers-saturated``. With one rival of the weight `SLIGHT`, the doubt reaches
+`_SLIGHT_DOUBT`, so the claim is reported, but only with medium confidence. With a second rival of the weight `EVEN`,
+the doubt reaches `_SERIOUS_DOUBT`. The diagnosis then names no cause. It lists the claim and both rivals as possible,
+and asks for the missing figures. Only a claim that all is well can stand against so much doubt (`_can_keep_all_clear`).
 
 A finding can also be a refusal, which means that the episode allows no advice on settings. For example, the metrics
 were read only twice, or they come from a replica that is not the leader.
@@ -39,7 +39,7 @@ finding that all is well, made from the operator's own metrics or log, which sta
 rivals."""
 _SLIGHT_DOUBT = 0.15
 """If the weights of the possible causes that would refute the first finding add up to this or more, the finding's
-confidence is at most medium. From 0.45, the finding is usually withheld instead (`_SERIOUS_DOUBT`)."""
+confidence is at most medium. From `_SERIOUS_DOUBT`, the finding is usually withheld instead."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,9 +52,8 @@ class Diagnosis:
         open_causes: If no cause is proven, the causes that remain possible, the likeliest first. Empty if a cause is
             proven, if an all-clear stands, or if the operator cannot be seen.
         supported: Those of ``open_causes`` that a figure points to, or that a setting points to while the operator may
-            have much to do (it does not seem idle, and is not known to have fewer than 10 objects). It has all of them
-            if the figures show a delay, or if they have put the first finding in doubt. A report lists only the
-            supported causes.
+            have much to do (`Case.may_be_loaded`). It has all of them if the figures show a delay, or if they have put
+            the first finding in doubt. A report lists only the supported causes.
     """
 
     case: Case
@@ -83,7 +82,7 @@ class Diagnosis:
 
     @property
     def is_blind(self) -> bool:
-        """Whether too little was observed for any advice: fewer than 4 scrapes, or no figures of any controller."""
+        """Whether too little was observed for any advice: too few scrapes, or no figures of any controller."""
         return self.case.too_few_scrapes or not self.case.signals.controllers
 
     @property
@@ -93,7 +92,7 @@ class Diagnosis:
 
     @property
     def questions(self) -> tuple[Question, ...]:
-        """Up to three unknown figures that would decide between the possible causes; empty if a cause is proven.
+        """The few unknown figures that would decide between the possible causes; empty if a cause is proven.
 
         The questions are about the causes that something points to. If that gives no question, they are about all open
         causes.
@@ -188,10 +187,10 @@ def _make_refusal(case: Case, findings: Collection[Finding]) -> Diagnosis:
 def _weigh_claim(case: Case, claim: Finding, other_findings: Sequence[Finding]) -> Diagnosis:
     """Return the diagnosis that leads with ``claim``, unless causes that would refute the claim are too likely.
 
-    The weights of those rival causes are added up. From 0.15, a high confidence of the claim becomes medium. From 0.45,
-    the diagnosis names no cause, and lists the claim and its rivals as possible causes. The exception is an all-clear
-    from the operator's own metrics or log, if no figure points to any rival. That claim stands, with medium confidence
-    at most.
+    The weights of those rival causes are added up. From `_SLIGHT_DOUBT`, a high confidence of the claim becomes medium.
+    From `_SERIOUS_DOUBT`, the diagnosis names no cause, and lists the claim and its rivals as possible causes. The
+    exception is an all-clear from the operator's own metrics or log, if no figure points to any rival. That claim
+    stands, with medium confidence at most.
     """
     rule = rule_for(claim.code)
     claimed_codes = {claim.code, rule.refines}
@@ -295,8 +294,7 @@ def _select_supported(case: Case, candidates: tuple[Candidate, ...]) -> tuple[Ca
     """Return those of the possible causes that are worth listing in a report.
 
     If the figures show a delay, something must cause it, so all are returned. Otherwise a cause is returned if a figure
-    points to it, or if a setting points to it and the operator may have much to do: it does not seem idle, and is not
-    known to have fewer than 10 objects.
+    points to it, or if a setting points to it and the operator may have much to do (`Case.may_be_loaded`).
     """
     if case.shows_delay:
         return candidates
@@ -351,8 +349,9 @@ def _list_claim_and_rivals(
 ) -> tuple[Candidate, ...]:
     """Return a doubtful finding and the causes that would refute it as possible causes, the likeliest first.
 
-    The finding gets the weight 0.55, so it comes after a rival of 0.8 and before a rival of 0.5. If ``candidates`` has
-    the same cause, the reason for it is taken from there; otherwise the reason is the finding's summary.
+    The finding gets the weight 1 - `_SERIOUS_DOUBT`, so it comes after a `LIKELY` rival and before an `EVEN` one. If
+    ``candidates`` has the same cause, the reason for it is taken from there; otherwise the reason is the finding's
+    summary.
     """
     reasons = (candidate.reason for candidate in candidates if candidate.code == claim.code)
     reason = next(reasons, claim.summary.rstrip("."))

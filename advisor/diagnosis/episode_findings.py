@@ -1,14 +1,14 @@
 """Rates and reorders the findings of one episode by what happened to requests in that time.
 
 A request is something that a user waits for, such as a new job or a scale-up. It is late if it waits for the operator
-for longer than the objective allows, by default about 10 s. A time with too many late requests is an incident. The
-rules know nothing of this: they judge only figures such as the queue wait.
+for longer than the objective allows. A time with too many late requests is an incident. The rules know nothing of this:
+they judge only figures such as the queue wait.
 
-Suppose that keys wait 6 s on average in an episode, so that the rules report ``workers-saturated``. If that is the
-cause of an incident, the finding comes first and is critical. If the objective was missed without an incident, it is a
-warning. If the requests were served in time, it becomes information and loses its instructions. If the episode has no
-other problem, it also gets the title "Requests are served within the objective". `rate_episode` has all cases, such as
-too little data about requests.
+Suppose that keys wait so long in an episode that the rules report ``workers-saturated``. If that is the cause of an
+incident, the finding comes first and is critical. If the objective was missed without an incident, it is a warning. If
+the requests were served in time, it becomes information and loses its instructions. If the episode has no other
+problem, it also gets the title `_OBJECTIVE_MET_TITLE`. `rate_episode` has all cases, such as too little data about
+requests.
 """
 
 from collections.abc import Sequence
@@ -126,7 +126,7 @@ def _lower_harmless_waits(diagnosis: Diagnosis, grounds: Grounds) -> Diagnosis:
 
     Critical findings about queue waits are lowered too. The lowered findings lose their instructions. They follow the
     findings that remain problems, and precede the other information. If no problem remains, the first of them gets the
-    title "Requests are served within the objective".
+    title `_OBJECTIVE_MET_TITLE`.
     """
     about_waits = [finding for finding in diagnosis.findings if is_about_waits(finding)]
     if not about_waits:

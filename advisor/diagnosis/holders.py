@@ -3,8 +3,9 @@
 Suppose that the RayCluster controller has two workers, and two RayClusters each scale up to 500 worker Pods. KubeRay
 creates the Pods of a worker group in one reconcile, one after the other. So each RayCluster holds a worker for minutes.
 The log shows 100 s of reconciles for each of the two, and 1 s for the next busiest object. Together the two take more
-than half of the workers' busy time, and each takes more than four times as long as the next object. So the incident
-names them, and says how far they are: "They create Pods: 310 of 500 and 312 of 500 are left."
+than `thresholds.hot_key_share` of the workers' busy time, and each takes more than `_MIN_HOLDER_FACTOR` times as long
+as the next object. So the incident names them, and says how far they are: "They create Pods: 310 of 500 and 312 of 500
+are left."
 
 If 50 such RayClusters were created together, the two would merely be the first to be served, and none is named.
 """
@@ -25,8 +26,8 @@ _MAX_HOLDERS: Final = 8
 _MIN_HOLDER_FACTOR: Final = 4.0
 """A group of objects is named as occupying the workers only if each of them takes at least this many times as much
 worker time as the busiest object outside of the group. The same factor says which RayClusters are similar to a
-scale-up: those that lack at least a quarter as many Pods as the smallest scale-up of the group has, created or still
-missing."""
+scale-up: those whose missing Pods, times this factor, reach the Pods that the smallest scale-up of the group has,
+created or still missing."""
 _MAX_LISTED_COUNTS: Final = 3
 """For up to this many RayClusters, a sentence gives the missing Pods of each. For more, it gives only the sum. If the
 incident is over, or the missing Pods of any are unknown, it gives the sum of the created Pods instead."""
@@ -47,10 +48,10 @@ def list_holders(diagnosis: Diagnosis, cause: Finding, time: WorkerTime | None) 
 def find_holders(case: Case, controller_name: str) -> Sequence[KeyLoad]:
     """Return the few objects that occupy a controller's workers while other objects wait, the busiest first.
 
-    The result is the smallest group of at most 8 objects that together take half of the workers' busy time, and each of
-    which takes at least `_MIN_HOLDER_FACTOR` times as long as any object outside of the group. It is empty if there is
-    no such group, if no other objects wait for a worker, or if the group may merely be the first of many similar
-    objects to be served.
+    The result is the smallest group of at most `_MAX_HOLDERS` objects that together take `thresholds.hot_key_share` of
+    the workers' busy time, and each of which takes at least `_MIN_HOLDER_FACTOR` times as long as any object outside of
+    the group. It is empty if there is no such group, if no other objects wait for a worker, or if the group may merely
+    be the first of many similar objects to be served.
 
     The group may merely be the first if it has several RayClusters, or if the log shows no other object of the
     controller. It is then returned only if it consists of a few large scale-ups (`_is_few_large_scale_ups`).
@@ -82,9 +83,9 @@ def _is_few_large_scale_ups(holders: Sequence[KeyLoad], case: Case) -> bool:
     """Whether each of these RayClusters scales up by `MANY_WRITES` Pods or more, and few others are of a similar size.
 
     The size of a scale-up is the Pods that were created plus those that are still missing. Each of these RayClusters
-    must also have got more Pods than it had reconciles. Another RayCluster is similar if it lacks at least a quarter as
-    many Pods as the smallest of these scale-ups has. If the holders and the similar RayClusters are more than 8, the
-    holders are just the first of a burst.
+    must also have got more Pods than it had reconciles. Another RayCluster is similar if its missing Pods, times
+    `_MIN_HOLDER_FACTOR`, reach the size of the smallest of these scale-ups. If the holders and the similar RayClusters
+    are more than `_MAX_HOLDERS`, the holders are just the first of a burst.
     """
     if not all(map(is_scaling_up, holders)):
         return False
@@ -101,11 +102,11 @@ def _is_few_large_scale_ups(holders: Sequence[KeyLoad], case: Case) -> bool:
 def describe_work(holders: Sequence[KeyLoad], case: Case, *, is_over: bool) -> str:
     """Return a sentence that says what the objects that occupy the workers are doing. It follows their names.
 
-    While the incident lasts, an example is "They create Pods: 310 of 500 and 312 of 500 are left." For more than three
-    objects, the numbers are added up. If the incident is over, or the missing Pods of any object are unknown, the
-    sentence gives the number of Pods created for all of them instead. The result is "" if there are no such objects, or
-    if any of them is busy with something other than creating Pods. An object counts as creating Pods if it got more
-    Pods than it had reconciles.
+    While the incident lasts, an example is "They create Pods: 310 of 500 and 312 of 500 are left." For more than
+    `_MAX_LISTED_COUNTS` objects, the numbers are added up. If the incident is over, or the missing Pods of any object
+    are unknown, the sentence gives the number of Pods created for all of them instead. The result is "" if there are no
+    such objects, or if any of them is busy with something other than creating Pods. An object counts as creating Pods
+    if it got more Pods than it had reconciles.
     """
     if not holders or not all(map(is_scaling_up, holders)):
         return ""
@@ -123,7 +124,8 @@ def describe_work(holders: Sequence[KeyLoad], case: Case, *, is_over: bool) -> s
 def _describe_pods_left(holders: Sequence[KeyLoad], case: Case) -> str:
     """Return how many worker Pods each RayCluster still lacks, as in "310 of 500 and 312 of 500".
 
-    More than three RayClusters are added up, as in "1,200 of 2,000". Return "" if the number is unknown for any.
+    More than `_MAX_LISTED_COUNTS` RayClusters are added up, as in "1,200 of 2,000". Return "" if the number is unknown
+    for any.
     """
     counts = []
     for key in holders:

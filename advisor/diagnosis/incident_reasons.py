@@ -46,7 +46,7 @@ def choose_reason(
     nothing up while nothing runs. It is the first such failure that held at any time during the incident, or in the
     `RECOVERY_SECONDS` before it. If the operator was running, the cause is the first failure that stopped the operator
     or its writes in the middle of the incident. Failing that, it is a loop that made most of the operator's work: all
-    loops together need half of that work, and the failure with the largest share is returned.
+    loops together need `thresholds.hot_key_share` of that work, and the failure with the largest share is returned.
 
     An exit from which the operator had recovered before the incident is never returned. ``wait_finding`` is the cause
     that the figures alone suggest; a loop is considered only if that finding says that there was too much work: too few

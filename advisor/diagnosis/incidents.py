@@ -114,9 +114,9 @@ def explain_incidents(
 def _end_if_idle(incident: Incident, diagnoses: Sequence[Diagnosis]) -> Incident:
     """Return an ongoing incident as ended at its last late request, if the operator has clearly been idle since.
 
-    Usually an incident is over only when no request has been late for 80 s. That wait is unnecessary if no late request
-    still waits, and the data ends with a later episode in which the operator runs and is quiet. In any other case, the
-    incident is returned unchanged.
+    Usually an incident is over only when no request has been late for `CALM_SECONDS`. That wait is unnecessary if no
+    late request still waits, and the data ends with a later episode in which the operator runs and is quiet. In any
+    other case, the incident is returned unchanged.
     """
     if incident.until is not None or incident.waiting_count:
         return incident

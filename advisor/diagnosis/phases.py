@@ -5,14 +5,14 @@ An incident is a time in which too many jobs wait too long for the operator. Its
 alone. This module decides which of those parts begin a new phase, and which only continue the present phase.
 
 A rollout begins a phase immediately. So does a stop, in which the operator is down, its writes fail, or objects await
-the retry of failed writes. A new cause of a queue has to last for 90 s, so that the noise of a minute does not become a
-phase. A stop that returns with the same cause within five minutes, and without a rollout, continues its earlier phase,
-so that a crash loop is one phase and not twenty.
+the retry of failed writes. A new cause of a queue has to last for `LASTING_SECONDS`, so that the noise of a minute does
+not become a phase. A stop that returns with the same cause within `BACKOFF_SECONDS`, and without a rollout, continues
+its earlier phase, so that a crash loop is one phase and not twenty.
 
-Suppose that the workers are too few from 0 s to 300 s. A part from 300 s to 360 s blames the API server, but it is too
-short, and only extends the first phase. A later analysis judges the time from 300 s to 390 s, and blames the API server
-again. Now a second phase begins, at 300 s. If the operator is killed at 400 s, a third phase begins immediately.
-`join_parts` and the functions that it calls have the exact conditions.
+Suppose that `LASTING_SECONDS` is 90, and that the workers are too few from 0 s to 300 s. A part from 300 s to 360 s
+blames the API server, but it is too short, and only extends the first phase. A later analysis judges the time from
+300 s to 390 s, and blames the API server again. Now a second phase begins, at 300 s. If the operator is killed at
+400 s, a third phase begins immediately. `join_parts` and the functions that it calls have the exact conditions.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -28,9 +28,10 @@ from advisor.reasons.holds import BACKOFF_SECONDS
 
 LASTING_SECONDS: Final = 90.0
 """A new cause of a queue begins a new phase of an incident only if at least this much data shows it. If scrapes are
-rare, the time of four scrapes is needed instead, if that is longer. A rollout needs no such time. Neither does a stop:
-a time in which the operator is down, its writes fail, or objects await the retry of failed writes. The value is longer
-than the catch-up after a restart, and short enough for a new cause to be known within two minutes."""
+rare, the time of `thresholds.fewest_scrapes` scrapes is needed instead, if that is longer. A rollout needs no such
+time. Neither does a stop: a time in which the operator is down, its writes fail, or objects await the retry of failed
+writes. The value is longer than the catch-up after a restart, and short enough for a new cause to be known within two
+minutes."""
 BACKLOG_CAUSES: Final = (FindingCode.WORKERS_SATURATED, FindingCode.RESYNC_LOAD, FindingCode.PRIORITY_STARVATION)
 """The findings that say little more than that many objects are queued. Any other cause, such as a slow API server, also
 leaves such a backlog behind, so that other cause is the better explanation when both are found. While the cause of a
@@ -45,11 +46,12 @@ class JudgedPart(NamedTuple):
 
     Attributes:
         phase: The times and the cause of the part, as if it were a phase of its own.
-        has_lasted: Whether the part has enough data, usually 90 s, to show that the cause of a queue has changed.
+        has_lasted: Whether the part has enough data, usually `LASTING_SECONDS`, to show that the cause of a queue has
+            changed.
         shown: The codes of all findings of the part, including those that are only information.
         suspect_parts: The admission webhooks and priority levels of the API server that may be slow in this time. An
-            empty set means that each took less than 30 ms, or less than 40% of the time of a write. None means that
-            they were not measured.
+            empty set means that each was measured to be quick (`causes.list_suspect_parts`). None means that they were
+            not measured.
     """
 
     phase: IncidentPhase
@@ -71,12 +73,18 @@ class JudgedPart(NamedTuple):
 def add_up(parts: Iterable[JudgedPart], lasting_seconds: float) -> Iterator[JudgedPart]:
     """Yield each part of an incident, and let short consecutive parts with the same cause of a queue count together.
 
-    Suppose that ``lasting_seconds`` is 90, and two parts from 300 s to 330 s and from 330 s to 390 s both blame the API
-    server. Neither is long enough to begin a phase. The first is yielded unchanged, and the second is yielded as a part
-    from 300 s to 390 s that has lasted. The same happens if the first part has no cause. Parts do not count together if
-    their causes differ, or if a rollout lies between them. A part is also yielded unchanged if it has no cause itself,
-    if it has lasted on its own, or if it is no queue but a stop, in which the operator is down, its writes fail, or
-    objects await their retry.
+    Suppose that two parts from 300 s to 330 s and from 330 s to 390 s both blame the API server. Neither is long enough
+    to begin a phase, but together they have lasted:
+
+    >>> first = IncidentPhase(since=300.0, until=330.0, kind=PhaseKind.QUEUE, cause=FindingCode.API_SERVER_SLOW)
+    >>> second = replace(first, since=330.0, until=390.0)
+    >>> parts = [JudgedPart(first, has_lasted=False), JudgedPart(second, has_lasted=False)]
+    >>> [(part.phase.since, part.phase.until, part.has_lasted) for part in add_up(parts, lasting_seconds=90.0)]
+    [(300.0, 330.0, False), (300.0, 390.0, True)]
+
+    The same happens if the first part has no cause. Parts do not count together if their causes differ, or if a rollout
+    lies between them. A part is also yielded unchanged if it has no cause itself, if it has lasted on its own, or if it
+    is no queue but a stop, in which the operator is down, its writes fail, or objects await their retry.
     """
     cause_since = 0.0
     previous: IncidentPhase | None = None
@@ -192,9 +200,8 @@ def _has_other_cause(present: IncidentPhase, part: JudgedPart) -> bool:
 
     Two findings can both hold all the time, and take turns at ranking first by chance. So a different first finding is
     not enough. If the old cause is no longer found at all, the cause has changed. If the old cause is still found, the
-    new cause has to be more specific than a mere backlog, which is ``workers-saturated``, ``resync-load`` or
-    ``priority-starvation``. It must also either replace a mere backlog, or not have been among the findings of the
-    present phase. False if either cause is unknown.
+    new cause has to be more specific than a mere backlog (`BACKLOG_CAUSES`). It must also either replace a mere
+    backlog, or not have been among the findings of the present phase. False if either cause is unknown.
     """
     old_cause = present.cause
     new_cause = part.phase.cause

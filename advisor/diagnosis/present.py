@@ -6,7 +6,7 @@ diagnosis, and three of the diagnoses matter here:
 - The verdict is the diagnosis of the main episode, whose figures the report shows. That is usually the episode in
   which most time was lost, and it may be long over.
 - The last episode says which problems exist at the end of the data.
-- The tail, which is the last 20 minutes or so of the last episode, says which of those problems still show.
+- The tail, which is the last minutes of the last episode, says which of those problems still show.
 
 An ongoing incident, in which too many jobs wait too long, leads the report. Without one, the ongoing reasons usually
 lead: failures that Kubernetes or the operator states in words. Then follow the findings that still hold, and last the
@@ -404,8 +404,8 @@ def _find_lasting_causes(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -
     minutes have too little data or leave the cause open, the whole last episode stands for them.
 
     There are two exceptions. A finding that lists unready RayClusters does not hold if it is known that none is stuck.
-    And if the last episode is shorter than 60 s, and no RayCluster is known to be stuck, a problem holds only if the
-    main episode (``verdict``) has it too.
+    And if the last episode is shorter than `MIN_USUAL_START_SECONDS`, and no RayCluster is known to be stuck, a problem
+    holds only if the main episode (``verdict``) has it too.
     """
     latest = last if tail.refuses else tail
     codes = {finding.code for finding in latest.findings if is_cause(finding)}

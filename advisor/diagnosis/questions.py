@@ -6,7 +6,8 @@ best question is the one that settles about half of the total weight, since eith
 Suppose that three causes have the weights 0.5, 0.2 and 0.1, so that half of the total is 0.4. A cause gives all its
 weight to its first unknown figure, half of it to the second, and a third to the third. If no two causes share a figure,
 the first figure of the likeliest cause scores 0.5, its second figure 0.25, and the first figures of the other causes
-0.2 and 0.1. The report asks for the three figures that are closest to 0.4: those with 0.5, 0.25 and 0.2.
+0.2 and 0.1. If `_MAX_QUESTIONS` is 3, the report asks for the three figures that are closest to 0.4: those with 0.5,
+0.25 and 0.2.
 
 If the figures show no delay, the first question is always about the likeliest cause; see `best_questions`.
 """
@@ -160,7 +161,7 @@ _GUIDES: Final = {
 
 
 def best_questions(candidates: Sequence[Candidate], case: Case) -> tuple[Question, ...]:
-    """Return questions for up to three unknown figures that best decide between possible causes, the best first.
+    """Return up to `_MAX_QUESTIONS` questions for the figures that best decide between possible causes, the best first.
 
     The best figure is the one that settles closest to half of the total weight of ``candidates``, which are ordered the
     likeliest first. If the figures show no delay, the first question is instead the one that would confirm the
@@ -188,8 +189,8 @@ def best_questions(candidates: Sequence[Candidate], case: Case) -> tuple[Questio
 def _is_known(figure: str, case: Case) -> bool:
     """Whether a figure such as "client.conflict_ratio" is in the input, or follows closely enough from the others.
 
-    It follows closely enough if the upper end of its range is at most 1.5 times the lower end. A figure about calls to
-    other services must be in the input.
+    It follows closely enough if its range is narrow (see `Interval.is_open`). A figure about calls to other services
+    must be in the input.
     """
     section, _, key = figure.rpartition(".")
     if section == "external":
@@ -228,8 +229,12 @@ def _make_question(figure: str, candidates: Sequence[Candidate], saved_metrics: 
 def _split_figure_name(figure: str) -> tuple[str, str]:
     """Return the controller that a figure is about, or "" if it is about none, and the figure's key in `_GUIDES`.
 
-    For example, "controllers.rayjob.utilisation" gives ("rayjob", "utilisation"), "demand.objects.rayjob" gives
-    ("rayjob", "objects"), and "client.conflict_ratio" gives ("", "conflict_ratio").
+    >>> _split_figure_name("controllers.rayjob.utilisation")
+    ('rayjob', 'utilisation')
+    >>> _split_figure_name("demand.objects.rayjob")
+    ('rayjob', 'objects')
+    >>> _split_figure_name("client.conflict_ratio")
+    ('', 'conflict_ratio')
     """
     if figure.startswith("demand.objects."):
         return figure.removeprefix("demand.objects."), "objects"

@@ -5,10 +5,10 @@ held up is known from two other sources. The first is the operator delay of requ
 request is late if it waits for longer than the objective allows, and a time with too many late requests is an incident.
 The second source is the reasons: failures that Kubernetes or the operator states in words.
 
-Suppose that keys wait 6 s on average, so that the rule ``workers-saturated`` proposes "critical". If the finding is the
-cause of an incident, it stays critical, and ends when the incident ends. If the objective was missed without an
-incident, it becomes a warning. If all requests were served within the objective of 10 s, it becomes information,
-provided that there is enough data to show that.
+Suppose that keys wait so long that the rule ``workers-saturated`` proposes "critical". If the finding is the cause of
+an incident, it stays critical, and ends when the incident ends. If the objective was missed without an incident, it
+becomes a warning. If all requests were served within the objective, it becomes information, provided that there is
+enough data to show that.
 
 `rate` is the only function that overrules a rule. Its callers pass what they know as `Grounds`. The report's state,
 notices, pages and MCP only read the result, so they cannot disagree with each other.
@@ -147,7 +147,11 @@ def _has_lateness_ended(grounds: Grounds) -> bool:
     """Whether there were late requests, all of them have been served, and enough time has passed since.
 
     A request that queued behind a late request may itself become late only after that request was served. So if a
-    request may wait 10 s and the last late request was served at 150 s, the data has to reach 160 s.
+    request may wait 10 s and the last late request was served at 150 s, the data has to reach 160 s:
+
+    >>> late = (LateWait(since=120.0, until=150.0, seconds=30.0, allowed_seconds=10.0, is_waiting=False),)
+    >>> _has_lateness_ended(Grounds(late=late, end=159.0)), _has_lateness_ended(Grounds(late=late, end=160.0))
+    (False, True)
     """
     if not grounds.late:
         return False

@@ -1,6 +1,6 @@
 """The limits at which the rules report their findings. Users can override each of them.
 
-For example, ``wait_target_seconds`` is 5, so the rules call a mean queue wait of 6 s critical, unless the objects
+For example, if ``wait_target_seconds`` is 5, the rules call a mean queue wait of 6 s critical, unless the objects
 waited for the operator's start. That severity is a proposal, which `rating` can change. The docstring of each field is
 also its description in the manual: ``scripts/generate_docs.py`` copies it to ``docs/settings.md``.
 """

@@ -1,8 +1,8 @@
 """Puts into words where the workers of a controller spent their time.
 
-An example is:
-
-    The RayCluster controller's 4 reconcile workers spent at least 80% of their busy time in API requests.
+>>> places = (TimeShare("api_server", low=0.8, high=0.9),)
+>>> describe_time(WorkerTime(controller="raycluster", workers=4.0, busy_workers=4.0, places=places))
+"The RayCluster controller's 4 reconcile workers spent at least 80% of their busy time in API requests."
 
 An incident stores such a sentence, so that reports, pages and notices all show the same words.
 
@@ -40,12 +40,12 @@ controller's workers. Fewer polls say too little about the number that would fil
 
 
 def describe_time(time: WorkerTime) -> str:
-    """Return a sentence that says what certainly took at least half of a controller's busy time; "" if nothing did.
+    """Say in a sentence what certainly took `_MIN_NAMED_SHARE` of a controller's busy time; "" if nothing did.
 
     The sentence names up to two things: what the reconciles were for ("on retries"), and where they spent their time
     ("in API requests"). It never says that the time went on starts, repairs and clean-ups, because a reader expects
     that, and the report's headline names them. Nor does it name unexplained time. So the result is also "" if only
-    these took half of the time.
+    these took that share of the time.
     """
     purpose = _find_main_share(share for share in time.purposes if share.part != "changes")
     place = _find_main_share(time.places)
@@ -69,7 +69,10 @@ def describe_time(time: WorkerTime) -> str:
 
 
 def _find_main_share(shares: Iterable[TimeShare]) -> TimeShare | None:
-    """Return the first share that is certainly at least half, or None. Time that is unexplained is never returned."""
+    """Return the first share that is certainly at least `_MIN_NAMED_SHARE`, or None.
+
+    Time that is unexplained is never returned.
+    """
     for share in shares:
         if share.low >= _MIN_NAMED_SHARE and share.part in PART_NAMES:
             return share
@@ -77,7 +80,13 @@ def _find_main_share(shares: Iterable[TimeShare]) -> TimeShare | None:
 
 
 def _format_lower_bound(share: TimeShare) -> str:
-    """Return the lower end of a share's range as in "at least 87%". It is rounded down, and never above 99%."""
+    """Return the lower end of a share's range in words. It is rounded down, and never claims all of the time.
+
+    >>> _format_lower_bound(TimeShare("cpu", low=0.879, high=0.95))
+    'at least 87%'
+    >>> _format_lower_bound(TimeShare("cpu", low=1.0, high=1.0))
+    'at least 99%'
+    """
     percent = min(99, math.floor(100.0 * share.low))
     return f"at least {percent}%"
 
@@ -85,8 +94,11 @@ def _format_lower_bound(share: TimeShare) -> str:
 def describe_polls(polls: PollLoad) -> str:
     """Return a sentence that compares the workers which the polls of running objects needed with those there were.
 
-    An example is "The polls of 300 running RayJobs needed at least 9.7 reconcile workers, at 100 ms each; there were
-    4."
+    >>> polls = PollLoad(
+    ...     controller="rayjob", running_count=300, poll_seconds=0.1, pause_seconds=3.0, workers=4.0, other_workers=0.0
+    ... )
+    >>> describe_polls(polls)
+    'The polls of 300 running RayJobs needed at least 9.7 reconcile workers, at 100 ms each; there were 4.'
     """
     poll_time = format_value(polls.poll_seconds, Unit.SECONDS)
     verb = "was" if polls.workers == 1.0 else "were"
@@ -101,8 +113,8 @@ def describe_room(loads: Iterable[PollLoad]) -> str:
 
     Suppose that the polls of 100 running RayJobs need 2 of 10 workers, and other work needs 1. Then 7 workers are free,
     which is room for about 350 more RayJobs. The number is rounded to two significant digits. If not one more object
-    fits, the sentence says that there is no room. A controller is left out if its polls need less than a tenth of its
-    workers. If all are left out, the result is "".
+    fits, the sentence says that there is no room. A controller is left out if its polls need less than
+    `_MIN_POLLING_SHARE` of its workers. If all are left out, the result is "".
     """
     sentences = []
     for polls in loads:

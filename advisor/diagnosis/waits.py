@@ -103,9 +103,10 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     If writes failed for most of the incident, they are the cause, unless the queue explains half of the delay and
     ``error-retries`` is not the first of ``causes``. Otherwise the cause is the finding that fits the worker time of
     the controller in which the requests spent most time. If that worker time is unknown, or the operator was down for
-    the whole episode, it is the first of ``causes``. If that controller's waits are too short to explain a quarter of
-    the delay, it is the first of ``causes`` that is not about busy workers. The finding in the result is None if
-    nothing fits. Reconciles that hang in most workers of that controller are the cause whatever its worker time is.
+    the whole episode, it is the first of ``causes``. If that controller's waits are too short to explain
+    `_MIN_QUEUE_SHARE` of the delay, it is the first of ``causes`` that is not about busy workers. The finding in the
+    result is None if nothing fits. Reconciles that hang in most workers of that controller are the cause whatever its
+    worker time is.
 
     Args:
         incident: The incident, or a part of it.
@@ -179,8 +180,8 @@ def _find_late_controller(incident: Incident, case: Case) -> ControllerSignals |
 def _estimate_usual_seconds(controller: ControllerSignals) -> float:
     """Return how long a new object usually spends in one controller, queued or being reconciled.
 
-    A new RayJob needs three reconciles. If each has a queue wait of 4 s and takes 1 s, the result is 15 s. A RayService
-    needs three too, a RayCluster two, and an object of any other controller one.
+    `_RECONCILES_PER_START` says how many reconciles the object needs. If it needs three, and each has a queue wait of
+    4 s and takes 1 s, the result is 15 s.
 
     The means of the metrics cover only waits and reconciles that have ended, so they are too low while a backlog grows.
     So the time of one reconcile with its wait is also calculated by Little's law, as all time that keys spent in the
@@ -318,7 +319,7 @@ def _find_slowed_server(time: WorkerTime, during: Diagnosis, before: Case | None
     """Return the finding ``api-server-slow`` if the workers became busy because writes got slower than before.
 
     The finding may be of any severity. Return None if the diagnosis does not have it, if there is no earlier time to
-    compare with, or if API requests cannot have taken half of this controller's time.
+    compare with, or if API requests cannot have taken `thresholds.api_share` of this controller's time.
     """
     finding = _get_finding(during.findings, FindingCode.API_SERVER_SLOW)
     if finding is None or before is None or not _can_have_taken_time(finding, time, during.case):
@@ -329,8 +330,9 @@ def _find_slowed_server(time: WorkerTime, during: Diagnosis, before: Case | None
 def _can_have_taken_time(finding: Finding, time: WorkerTime, case: Case) -> bool:
     """Whether the place that a finding blames can have taken enough of one controller's busy time to be the cause.
 
-    The upper end of each share counts. External calls need half of the time, and so does the API server together with
-    the unexplained time. The client's rate limiter needs a tenth. For any other finding, the result is True.
+    The upper end of each share counts. External calls need `thresholds.external_share` of the time. The API server,
+    together with the unexplained time, needs `thresholds.api_share`. The client's rate limiter needs
+    `thresholds.limiter_noticed_share`. For any other finding, the result is True.
     """
     match finding.code:
         case FindingCode.EXTERNAL_CALL_SLOW:
@@ -400,10 +402,10 @@ def _has_hanging_polls(time: WorkerTime, case: Case) -> bool:
 def _has_server_slowed(controller_name: str, during: Case, before: Case) -> bool:
     """Whether the workers became busy because writes got slower, and not because the load grew.
 
-    The answer is yes if the time of a write rose by a larger factor than the load did, and by more than 1.5. Suppose
-    that a write took 20 ms before, and takes 100 ms now, which is a factor of 5. With twice as many writes as before,
-    the API server is the cause. With ten times as many, the load is. False if a time or a rate of writes is unknown, or
-    if there were no writes before.
+    The answer is yes if the time of a write rose by a larger factor than the load did, and by more than
+    `_MIN_SLOWDOWN_FACTOR`. Suppose that a write took 20 ms before, and takes 100 ms now, which is a factor of 5. With
+    twice as many writes as before, the API server is the cause. With ten times as many, the load is. False if a time or
+    a rate of writes is unknown, or if there were no writes before.
 
     A shift to slower HTTP verbs, such as more creations, counts as load and not as a slower server. If the controller's
     running objects grew by a larger factor than the writes did, that factor is the growth of the load.

@@ -1,8 +1,15 @@
 """Holds what differs between KubeRay's releases and installations, as far as it decides which steps the operator owes.
 
 For example, the RayCluster of a running RayJob loses its head Pod. KubeRay 1.4 creates a new head, and KubeRay 1.5 does
-not. So `Behaviour.replaces_job_head` is True for 1.4.2, and False for 1.5.1. If the release is unknown, the field is
-None. The step is then marked as uncertain, so that the operator is not blamed merely for not taking it.
+not:
+
+>>> Behaviour.from_setup(Setup(version="1.4.2")).replaces_job_head
+True
+>>> Behaviour.from_setup(Setup(version="1.5.1")).replaces_job_head
+False
+
+If the release is unknown, the field is None. The step is then marked as uncertain, so that the operator is not blamed
+merely for not taking it.
 """
 
 import re

@@ -2,7 +2,7 @@
 
 A condition that returns ``bool | None`` is True if the figures prove the cause, False if they exclude it, and None if
 they leave it open. For example, if nothing is known about throttling, `is_cpu_bound` is True for an operator that uses
-0.48 cores of a limit of 0.5, False for an operator without a limit, and None for an operator that uses 0.48 cores of an
+0.5 cores of a limit of 0.5, False for an operator without a limit, and None for an operator that uses 0.5 cores of an
 unknown limit.
 
 A condition prefers direct evidence, such as a measured share of the workers' time, to conclusions from other figures.

@@ -4,11 +4,11 @@ Slow answers have one of two causes. Latency stays the same under any load, as w
 More workers help against latency, because they wait at the same time. Congestion grows with the number of API requests
 in flight, because they queue at the server. More workers only make that queue longer.
 
-Suppose that a write takes 0.4 s on average, and API requests take 90% of the workers' busy time. Then `is_api_slow` is
-True, since the limits are 0.1 s and 50%. If a request takes 0.3 s longer while many are in flight than while few are,
-more than half of its time is queueing, and `is_congested` is True. If the difference is less than half of the time of a
-write, here anything below 0.2 s, `is_latency` is True instead, and more workers help. A difference below 30 ms is never
-congestion.
+Suppose that a write takes 0.4 s on average, and API requests take 90% of the workers' busy time. If these reach
+`thresholds.slow_write_seconds` and `thresholds.api_share`, `is_api_slow` is True. Suppose also that
+`thresholds.queueing_share` is a half. If a request takes 0.3 s longer while many are in flight than while few are, more
+than half of its time is queueing, and `is_congested` is True. If the difference is below 0.2 s, `is_latency` is True
+instead, and more workers help. A difference below `thresholds.usual_write_seconds` is never congestion.
 
 The example assumes that the server refuses no requests with 429, that API Priority and Fairness queues none, that
 several workers are busy, and that neither the operator's CPU limit nor its rate limiter distorts the times. The three
@@ -33,9 +33,9 @@ if the figures leave it open whether requests queue there, slow answers count as
 provided that sampled metrics time the writes. A queue that the figures prove counts all the same."""
 _MIN_PART_SHARE = 0.4
 """A webhook or a priority level is named only if it takes at least this share of the time of the operator's API
-requests, and at least 30 ms. Several webhooks count together. The limit is below a half because the share is an
-estimate. If API requests take half of the workers' time, the named part thus takes at least a fifth of that time. A
-part that an incident has named remains a suspect while it takes at least this share of the time of a write."""
+requests, and at least `thresholds.usual_write_seconds`. Several webhooks count together. The limit is below a half
+because the share is an estimate. A part that an incident has named remains a suspect while it takes at least this share
+of the time of a write."""
 _MAX_NAMED_WEBHOOKS = 6
 SHOW_WEBHOOK_RULES = (
     "kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations "
@@ -137,8 +137,8 @@ def _describe_several_webhooks(webhooks: Sequence[Webhook], share: float) -> Slo
     """Return one slow part for several admission webhooks whose calls all fit the times of the operator's API requests.
 
     The API server's metrics do not say which of the webhooks see the operator's objects. And the gain from speeding up
-    one webhook depends on the others. So the text names them together, and gives ``share`` only for all of them. Of
-    more than six webhooks, only the first six are named.
+    one webhook depends on the others. So the text names them together, and gives ``share`` only for all of them. Only
+    the first `_MAX_NAMED_WEBHOOKS` webhooks are named.
     """
     subject = f"the admission webhooks {format_names([webhook.name for webhook in webhooks], _MAX_NAMED_WEBHOOKS)}"
     timed_names = [f"{webhook.name} ({format_value(webhook.seconds_mean, Unit.SECONDS)})" for webhook in webhooks]
@@ -196,15 +196,15 @@ def is_api_slow(case: Case) -> bool | None:
 
     The first of these rules that applies decides:
 
-    1. The server answers 5% or more of the API requests with 429, and these are not fewer than 5 answers: True.
+    1. The server sheds load with 429 (`server_sheds_load`): True.
     2. The operator's CPU limit binds, or its rate limiter binds and that wait is not measured separately: False,
        because either makes every API request look slow.
     3. Writes are slow, but the figures cannot tell the server from the rate limiter (`cause_hidden`): None.
     4. The time of a write is unknown: True if other figures show that an API request takes at least
        `thresholds.slow_write_seconds`, False if they show that it takes less, and otherwise None.
     5. Otherwise, the answer is whether a write takes `thresholds.slow_write_seconds` or more, and API requests take at
-       least half of the workers' busy time. An unmeasured share counts as enough, unless calls to other services are
-       shown to take the time.
+       least `thresholds.api_share` of the workers' busy time. An unmeasured share counts as enough, unless calls to
+       other services are shown to take the time.
     """
     if server_sheds_load(case):
         return True
@@ -224,7 +224,7 @@ def is_api_slow(case: Case) -> bool | None:
 
 
 def _is_mostly_in_api_requests(case: Case) -> bool:
-    """Whether API requests take at least half of the workers' busy time.
+    """Whether API requests take at least `thresholds.api_share` of the workers' busy time.
 
     If that share is not measured, the answer is yes unless calls to other services are shown to take the time.
     """
@@ -264,9 +264,10 @@ def write_seconds(case: Case) -> float | None:
 def excess_share(case: Case) -> float:
     """Return the share of the workers' busy time that writes of `thresholds.usual_write_seconds` would save.
 
-    If API requests take 80% of the busy time and a write takes 120 ms, three quarters of their time would be saved, so
-    the result is 0.6. It is 0 if writes take `thresholds.usual_write_seconds` or less, or if their time is unknown. If
-    the share of API requests is not measured, all busy time that is not known to be computing counts for them.
+    If API requests take 80% of the busy time and a write takes four times as long as usual, three quarters of their
+    time would be saved, so the result is 0.6. It is 0 if writes take `thresholds.usual_write_seconds` or less, or if
+    their time is unknown. If the share of API requests is not measured, all busy time that is not known to be computing
+    counts for them.
     """
     seconds = write_seconds(case)
     usual_seconds = case.thresholds.usual_write_seconds
@@ -281,8 +282,8 @@ def excess_share(case: Case) -> float:
 def server_sheds_load(case: Case) -> bool:
     """Whether at least `thresholds.too_many_requests_ratio` of the operator's API requests are answered with 429.
 
-    Fewer than 5 such answers in the episode are noise, and give False. If the rate of requests is unknown, the share
-    alone decides. False if the share is unknown.
+    Fewer than `thresholds.fewest_errors` such answers in the episode are noise, and give False. If the rate of requests
+    is unknown, the share alone decides. False if the share is unknown.
     """
     return requests_refused(case, case.thresholds.too_many_requests_ratio)
 
@@ -290,8 +291,8 @@ def server_sheds_load(case: Case) -> bool:
 def requests_refused(case: Case, ratio: float) -> bool:
     """Whether the API server answers at least the share ``ratio`` of the operator's API requests with 429.
 
-    Fewer than 5 such answers in the episode are noise, and give False whatever their share is. If the rate of requests
-    is unknown, the share alone decides. False if the share is unknown.
+    Fewer than `thresholds.fewest_errors` such answers in the episode are noise, and give False whatever their share is.
+    If the rate of requests is unknown, the share alone decides. False if the share is unknown.
     """
     client = case.signals.client
     if not client.too_many_requests_ratio.at_least(ratio):
@@ -327,9 +328,11 @@ def is_congested(case: Case) -> bool | None:
        and Fairness: True.
     2. The operator's CPU limit or its rate limiter binds, and so distorts the times: None.
     3. Sampled metrics show that a single worker does the work (`has_single_worker`): False.
-    4. It is known how much longer a request takes while many are in flight: True if that is at least half of the time
-       of a write and at least `thresholds.usual_write_seconds`, and otherwise False.
-    5. An update takes less than half of the time of a write, or less than `thresholds.usual_write_seconds`: False.
+    4. It is known how much longer a request takes while many are in flight: True if that is at least
+       `thresholds.queueing_share` of the time of a write and at least `thresholds.usual_write_seconds`, and otherwise
+       False.
+    5. An update takes less than `thresholds.queueing_share` of the time of a write, or less than
+       `thresholds.usual_write_seconds`: False.
     6. Otherwise the figures do not say: None.
     """
     if case.has_fairness_queue:
@@ -358,8 +361,8 @@ def is_latency(case: Case) -> bool:
 
     False if the server sheds load with 429, or if API requests are shown to queue there. Otherwise True if they are
     shown not to queue, even if the answers are not slow at all. If the figures leave it open whether requests queue,
-    the result is True only for an operator with too few workers to make such a queue: a single worker, or two workers
-    whose writes are timed in sampled metrics.
+    the result is True only for an operator with too few workers to make such a queue: a single worker, or
+    `_FEW_WORKERS` workers whose writes are timed in sampled metrics.
     """
     if server_sheds_load(case):
         return False

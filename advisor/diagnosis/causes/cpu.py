@@ -4,9 +4,10 @@ The kernel gives a container its CPU quota in periods, usually of 100 ms. Once t
 whole process is stopped until the next period, and that period counts as throttled.
 
 Throttled periods alone prove little, because short peaks also throttle a process that is mostly idle. Suppose that the
-limit is 0.5 cores, and 40% of the periods are throttled. If the operator uses 0.45 cores, which is more than 80% of the
-limit, the limit holds it back. If it uses 0.1 cores, the limit does not. If fewer than 25% of the periods are
-throttled, the limit does not hold the operator back whatever the use is. `is_cpu_bound` also covers unknown figures.
+limit is 0.5 cores, most periods are throttled, and `thresholds.cpu_used_ratio` is 80%. If the operator uses 0.45 cores,
+which is 90% of the limit, the limit holds it back. If it uses 0.1 cores, the limit does not. If fewer than
+`thresholds.cpu_throttled_ratio` of the periods are throttled, the limit does not hold the operator back whatever the
+use is. `is_cpu_bound` also covers unknown figures.
 """
 
 from advisor.diagnosis.case import Case
@@ -17,8 +18,8 @@ SIGNS_OF_SLOWNESS = (ReasonKind.LEASE_LOST, ReasonKind.API_UNREACHABLE)
 If the CPU limit starves the operator, these failures are only its symptoms."""
 _MIN_LIMIT_CORES = 0.1
 """The smallest CPU limit that an operator is assumed to have when its real limit is unknown. It is the limit in
-KubeRay's chart. So if the throttled periods are unknown too, a use below 80% of this limit, 0.08 cores, rules out that
-the limit holds the operator back."""
+KubeRay's chart. So if the throttled periods are unknown too, a use below `thresholds.cpu_used_ratio` of this limit
+rules out that the limit holds the operator back."""
 _STARVED_TIME_SHARE = 0.5
 """An operator that seems to be down, or has lost its lease, counts as starved of CPU if it is throttled for more than
 this share of the time."""
@@ -34,8 +35,9 @@ def is_cpu_bound(case: Case) -> bool | None:
     False if there is no limit, or if fewer than `thresholds.cpu_throttled_ratio` of the CPU periods are throttled.
     Otherwise, if both the use and the limit are known, the answer is whether the operator uses at least
     `thresholds.cpu_used_ratio` of its limit. If either is unknown, `thresholds.cpu_throttled_ratio` or more throttled
-    periods give True, however low the use is. If the throttled periods are unknown too, a use below 0.08 cores gives
-    False, because any realistic limit allows that, and anything else gives None.
+    periods give True, however low the use is. If the throttled periods are unknown too, a use below
+    `thresholds.cpu_used_ratio` of `_MIN_LIMIT_CORES` gives False, because any realistic limit allows that, and anything
+    else gives None.
     """
     process = case.signals.process
     thresholds = case.thresholds
@@ -64,11 +66,11 @@ def is_starved_of_cpu(case: Case) -> bool:
 
     A process with too little CPU may be too slow to answer a scrape or to renew its lease. A process that is really
     down uses no CPU, and so is never throttled. So if the kubelet's metrics are known, the answer is whether the
-    operator was throttled for more than half of the time.
+    operator was throttled for more than `_STARVED_TIME_SHARE` of the time.
 
     The watcher does not read the kubelet, and learns the CPU use only when the operator answers again. Without the
-    kubelet's metrics, the answer is therefore True if the limit was just cut to less than half of the earlier use, or
-    if the other CPU figures prove that the limit binds.
+    kubelet's metrics, the answer is therefore True if the limit was just cut to less than `_STARVED_LIMIT_SHARE` of the
+    earlier use, or if the other CPU figures prove that the limit binds.
     """
     throttled_time_share = case.signals.throttled_time_share
     if throttled_time_share is not None:

@@ -5,10 +5,10 @@ requests, the rate limiter and CPU. Only some controllers make such calls; this 
 KubeRay, they are the controllers of RayJobs and RayServices.
 
 Suppose that the callers are busy for 400 s in an episode. The operator makes 500 writes whose time is not measured, and
-uses 20 s of CPU. Even at a slow 0.1 s for each write, writes and CPU explain only 70 s. That is less than half of the
-400 s, so the callers must have spent most of their time in external calls. That conclusion is not drawn if the CPU
-limit or the rate limiter may explain the time. `is_external_bound` has the details, and also covers calls that hang or
-time out.
+uses 20 s of CPU. Even at a slow 0.1 s for each write, writes and CPU explain only 70 s. So the callers must have spent
+the other 330 s in external calls. These calls are a cause if they take `thresholds.external_share` of the callers'
+time. That conclusion is not drawn if the CPU limit or the rate limiter may explain the time. `is_external_bound` has
+the details, and also covers calls that hang or time out.
 """
 
 from advisor.diagnosis.case import Case
@@ -20,9 +20,10 @@ from advisor.diagnosis.causes.long_reconciles import count_stuck_workers
 def is_external_bound(case: Case) -> bool:
     """Whether the controllers that call other services, such as Ray's dashboard, spend most of their time on that.
 
-    True if their calls hang or mostly time out. Otherwise these controllers must keep at least half a worker busy, and
-    at least half of their busy time must certainly be neither API requests nor CPU. The result is False if that cannot
-    be shown, for example because an unmeasured wait for the CPU limit or in the rate limiter may explain the time.
+    True if their calls hang or mostly time out. Otherwise these controllers must keep at least
+    `thresholds.idle_workers` workers busy, and at least `thresholds.external_share` of their busy time must certainly
+    be neither API requests nor CPU. The result is False if that cannot be shown, for example because an unmeasured wait
+    for the CPU limit or in the rate limiter may explain the time.
     """
     if calls_never_end(case):
         return True
@@ -62,8 +63,8 @@ def calls_never_end(case: Case) -> bool:
     """Whether calls to services other than the API server hang or mostly time out.
 
     They hang if a controller that makes such calls has a worker whose reconcile neither ends nor makes progress. They
-    mostly time out if there is at least one timeout for every two reconciles of those controllers. Timeouts do not
-    count if no reconcile of those controllers is known to end.
+    mostly time out if there are at least `thresholds.external_share` timeouts for each reconcile of those controllers.
+    Timeouts do not count if no reconcile of those controllers is known to end.
     """
     callers = case.external_controllers
     if any(count_stuck_workers(case, controller) >= 1.0 for controller in callers):
@@ -89,11 +90,11 @@ def _sum_callers_busy_seconds(case: Case) -> float:
 
 
 def _is_callers_time_unexplained(case: Case) -> bool:
-    """Whether writes and CPU explain less than half of the busy time of the controllers that call other services.
+    """Whether writes and CPU leave more than `thresholds.external_share` of the callers' busy time unexplained.
 
-    To be safe, all of the operator's writes and all its CPU time are counted for these controllers, and each write is
-    taken to need `thresholds.slow_write_seconds`, or longer if other figures show slower writes. An unknown CPU time
-    counts as 0. False if the number of writes is unknown.
+    To be safe, all of the operator's writes and all its CPU time are counted for the controllers that call other
+    services, and each write is taken to need `thresholds.slow_write_seconds`, or longer if other figures show slower
+    writes. An unknown CPU time counts as 0. False if the number of writes is unknown.
     """
     client = case.signals.client
     writes_per_second = client.write_requests_per_second.value

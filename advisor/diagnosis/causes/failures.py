@@ -4,8 +4,9 @@ Not every error of a reconcile is a failure. A write conflict (409) only means t
 and its retry usually succeeds. KubeRay also returns some errors only to get an object queued again. Both are subtracted
 before the failures are judged.
 
-Suppose that 300 of 1,000 reconciles return an error. If 250 of the errors are conflicts, only 5% of the reconciles have
-failed, and `errors_dominate` is False. If 50 are conflicts, 25% have failed, which is above the limit of 20%.
+Suppose that `thresholds.error_ratio` is 20%, and that 300 of 1,000 reconciles return an error. If 250 of the errors are
+conflicts, only 5% of the reconciles have failed, and `errors_dominate` is False. If 50 are conflicts, 25% have failed,
+and it is True.
 """
 
 from advisor.diagnosis.case import Case
@@ -24,12 +25,13 @@ a status update, which succeed. So even if all creations fail, only a third of t
 def errors_dominate(case: Case) -> bool | None:
     """Whether `thresholds.error_ratio` of the reconciles fail, apart from conflicts and errors that only requeue.
 
-    None if the share is unknown, or if it is below a half and may consist of conflicts that could not be subtracted.
-    That is so if at least 10% of the updates have a conflict, but the rate of conflicts is unknown.
+    None if the share is unknown, or if it is below `MAX_CONFLICT_RATIO` and may consist of conflicts that could not be
+    subtracted. That is so if at least `thresholds.conflict_ratio` of the updates have a conflict, but the rate of
+    conflicts is unknown.
 
-    Otherwise the result is False, whatever the share is, if fewer than 5 reconciles are known to have failed, or if
-    objects wait for a controller that the failures do not concern. If the number of failures is unknown, they are not
-    taken for noise. The share and the number are those of all controllers together.
+    Otherwise the result is False, whatever the share is, if fewer than `thresholds.fewest_errors` reconciles are known
+    to have failed, or if objects wait for a controller that the failures do not concern. If the number of failures is
+    unknown, they are not taken for noise. The share and the number are those of all controllers together.
     """
     failed_ratio = case.failed_ratio
     if failed_ratio is None:
@@ -69,9 +71,9 @@ def _is_wait_unrelated_to_failures(case: Case) -> bool:
 def retries_dominate(case: Case) -> bool | None:
     """Whether retries make a large part of the operator's load; None if the figures leave that open.
 
-    True if another client writes to the same objects, and there are at least 5 conflicts, and one for every five
-    reconciles. Otherwise the answer is that of `errors_dominate`, which asks whether `thresholds.error_ratio` of the
-    reconciles fail.
+    True if another client writes to the same objects, and there are at least `thresholds.fewest_errors` conflicts, and
+    `thresholds.error_ratio` conflicts for each reconcile. Otherwise the answer is that of `errors_dominate`, which asks
+    whether `thresholds.error_ratio` of the reconciles fail.
     """
     thresholds = case.thresholds
     min_conflicts = max(thresholds.fewest_errors, thresholds.error_ratio * case.reconciles)
@@ -84,8 +86,8 @@ def writes_mostly_fail(case: Case) -> bool:
     """Whether the operator's API requests are mostly attempts at writes that keep failing.
 
     If the response codes are known, at least `_MIN_FAILING_WRITES_RATIO` of the API requests must be refused or get a
-    server error. Otherwise more than half of the reconciles must fail, and `errors_dominate` must be True, which it is
-    not for fewer than 5 failures. False if neither is known.
+    server error. Otherwise more than `MAX_CONFLICT_RATIO` of the reconciles must fail, and `errors_dominate` must be
+    True, which it is not for fewer than `thresholds.fewest_errors` failures. False if neither is known.
     """
     client = case.signals.client
     if client.refused_ratio.known and client.server_error_ratio.known:
@@ -95,11 +97,12 @@ def writes_mostly_fail(case: Case) -> bool:
 
 
 def has_foreign_writer(case: Case) -> bool:
-    """Whether another client seems to change the operator's objects: there are at least 2 reconciles for each write.
+    """Whether another client seems to change the operator's objects.
 
     An operator that only conflicts with its own stale cache writes several times in each reconcile. If it reconciles
-    far more often than it writes, somebody else's writes must trigger those reconciles. An episode without writes
-    counts as having one, so it needs 2 reconciles. False if the writes are unknown.
+    far more often than it writes, somebody else's writes must trigger those reconciles. The limit is
+    `thresholds.passive_reconciles_per_write`, and an episode without writes counts as having one. False if the writes
+    are unknown.
     """
     writes_per_second = case.signals.client.write_requests_per_second.value
     if writes_per_second is None:

@@ -3,10 +3,10 @@
 A key is an object's entry in the work queue. A controller never reconciles the same key in two workers at the same
 time, so more workers do not make a hot key any faster.
 
-Suppose that the log shows one RayCluster with 90% of the busy time, which is above the limit of 50%. If the controller
-has four workers, three are free for the other objects, and `one_key_decides` is True: the hot key is the whole problem.
-If it has one worker and other objects queue for 1 s or more on average, `one_key_decides` is False, because a second
-worker would let those objects pass.
+Suppose that the log shows one RayCluster with 90% of the busy time, and that this is above `thresholds.hot_key_share`.
+If the controller has four workers, three are free for the other objects, and `one_key_decides` is True: the hot key is
+the whole problem. If it has one worker and other objects queue for long enough to be worth a warning, `one_key_decides`
+is False, because a second worker would let those objects pass.
 """
 
 from advisor.diagnosis.case import Case
@@ -16,9 +16,9 @@ from advisor.model.signals import ControllerSignals, KeyLoad
 
 MIN_LOOP_SECONDS = 60.0
 """The time for which the load of one object has to go on to count as lasting. The reconciles of a shorter load are
-spread over this time, or over the episode if that is shorter, before their rate is judged. So 30 reconciles in 3 s
-count as 0.5 a second, and are no loop. A hot object whose load ended more than this long ago counts as over. The value
-is assumed: the reconciles that follow a single change end within seconds."""
+spread over this time, or over the episode if that is shorter, before their rate is judged. So 30 reconciles in 3 s do
+not count as a loop of 10 a second. A hot object whose load ended more than this long ago counts as over. The value is
+assumed: the reconciles that follow a single change end within seconds."""
 _MAX_RECONCILES_PER_POD = 20
 """A new Pod explains up to this many reconciles of its RayCluster, because each change of the Pod, from its creation to
 its deletion, can trigger a reconcile. If new Pods explain all reconciles of an object, its rate of reconciles is the
@@ -29,9 +29,9 @@ def one_key_decides(case: Case) -> bool:
     """Whether a single object is the operator's problem, so that more workers would not help.
 
     If there are figures by object, from the operator's log or a facts file, an object must be hot (`find_hot_key`),
-    usually by taking at least half of the time. And other objects must not wait for a worker for long enough to be
-    worth a warning, such as 1 s on average. Without such figures, the metrics must show one reconcile of at least 5 s
-    whose own key waits while workers are idle.
+    usually by taking at least `thresholds.hot_key_share` of the time. And other objects must not wait for a worker for
+    long enough to be worth a warning. Without such figures, the metrics must show one reconcile of at least
+    `thresholds.wait_target_seconds` whose own key waits while workers are idle.
     """
     if not case.signals.keys:
         return any(_is_blocked_by_one_key(controller, case.thresholds) for controller in case.signals.controllers)
@@ -43,12 +43,12 @@ def one_key_decides(case: Case) -> bool:
 def find_hot_key(case: Case) -> KeyLoad | None:
     """Return the object that keeps the operator busy on its own, or None if there is no such object.
 
-    An object is hot if, for some time, it took at least half of its controller's load. Of several such objects, the one
-    with the most reconciles in that time is returned.
+    An object is hot if, for some time, it took at least `thresholds.hot_key_share` of its controller's load. Of several
+    such objects, the one with the most reconciles in that time is returned.
 
-    Some input has only totals, such as a facts file or a piece of a log. There the busiest object is hot if it has half
-    of the total load, or is reconciled at least `thresholds.hot_key_loop_per_second` times a second. This second rule
-    does not apply to a log beside sampled metrics, because its objects were followed over time.
+    Some input has only totals, such as a facts file or a piece of a log. There the busiest object is hot if it has that
+    share of the total load, or is reconciled at least `thresholds.hot_key_loop_per_second` times a second. This second
+    rule does not apply to a log beside sampled metrics, because its objects were followed over time.
     """
     thresholds = case.thresholds
     hot_keys = [key for key in case.signals.keys if _was_hot(key, thresholds)]
@@ -86,9 +86,9 @@ def _get_load_share(case: Case, key: KeyLoad) -> float:
 def _is_blocked_by_one_key(controller: ControllerSignals, thresholds: Thresholds) -> bool:
     """Whether a controller's metrics, which name no object, show one long reconcile with its own key queued behind it.
 
-    At half of the scrapes or more, a key must have been queued although a worker was idle. At most 1.5 workers may be
-    busy on average, and a reconcile must have run for at least `thresholds.wait_target_seconds`. If the busy workers
-    are unknown, the other two conditions decide.
+    At `thresholds.hot_key_share` of the scrapes or more, a key must have been queued although a worker was idle. At
+    most 1 + `thresholds.idle_workers` workers may be busy on average, and a reconcile must have run for at least
+    `thresholds.wait_target_seconds`. If the busy workers are unknown, the other two conditions decide.
     """
     is_mostly_blocked = controller.blocked_ratio.at_least(thresholds.hot_key_share)
     is_one_worker_busy = controller.busy_workers_mean.or_else(0.0) <= 1.0 + thresholds.idle_workers
@@ -99,10 +99,9 @@ def _is_blocked_by_one_key(controller: ControllerSignals, thresholds: Thresholds
 def others_wait(case: Case) -> bool:
     """Whether objects wait for a free worker for long enough to be worth a warning.
 
-    Some controller must have a backlog, and some controller's queue wait must be worth a warning, as a mean of 1 s or a
-    single wait of 5 s is (`Case.harm_of`). False if, at half of the scrapes or more, the controller with the most
-    waiting had keys queued while a worker was idle. Such keys wait for their own running reconcile, and not for a
-    worker.
+    Some controller must have a backlog, and some controller's queue wait must be worth a warning (`Case.harm_of`).
+    False if, at `thresholds.hot_key_share` of the scrapes or more, the controller with the most waiting had keys queued
+    while a worker was idle. Such keys wait for their own running reconcile, and not for a worker.
     """
     controller = case.longest_waiting
     is_mostly_blocked = controller is not None and controller.blocked_ratio.at_least(case.thresholds.hot_key_share)

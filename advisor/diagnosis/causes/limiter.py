@@ -5,12 +5,13 @@ takes a token, and waits if the bucket is empty. KubeRay has one such bucket for
 
 Not every release measures that wait, so the evidence is tried from the most direct to the least direct:
 
-1. The share of the workers' busy time that they spend in the limiter. From 30%, the limiter is the cause. A share of
-   10% is enough if a quarter of the API requests have to wait.
+1. The share of the workers' busy time that they spend in the limiter. From `thresholds.limiter_share`, the limiter is
+   the cause. The smaller `thresholds.limiter_noticed_share` is enough if `thresholds.limited_requests_share` of the API
+   requests have to wait.
 2. How long API requests wait in the limiter. Suppose that QPS is 20, the mean wait is 0.2 s, and 10 workers are busy.
    Then 20 x 0.2 = 4 requests wait at any moment, which is 40% of the busy workers.
 3. The rate of API requests. If objects queue while Pods are created at 19 a second, and QPS is 20, the limiter is what
-   caps that rate. That holds from 17 to 23 a second, which is within 15% of QPS. Below 17 a second, the limiter is
+   caps that rate. That holds for any rate within `thresholds.plateau_tolerance` of QPS. At a lower rate, the limiter is
    excluded.
 
 `is_limiter_bound` has all rules and their exceptions, such as waits that are too short to matter.
@@ -25,17 +26,17 @@ from advisor.model.signals import ControllerSignals
 
 _NEGLIGIBLE_WAIT_SECONDS = 0.0005
 """A mean wait in the rate limiter below this is too short to matter, and excludes the limiter as a cause. The limiter
-is not excluded in this way if 2% or more of the API requests wait, if some waits are long (`_has_long_waits`, such as
-5 s at the 0.99 quantile), or if the mean is exactly 0. The value is assumed: it is a tenth of the 5 ms that a quick
-write takes."""
+is not excluded in this way if `_NEGLIGIBLE_SHARE` or more of the API requests wait, if some waits are long
+(`_has_long_waits`), or if the mean is exactly 0. The value is assumed: it is a tenth of the 5 ms that a quick write
+takes."""
 _NEGLIGIBLE_SHARE = 0.02
 """If less than this share of the API requests, or of the busy workers, waits in the rate limiter, that is as good as
 none. For the busy workers, such an estimate excludes the limiter, unless its share of their time is measured or some
-waits are long, such as 1 s on average. For the API requests, this limit is used only together with a mean wait below
-0.5 ms. The value is assumed."""
+waits are long. For the API requests, this limit is used only together with a mean wait below
+`_NEGLIGIBLE_WAIT_SECONDS`. The value is assumed."""
 _RARELY_EMPTY_FACTOR = 0.2
-"""The rate limiter's bucket counts as often empty if 25% of the API requests wait (``limited_requests_share``). It
-counts as rarely empty below this factor times that share, which is 5%. The value is assumed."""
+"""The rate limiter's bucket counts as often empty if `thresholds.limited_requests_share` of the API requests wait. It
+counts as rarely empty below this factor times that share. The value is assumed."""
 
 
 def is_limiter_bound(case: Case) -> bool | None:
@@ -47,14 +48,14 @@ def is_limiter_bound(case: Case) -> bool | None:
        that `_NEGLIGIBLE_SHARE` of the requests wait or that some wait long: False.
     2. The limiter's share of the workers' busy time is measured: True from `thresholds.limiter_share`, or from less
        with further signs (`_is_measured_share_large`), and otherwise False.
-    3. API requests wait long in the limiter, such as 1 s on average, and the workers are not idle: True.
-    4. Fewer than 5% of the API requests wait, or by an estimate less than `_NEGLIGIBLE_SHARE` of the busy workers do:
-       False.
+    3. API requests wait long in the limiter (`_has_long_waits`), and the workers are not idle: True.
+    4. API requests rarely wait (`_RARELY_EMPTY_FACTOR`), or by an estimate less than `_NEGLIGIBLE_SHARE` of the busy
+       workers do: False.
     5. By that estimate, at least `thresholds.limiter_share` of the busy workers wait, and the workers are not idle:
        True.
-    6. QPS explains a slow batch, or the rate of API requests is within 15% of QPS while objects wait for a worker:
-       True.
-    7. The rate of API requests in the busiest bucket is less than 85% of QPS: False. Otherwise: None.
+    6. QPS explains a slow batch, or the rate of API requests is within `thresholds.plateau_tolerance` of QPS while
+       objects wait for a worker: True.
+    7. The rate of API requests in the busiest bucket is further below QPS than that: False. Otherwise: None.
     """
     if case.signals.settings.limiter_off or _is_wait_negligible(case):
         return False
@@ -81,8 +82,8 @@ def do_requests_hardly_wait(case: Case) -> bool:
     """Whether the figures show that waits in the rate limiter are too short or too rare to matter; False if unknown.
 
     Too short is a mean above 0 but below `_NEGLIGIBLE_WAIT_SECONDS`, if nothing shows that `_NEGLIGIBLE_SHARE` of the
-    API requests wait or that some wait long. Too rare means that fewer than 5% of the API requests wait, or less than
-    `_NEGLIGIBLE_SHARE` of the busy workers.
+    API requests wait or that some wait long. Too rare means that the bucket is rarely empty (`_RARELY_EMPTY_FACTOR`),
+    or that less than `_NEGLIGIBLE_SHARE` of the busy workers wait.
     """
     return _is_wait_negligible(case) or _is_waiting_rare(case)
 
@@ -103,9 +104,10 @@ def _is_wait_negligible(case: Case) -> bool:
 def _is_measured_share_large(case: Case) -> bool:
     """Whether the workers spend enough of their busy time in the rate limiter for the limiter to be the cause.
 
-    A share of `thresholds.limiter_share` is enough. So is `thresholds.limiter_noticed_share`, if at least a quarter of
-    the API requests had to wait. A share that may reach `thresholds.limiter_share` at the upper end of its range is
-    enough if the rate of API requests also stays within 15% of QPS while objects wait for a worker.
+    A share of `thresholds.limiter_share` is enough. So is `thresholds.limiter_noticed_share`, if at least
+    `thresholds.limited_requests_share` of the API requests had to wait. A share that may reach
+    `thresholds.limiter_share` at the upper end of its range is enough if the rate of API requests also stays within
+    `thresholds.plateau_tolerance` of QPS while objects wait for a worker.
     """
     share = case.signals.budget.client_limiter
     thresholds = case.thresholds
@@ -124,9 +126,9 @@ def _has_long_waits(case: Case) -> bool:
     """Whether API requests wait long in the rate limiter. Always False if the workers are idle.
 
     The waits are long if their mean is `thresholds.wait_warning_seconds` or more, if their 0.99 quantile is
-    `thresholds.wait_target_seconds` or more, or if the log reports them for a tenth of the episode
-    (`throttled_in_log`). A single log line with a wait of `thresholds.wait_target_seconds` is enough only if, for some
-    controller, nothing says how long objects wait in the queue.
+    `thresholds.wait_target_seconds` or more, or if the log reports them often (`throttled_in_log`). A single log line
+    with a wait of `thresholds.wait_target_seconds` is enough only if, for some controller, nothing says how long
+    objects wait in the queue.
     """
     if case.idle:
         return False
@@ -142,10 +144,10 @@ def _has_long_waits(case: Case) -> bool:
 
 
 def throttled_in_log(case: Case) -> bool:
-    """Whether the operator's log reports waits in the rate limiter for at least a tenth of the episode.
+    """Whether the log reports waits in the rate limiter for `thresholds.limiter_noticed_share` of the episode.
 
-    client-go logs a wait of more than a second, but writes at most one such line in ten seconds. So each line stands
-    for ten seconds, and an episode of 600 s needs 6 lines. A short episode needs one line. False without a log.
+    client-go logs a wait of more than a second, but writes at most one such line in `THROTTLE_LINE_INTERVAL_SECONDS`.
+    So each line stands for that much time. A short episode needs one line. False without a log.
     """
     min_throttled_seconds = case.thresholds.limiter_noticed_share * case.signals.window.seconds
     min_lines = max(1.0, min_throttled_seconds / THROTTLE_LINE_INTERVAL_SECONDS)
@@ -184,9 +186,9 @@ def batch_seconds_at_qps(case: Case) -> float | None:
     """Return how long a batch of objects takes because of QPS alone, if that explains why the batch is slow.
 
     For example, 500 objects with 4 API requests each, at a QPS of 20 and a Burst of 200, need (2,000 - 200) / 20 =
-    90 s. That explains the batch if it is at least 60% of the time that the batch really took. If that time is unknown,
-    the result must be at least `thresholds.batch_seconds`, and the API requests must not be known to go out at less
-    than 85% of QPS. An unknown Burst counts as 0.
+    90 s. That explains the batch if it leaves at most `thresholds.batch_tolerance` of the batch's real duration
+    unexplained. If that time is unknown, the result must be at least `thresholds.batch_seconds`, and the API requests
+    must not be known to go out more slowly than QPS allows (`_is_rate_below_qps`). An unknown Burst counts as 0.
 
     Return None if QPS does not explain the batch, if the result is below `thresholds.wait_target_seconds`, or if the
     figures describe no batch. Also return None if QPS is unknown, or is not a positive number.
@@ -221,9 +223,9 @@ def _is_rate_capped_at_qps(case: Case) -> bool:
     Any other bottleneck would give just that rate only by chance. False if no objects wait, or if QPS is unknown or not
     positive.
 
-    The rate is that of new Pods. If that rate is unknown, the result is False if the other figures show a rate below
-    85% of QPS. Failing that, it is True if the operator has slow writes that it does not time. As a last resort, the
-    rate of all API requests is compared with QPS, but not for KubeRay, which has several buckets.
+    The rate is that of new Pods. If that rate is unknown, the result is False if the other figures show a rate too far
+    below QPS (`_is_rate_below_qps`). Failing that, it is True if the operator has slow writes that it does not time. As
+    a last resort, the rate of all API requests is compared with QPS, but not for KubeRay, which has several buckets.
     """
     signals = case.signals
     qps = signals.settings.qps.value
@@ -250,9 +252,9 @@ def _is_rate_capped_at_qps(case: Case) -> bool:
 
 
 def _is_rate_below_qps(case: Case) -> bool:
-    """Whether even the busiest bucket of the rate limiter gets less than 85% of the API requests that QPS allows.
+    """Whether even the busiest bucket of the rate limiter is more than `thresholds.plateau_tolerance` below QPS.
 
-    If QPS is unknown or 0, client-go's default of 5 is assumed. False if nothing is known about the rate.
+    If QPS is unknown or 0, client-go's default (`ZERO_QPS_MEANS`) is assumed. False if nothing is known about the rate.
     """
     qps = case.signals.settings.qps.value or ZERO_QPS_MEANS
     return _estimate_busiest_bucket_rate(case) < (1.0 - case.thresholds.plateau_tolerance) * qps

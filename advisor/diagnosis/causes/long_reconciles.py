@@ -92,8 +92,8 @@ def are_workers_held(case: Case, controller: ControllerSignals) -> bool:
 def do_others_queue(case: Case, controller: ControllerSignals) -> bool:
     """Whether objects of a controller wait for a free worker.
 
-    False if, at half of the scrapes or more, keys were queued although a worker was idle. Such keys wait for their own
-    running reconcile, which another worker would not shorten.
+    False if, at `thresholds.hot_key_share` of the scrapes or more, keys were queued although a worker was idle. Such
+    keys wait for their own running reconcile, which another worker would not shorten.
     """
     is_mostly_blocked = controller.blocked_ratio.at_least(case.thresholds.hot_key_share)
     return case.has_backlog(controller) and not is_mostly_blocked

@@ -4,9 +4,9 @@ In a loop, the operator repeats the same step on one object without progress. Fo
 as it starts, and the operator replaces it again and again. `advisor.reasons` finds such loops, and attaches them to the
 stated failure that drives them.
 
-Suppose that new jobs are late, and the figures say only that all workers are busy. If loops take 70% of the operator's
-reconcile time, which is above the limit of 50%, the cause of the incident is the failure behind the costliest loops.
-The report then says how to end the loops, instead of recommending more workers.
+Suppose that new jobs are late, and the figures say only that all workers are busy. If loops take at least
+`thresholds.hot_key_share` of the operator's reconcile time, the cause of the incident is the failure behind the
+costliest loops. The report then says how to end the loops, instead of recommending more workers.
 """
 
 from collections.abc import Sequence

@@ -7,7 +7,7 @@ the same time. Such a wave drains by itself, and so is no reason for more worker
 Suppose that 1,000 RayClusters are resynced every 300 s, a reconcile takes 0.06 s, and there is one worker. The wave
 takes 60 s, so the average object waits 30 s, which looks alarming. But the worker is busy for only 20% of the period.
 With 5,000 RayClusters, the worker would be busy all the time. The queue would never drain, and that is a real shortage.
-The limit is a worker that is 90% busy, which it is with 4,500 RayClusters.
+The limit is `_MAX_DRAINING_UTILISATION` of the workers' time.
 
 Sampled metrics show a wave as many reconciles with hardly a write. Facts, which are single figures without a course
 over time, show it as a rate of reconciles close to objects / period, with workers that are not always busy.
@@ -24,24 +24,26 @@ from advisor.model.signals import ControllerSignals
 _MIN_RESYNC_SHARE = 0.6
 """The periodic resync counts as the operator's load if it explains at least this share of a controller's reconciles.
 Where two rates are compared, the measured rate must in turn be at least this share of the resync's rate. Writes may
-take at most the rest, 40%, of the workers' busy time. The value is assumed, as one that is clearly above a half."""
+take at most the remaining share of the workers' busy time. The value is assumed, as one that is clearly above a
+half."""
 _MAX_DRAINING_UTILISATION = 0.9
 """If the workers are busy for less than this share of the time, the backlog of one resync is gone before the next
 resync comes. From this share, the resync counts as filling the workers of its controller. The value is assumed, as one
 that is just below 100%."""
 _MAX_WRITES_PER_RECONCILE = 0.2
 """With at most this many writes for each reconcile, the reconciles are taken to change nothing, unless these writes
-take more than 40% of the workers' busy time. Renewals of the leader lease are not counted. A real change makes about
-one write for each reconcile, or more, and a resync makes none. The value is assumed, as one between the two."""
+take more of the workers' busy time than `_MIN_RESYNC_SHARE` leaves. Renewals of the leader lease are not counted. A
+real change makes about one write for each reconcile, or more, and a resync makes none. The value is assumed, as one
+between the two."""
 _MIN_WAVE_SHARE = 0.5
 """A resync counts as a wave if at least this share of a controller's objects is queued together at the peak. In sampled
-metrics, two other signs are enough too: reconciles of this share of the objects that are 1.3 times as frequent as an
-even resync's, or a mean wait of half the time that the workers need for this share of the objects. The value is
-assumed. It is well below 1, because a wave spreads out from one period to the next."""
+metrics, two other signs are enough too: reconciles of this share of the objects that are `_MIN_WAVE_RATE_FACTOR` times
+as frequent as an even resync's, or a mean wait of half the time that the workers need for this share of the objects.
+The value is assumed. It is well below 1, because a wave spreads out from one period to the next."""
 _MIN_WAVE_RATE_FACTOR = 1.3
 """Reconciles count as a wave if they are at least this many times as frequent as those of a resync that is spread
-evenly over its period. The keys that were reconciled or are still queued must also number at least half of the
-controller's objects. The value is assumed."""
+evenly over its period. The keys that were reconciled or are still queued must also number at least `_MIN_WAVE_SHARE` of
+the controller's objects. The value is assumed."""
 _MAX_START_SECONDS = 60.0
 """A new operator process usually begins to reconcile all existing objects within this time. The value is assumed: the
 process waits 15 s for the lease, and then fills its caches."""
@@ -94,8 +96,8 @@ def get_period_seconds(case: Case, controller: ControllerSignals) -> float | Non
     """Return after how many seconds a controller reconciles an unchanged object again.
 
     No metric shows this period. A period that the user has stated applies to every controller. If the user has stated
-    none, or 0, the result is KubeRay's default of 300 s for the RayCluster controller, and None for any other
-    controller.
+    none, or 0, the result is KubeRay's default (`DEFAULT_RESYNC_SECONDS`) for the RayCluster controller, and None for
+    any other controller.
     """
     stated_seconds = case.signals.demand.resync_seconds.value
     if stated_seconds:
@@ -164,8 +166,8 @@ def _describe_timer_share(case: Case, period_seconds: float) -> str:
 def _is_resync_most_of_load(case: Case, controller: ControllerSignals) -> bool | None:
     """Whether the periodic resync explains most reconciles of a controller; None if the figures do not say.
 
-    A resync of 3,000 objects every 300 s makes 10 reconciles a second. That explains a measured rate from 6 to about
-    16.7 a second: the smaller of the two rates must be at least `_MIN_RESYNC_SHARE` of the larger.
+    A resync of 3,000 objects every 300 s makes 10 reconciles a second. That explains a measured rate of a similar size:
+    the smaller of the two rates must be at least `_MIN_RESYNC_SHARE` of the larger.
 
     If one of the two rates is missing, the peak of the queue can still give True, but never False. Without the measured
     rate, the peak must be at least `thresholds.initial_list_ratio` of the objects. Without the number of objects, it
@@ -195,14 +197,14 @@ def _is_resync_most_of_load(case: Case, controller: ControllerSignals) -> bool |
 def _has_waves(case: Case, controller: ControllerSignals) -> bool | None:
     """Whether a controller's queue fills in waves, as from a resync, according to a facts file that states no period.
 
-    True if KubeRay's default period explains most reconciles, and at least half of all objects were queued together. So
-    only the RayCluster controller, which has such a default, can give True.
+    True if KubeRay's default period explains most reconciles, and at least `_MIN_WAVE_SHARE` of all objects were queued
+    together. So only the RayCluster controller, which has such a default, can give True.
 
-    False if a figure contradicts a resync: a queue of fewer than `thresholds.initial_list_keys` keys, a peak below half
-    of the objects, or a rate of reconciles that does not fit the period. Writes contradict it only for the RayCluster
-    controller. If the peak cannot be compared with a number of objects, the result is False unless the queue is often
-    empty (its mean is below 35% of its peak) or the workers are less than `_MAX_DRAINING_UTILISATION` busy. None if the
-    figures fit a resync without proving it.
+    False if a figure contradicts a resync: a queue of fewer than `thresholds.initial_list_keys` keys, a peak below that
+    share of the objects, or a rate of reconciles that does not fit the period. Writes contradict it only for the
+    RayCluster controller. If the peak cannot be compared with a number of objects, the result is False unless the queue
+    is often empty (its mean is below half of `thresholds.target_utilisation` times its peak) or the workers are less
+    than `_MAX_DRAINING_UTILISATION` busy. None if the figures fit a resync without proving it.
     """
     period_seconds = get_period_seconds(case, controller)
     reconciles_per_second = controller.reconciles_per_second.value
@@ -238,8 +240,8 @@ def _has_waves(case: Case, controller: ControllerSignals) -> bool | None:
 def _has_few_writes(case: Case) -> bool | None:
     """Whether the operator's reconciles hardly write; None if the writes are unknown, or no reconciles are known.
 
-    There may be at most one write for every five reconciles, and the writes may take at most 40% of the workers' busy
-    time. The renewals of the leader lease are not counted.
+    There may be at most `_MAX_WRITES_PER_RECONCILE` writes for each reconcile, and the writes must leave at least
+    `_MIN_RESYNC_SHARE` of the workers' busy time to other work. The renewals of the leader lease are not counted.
     """
     writes_per_second = case.signals.client.write_requests_per_second.value
     if writes_per_second is None or not case.reconciles:
@@ -260,14 +262,15 @@ def has_just_started(case: Case) -> bool:
 def is_wave_without_writes(case: Case, controller: ControllerSignals) -> bool:
     """Whether sampled metrics show that objects waited in a wave of reconciles that hardly wrote, as in a resync.
 
-    There may be at most one write for every five reconciles (`_has_few_writes`). The waits must be worth a warning,
-    such as 1 s on average, and the wave must have at least `thresholds.initial_list_keys` keys. If the number of
-    objects and the period of the resync are known, the resync must explain at least `_MIN_RESYNC_SHARE` of those keys,
-    must need less than `_MAX_DRAINING_UTILISATION` of the workers' time, and must have come as a wave. Each of three
-    signs shows that. The keys are at least half of the objects, and `_MIN_WAVE_RATE_FACTOR` times as many as an even
-    resync would give. Or half of the objects were queued together. Or the mean wait is at least a quarter of the time
-    that the workers need for all objects. If the number of objects or the period is unknown, the episode must be
-    shorter than the period, or than 300 s without one, and come at the time of a start or a resync.
+    There may be at most `_MAX_WRITES_PER_RECONCILE` writes for each reconcile (`_has_few_writes`). The waits must be
+    worth a warning, and the wave must have at least `thresholds.initial_list_keys` keys. If the number of objects and
+    the period of the resync are known, the resync must explain at least `_MIN_RESYNC_SHARE` of those keys, must need
+    less than `_MAX_DRAINING_UTILISATION` of the workers' time, and must have come as a wave. Each of three signs shows
+    that. The keys are at least `_MIN_WAVE_SHARE` of the objects, and `_MIN_WAVE_RATE_FACTOR` times as many as an even
+    resync would give. Or that share of the objects were queued together. Or the mean wait is at least half of the time
+    that the workers need for that share of the objects. If the number of objects or the period is unknown, the episode
+    must be shorter than the period, or than `DEFAULT_RESYNC_SECONDS` without one, and come at the time of a start or a
+    resync.
 
     False for single figures such as those of a facts file, for a controller that polls other services, and if the
     operator's writes are unknown.
@@ -309,9 +312,10 @@ def _is_time_for_a_wave(case: Case, period_seconds: float | None) -> bool:
     """Whether an episode is shorter than the period of the resync, and lies where a wave of reconciles is expected.
 
     The first wave follows the start of the process, and the others come whole periods later. The episode fits if such a
-    time lies in it, or less than `_MAX_START_SECONDS` before it. With a period of 300 s, an episode of 40 s fits if it
-    ends 650 s after the start, but not if it ends 800 s after the start. If the period is unknown, the episode must be
-    shorter than 300 s, and only the first wave counts. False if it is unknown when the process started.
+    time lies in it, or less than `_MAX_START_SECONDS` before it. Suppose that this is 60 s, and the period is 300 s.
+    Then an episode of 40 s fits if it ends 650 s after the start, but not if it ends 800 s after the start. If the
+    period is unknown, the episode must be shorter than `DEFAULT_RESYNC_SECONDS`, and only the first wave counts. False
+    if it is unknown when the process started.
     """
     episode_seconds = case.signals.window.seconds
     if episode_seconds >= (period_seconds or DEFAULT_RESYNC_SECONDS):

@@ -17,21 +17,21 @@ _MAX_IDLE_UTILISATION = 0.5
 a worker. Only then, or if the share is unknown, can the limit on retries be a cause. A measured backlog of one key or
 more on average excludes that cause whatever the share is. The value is assumed."""
 _CLOSE_RATE_TOLERANCE = 0.05
-"""If a rate is within this fraction of the retry limit, such as 9.5 to 10.5 a second for a limit of 10, it is unlikely
-to be that close by chance. For a controller that the advisor does not know, such a rate makes the limit a possible
-cause, but never a proven one. The value is assumed."""
+"""If a rate is within this fraction of the retry limit, it is unlikely to be that close by chance. For a controller
+that the advisor does not know, such a rate makes the limit a possible cause, but never a proven one. The value is
+assumed."""
 
 
 def is_retry_bucket_bound(case: Case, controller: ControllerSignals) -> bool | None:
-    """Whether the work queue's limit on retries, by default 10 a second, holds a controller back.
+    """Whether the work queue's limit on retries, by default `RETRY_BUCKET_PER_SECOND`, holds a controller back.
 
     Always False with the priority queue, which has no such limit. Also False if the workers are known to be at least
-    half busy, or if at least one key waits for a worker on average.
+    `_MAX_IDLE_UTILISATION` busy, or if at least one key waits for a worker on average.
 
     Otherwise True if keys are added to the queue at that rate, give or take `thresholds.retry_bucket_tolerance`, and
-    retries are shown to make up at least 85% of the limit, that is, 8.5 a second. If the rate of adds is unknown, the
-    rate of reconciles stands in for it. None if the adds of a controller that the advisor does not know are within
-    `_CLOSE_RATE_TOLERANCE` of the limit, and may be retries. False in any other case.
+    retries are shown to reach the lower end of that range. If the rate of adds is unknown, the rate of reconciles
+    stands in for it. None if the adds of a controller that the advisor does not know are within `_CLOSE_RATE_TOLERANCE`
+    of the limit, and may be retries. False in any other case.
     """
     has_bucket = case.signals.queue != "priority"
     are_workers_busy = controller.backlog_mean.at_least(1.0) or controller.utilisation.at_least(_MAX_IDLE_UTILISATION)

@@ -1,10 +1,10 @@
 """What the figures show about a controller's workers: how many are busy or stuck, and what more of them have gained.
 
 The gain is known only if a facts file states the throughput for several numbers of workers, or the result of an earlier
-change. Suppose that 4 workers got 10 objects a second done, 8 workers 12, and the present 16 workers 9. Then more
-workers are slower, because 9 is more than 10% below the best result, and `best_workers` is 8. If the 16 workers got
-12.5 done, or anything from 10.8 on, `best_workers` would be None. But the throughput would have `levelled_off`, since 8
-workers reached at least 90% of those 12.5.
+change. Suppose that `thresholds.slower_with_more_ratio` is 10%, and that 4 workers got 10 objects a second done, 8
+workers 12, and the present 16 workers 9. Then more workers are slower, because 9 is more than 10% below the best
+result, and `best_workers` is 8. If the 16 workers got 12.5 done, or anything from 10.8 on, `best_workers` would be
+None. But the throughput would have `levelled_off`, since 8 workers reached at least 90% of those 12.5.
 """
 
 from typing import Protocol
@@ -30,8 +30,8 @@ reconcile is unknown; otherwise that time decides. The value is assumed."""
 def more_workers_are_slower(case: Case) -> bool:
     """Whether any controller was measured to get clearly more done with fewer workers than it has now.
 
-    The present throughput must be more than 10% below the best. False without measurements at several numbers of
-    workers.
+    The present throughput must be more than `thresholds.slower_with_more_ratio` below the best. False without
+    measurements at several numbers of workers.
     """
     return any(best_workers(controller, case.thresholds) is not None for controller in case.signals.controllers)
 
@@ -56,10 +56,11 @@ def best_workers(controller: ControllerSignals, thresholds: Thresholds) -> float
 
 
 def levelled_off(controller: ControllerSignals, thresholds: Thresholds) -> bool:
-    """Whether a rise in a controller's workers, by a factor of 1.5 or more, is known to have gained nothing.
+    """Whether a rise in a controller's workers, by a factor of `_MIN_WORKER_FACTOR` or more, has gained nothing.
 
-    Either the user has stated that such a change did not help, or a measurement with at most two thirds of the present
-    workers reached at least 90% of the present throughput. False if there is neither a statement nor a measurement.
+    Either the user has stated that such a change did not help, or a measurement with fewer workers by that factor came
+    within `thresholds.slower_with_more_ratio` of the present throughput. False if there is neither a statement nor a
+    measurement.
 
     The measurement with the most workers, up to the present number, stands for the present throughput and workers.
     """
@@ -136,15 +137,15 @@ def count_unfinished_workers(controller: ControllerSignals) -> float:
 
     Suppose that 5 workers are busy, and 10 reconciles of 0.2 s end each second. By Little's law, those reconciles keep
     2 workers busy, so 3 are in reconciles that do not end. The result is 3 if the longest running reconcile has taken
-    at least 10 times the mean, and 0 if it has not. If that time is unknown, the unexplained workers count if they are
-    at least a quarter of the busy workers.
+    at least `STUCK_RUNS` times the mean, and 0 if it has not. If that time is unknown, the unexplained workers count if
+    they are at least `_MAX_ROUNDING_SHARE` of the busy workers.
 
     If no reconcile ends at all, all busy workers count, and at least 1 if a reconcile has run for `STUCK_SECONDS`. If
     the rate of reconciles is unknown, the result is 1 if a reconcile has run for `STUCK_SECONDS`, and 0 otherwise.
 
     If reconciles end, but the busy workers are unknown or 0, the result is 0. If only the mean duration is unknown, it
-    is at most the busy workers divided by the rate. The result is then 1 if a reconcile has run for 10 times that long,
-    and 0 otherwise.
+    is at most the busy workers divided by the rate. The result is then 1 if a reconcile has run for `STUCK_RUNS` times
+    that long, and 0 otherwise.
     """
     busy_workers = controller.busy_workers_mean.or_else(0.0)
     reconciles_per_second = controller.reconciles_per_second.value

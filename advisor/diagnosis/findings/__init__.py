@@ -8,17 +8,17 @@ may drop a finding that a rule has returned, for example if there are too few sc
 
 The modules have the same parts:
 
-- `_PAGE` is the finding's page in the manual.
+- ``_PAGE`` is the finding's page in the manual.
 - `_examine` returns the finding if the figures prove it, and otherwise None. A finding has checks, which are questions
   that could refute it, and instructions for the user (`next_steps`). Its `lost_seconds` is the waiting time that it
   explains, by which findings of equal severity and `Role` are ranked.
 - `_suspect`, if the module has it, returns None or a `Candidate`: a cause that is possible but not proven, with the
-  figures that would decide. Its weight says how likely the cause is. The usual weights are LIKELY (0.8), EVEN (0.5),
-  SLIGHT (0.2) and REMOTE (0.1).
+  figures that would decide. Its weight says how likely the cause is. The usual weights are, from the highest to the
+  lowest, `LIKELY`, `EVEN`, `SLIGHT` and `REMOTE`.
 - `RULE` joins these parts, and says what the finding means for the recommendation.
 
-Most numbers in the docstrings of this package are the defaults of `Thresholds` and `Policy`, which users can change.
-docs/walkthroughs/new-finding.md shows how to add a finding.
+Names such as `thresholds.error_ratio` and `policy.fewest_workers` are fields of `Thresholds` and `Policy`, which users
+can change. docs/walkthroughs/new-finding.md shows how to add a finding.
 """
 
 from importlib import import_module

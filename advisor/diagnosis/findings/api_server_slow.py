@@ -1,14 +1,15 @@
 """Finds an API server that answers the operator's writes slowly, or refuses its API requests with 429.
 
 A reconcile worker waits for the answer to each write, so slow writes keep the workers busy. The finding is made if a
-write takes at least 0.1 s on average and API requests take at least half of the workers' busy time. But slow writes do
-not count if the operator is at its CPU limit, or if an unmeasured wait in its own rate limiter may explain them. The
-finding is also made if at least 5% of the API requests, and at least five, are refused with 429. `causes.is_api_slow`
-has the whole condition, and `_examine` has one more exception.
+write takes at least `thresholds.slow_write_seconds` on average and API requests take at least `thresholds.api_share` of
+the workers' busy time. But slow writes do not count if the operator is at its CPU limit, or if an unmeasured wait in
+its own rate limiter may explain them. The finding is also made if the server *sheds load*: it refuses at least
+`thresholds.too_many_requests_ratio` of the API requests, and at least `thresholds.fewest_errors` requests, with 429.
+`causes.is_api_slow` has the whole condition, and `_examine` has one more exception.
 
-Suppose that two workers spend 90% of their time in API requests, and that a write takes 0.2 s. A usual write takes
-0.03 s, so 85% of each write is lost. The finding then explains 90% x 85% = 76.5% of the time in which workers were busy
-or objects waited for a worker.
+Suppose that two workers spend 90% of their time in API requests, and that a write takes 0.2 s. If
+`thresholds.usual_write_seconds` is 0.03 s, then 85% of each write is lost. The finding then explains 90% x 85% = 76.5%
+of the time in which workers were busy or objects waited for a worker.
 
 Whether more workers help depends on the kind of slowness. With latency, a write takes the same time however many writes
 are in flight, so more workers get more done. With congestion, writes queue at the server, and more workers only make
@@ -82,9 +83,8 @@ _MIN_DEEP_QUEUE_KEYS = 10.0
 """The work queue of one controller is deep if it holds at least this many keys on average. Assumed: fewer keys may just
 have arrived together."""
 _MIN_DEEP_QUEUES = 3
-"""If at least this many controllers have a deep work queue (ten keys or more on average), the API server becomes a
-likely cause, because they all use it. Assumed: one common cause is then likelier than a separate cause for each
-controller.
+"""If at least this many controllers have a deep work queue (`_MIN_DEEP_QUEUE_KEYS`), the API server becomes a likely
+cause, because they all use it. Assumed: one common cause is then likelier than a separate cause for each controller.
 
 A controller whose workers have never started is not counted. Deep queues have no effect if the figures prove or rule
 out a slow API server, or if each controller with a backlog has only a single worker.
@@ -150,16 +150,13 @@ def _rate_severity(case: Case) -> Severity:
     1. Objects wait for a worker, but no controller with such a backlog is known to have more than one worker. Writes
        are not shown to queue at the server, and the server does not shed load: information. A second worker would help,
        so the lack of workers is the problem to report.
-    2. Objects wait noticeably in the work queue: a warning from a mean wait of 1 s, and critical from a mean wait of
-       5 s. A single wait of 5 s, or a lasting backlog whose wait is unknown, is a warning too. Waits for the operator's
-       start do not count (`Case.harm_of`).
+    2. Objects wait noticeably in the work queue: the severity of that wait (`Case.harm_of`).
     3. The server sheds load: a warning, even though no object waits.
     4. The workers of a controller are at least `thresholds.target_utilisation` busy, and it is unknown how long objects
        wait or whether writes queue at the server: a warning, because the server may be full.
     5. Otherwise: information.
 
-    The server sheds load if it refuses at least 5% of the API requests, and at least five, with 429. If the number of
-    refusals is unknown, their share alone decides.
+    `causes.server_sheds_load` says how many answers with 429 show that the server sheds load.
     """
     if causes.has_single_worker(case) and causes.is_latency(case):
         return Severity.INFO
@@ -180,14 +177,13 @@ def _rate_severity(case: Case) -> Severity:
 def _rate_confidence(case: Case) -> Confidence:
     """Return how certain it is that the API server is slow.
 
-    Answers with 429 can only come from the server. So the confidence is high if at least 5% of the API requests, and at
-    least five, get that answer. Otherwise the time of a write decides.
+    Answers with 429 can only come from the server. So the confidence is high if the server sheds load. Otherwise the
+    time of a write decides.
 
     A write time that the operator has measured gives high confidence only if its CPU throttling is known too, and
     otherwise medium confidence: a throttled process also measures slow writes. A write time that is merely inferred
     gives medium confidence if the API server's own metrics account for the busy workers, and otherwise low confidence.
-    The server's metrics account for the workers if they show at least one write in flight for every two busy workers,
-    and do not show that a write takes less than 30 ms.
+    `Case.holding_server` says when they account for the workers.
     """
     if causes.server_sheds_load(case):
         return Confidence.HIGH
@@ -210,10 +206,9 @@ def _summarise(case: Case) -> str:
 def _describe_answers(case: Case) -> str:
     """Say that the API server refuses API requests with 429, or else that it answers slowly.
 
-    Refusals are named, in a single sentence, if at least 5% of the API requests, and at least five, get a 429. For slow
-    answers, a second sentence says whether API requests queue at the server. That sentence is left out if no figure
-    shows the answer, or if the operator's CPU limit or rate limiter distorts the times from which the answer would
-    follow.
+    Refusals are named, in a single sentence, if the server sheds load. For slow answers, a second sentence says whether
+    API requests queue at the server. That sentence is left out if no figure shows the answer, or if the operator's CPU
+    limit or rate limiter distorts the times from which the answer would follow.
     """
     if causes.server_sheds_load(case):
         return "Some API requests are refused with 429, and reconciles wait to retry them."
@@ -235,9 +230,9 @@ def _list_instructions(case: Case) -> tuple[str, ...]:
     """Return what the user should do about a slow API server.
 
     If a slow admission webhook or priority level is known, the instructions are about that part of the server, even if
-    the server also sheds load (5% or more of its answers are 429). If the server's own metrics were read, include the
-    wait in its priority levels and point to neither part, and the server does not shed load, the control plane itself
-    is left to check. In all other cases, the instructions say how to look for the slow part.
+    the server also sheds load with 429. If the server's own metrics were read, include the wait in its priority levels
+    and point to neither part, and the server does not shed load, the control plane itself is left to check. In all
+    other cases, the instructions say how to look for the slow part.
     """
     slow_part = causes.find_slow_part(case)
     if slow_part is not None:
@@ -262,9 +257,8 @@ def _list_instructions(case: Case) -> tuple[str, ...]:
 def _list_evidence(case: Case) -> tuple[Evidence, ...]:
     """Return the figures of the finding, with those that name the cause first, since a short report shows only a few.
 
-    If the server sheds load, which means that at least 5% of the API requests, and at least five, get a 429, the share
-    of answers with 429 is the very first figure. Otherwise that share comes after the time of a write. The time of a
-    slow webhook or priority level comes before the time of a write.
+    If the server sheds load, the share of answers with 429 is the very first figure. Otherwise that share comes after
+    the time of a write. The time of a slow webhook or priority level comes before the time of a write.
     """
     client = case.signals.client
     server = case.signals.api_server
@@ -296,10 +290,10 @@ def _list_evidence(case: Case) -> tuple[Evidence, ...]:
 def _list_times_of_slow_parts(case: Case, server: ApiServerSignals) -> list[Evidence]:
     """Return the times of the API server's priority and fairness queues and of its webhooks, as far as they are slow.
 
-    The queues come first, and are listed if API requests wait 30 ms or more in them on average. Webhooks are listed
-    only if they are to blame: they take at least 30 ms, at least 40% of the time of the operator's API requests, and a
-    larger share than slow queues do. If several webhooks may be to blame, each webhook gets a line. The list is empty
-    if neither the queues nor the webhooks qualify.
+    The queues come first, and are listed if API requests wait `thresholds.usual_write_seconds` or more in them on
+    average. Webhooks are listed only if they are to blame: they take much of the time of the operator's API requests,
+    and a larger share than slow queues do (`causes.find_slow_part`). If several webhooks may be to blame, each webhook
+    gets a line. The list is empty if neither the queues nor the webhooks qualify.
     """
     figures = []
     if case.has_fairness_queue:
@@ -317,7 +311,7 @@ def _list_other_server_figures(case: Case, server: ApiServerSignals) -> list[Evi
 
     The time of the priority and fairness queues, or of the slowest webhook, is in this list only if that part is not to
     blame. A part that is to blame is already shown at the start of the evidence. The queues are to blame from a mean
-    wait of 30 ms, and a webhook is to blame if `causes.find_slow_part` names it.
+    wait of `thresholds.usual_write_seconds`, and a webhook is to blame if `causes.find_slow_part` names it.
     """
     figures = []
     if not case.has_fairness_queue:
@@ -363,10 +357,10 @@ def _weigh_suspicion(case: Case) -> tuple[float, str]:
     weight is REMOTE whatever else is seen, because a second worker would help even with slow answers.
 
     Otherwise the weight is LIKELY if API requests take at least `thresholds.slow_write_seconds` on average, or at least
-    `thresholds.wait_warning_seconds` at the 0.99 quantile. It is also LIKELY if at least three controllers each have
-    ten or more queued keys on average. It is EVEN if only the duration of the reconciles suggests
-    `thresholds.slow_write_seconds` or more for each API request, and the operator does not seem idle. In all other
-    cases it is SLIGHT.
+    `thresholds.wait_warning_seconds` at the 0.99 quantile. It is also LIKELY if at least `_MIN_DEEP_QUEUES` controllers
+    each have `_MIN_DEEP_QUEUE_KEYS` or more queued keys on average. It is EVEN if only the duration of the reconciles
+    suggests `thresholds.slow_write_seconds` or more for each API request, and the operator does not seem idle. In all
+    other cases it is SLIGHT.
     """
     client = case.signals.client
     thresholds = case.thresholds

@@ -4,19 +4,19 @@ The operator creates a RayCluster's Pods, and can then do nothing to make them s
 not ready, and may blame the operator. This finding tells them what the cluster really waits for.
 
 The start of a RayCluster is divided into phases, such as scheduling and the image pull, and each phase has a usual
-duration (`advisor.model.start`). The finding is made if less than half a reconcile worker is busy on average, and a
-RayCluster is stuck in a phase for longer than usual. It is also made for a finished start of which one unusually slow
-phase took at least half. In both cases the wait must be at least 60 s, and there is no finding if at least 20% of the
-reconciles fail (`_examine_timeline`). A wait for quota or for a node is never unusually long.
+duration (`advisor.model.start`). The finding is made if fewer than `thresholds.idle_workers` reconcile workers are busy
+on average, and a RayCluster is stuck in a phase for longer than usual. It is also made for a finished start of which
+one unusually slow phase took at least `thresholds.elsewhere_share`. In both cases the wait must be at least
+`thresholds.elsewhere_seconds`, and there is no finding if at least `thresholds.error_ratio` of the reconciles fail
+(`_examine_timeline`). A wait for quota or for a node is never unusually long.
 
-Suppose that the image of a RayCluster cannot be pulled, and that the cluster has waited for 300 s. A failed pull counts
-as stuck after 60 s, so the finding is a warning that names the cluster and tells the user to check the image's name.
-Five such clusters have waited 1,500 s together, which makes the finding critical. Each cluster counts for at most
-300 s, so fewer than five clusters never make it critical.
+Suppose that the image of a RayCluster cannot be pulled, and that the cluster has waited for 300 s. That is longer than
+usual for a failed pull, so the finding is a warning that names the cluster and tells the user to check the image's
+name. Many such clusters make the finding critical, but a single one never does, however long it waits (`rate_blocked`).
 
 A facts file, in which a user has written down figures, has no phases. There the finding is made if Pods or clusters
-have been pending for at least 60 s, and nothing suggests that they wait for the operator. For pending clusters, the
-queue wait must also be known (`_examine_facts`).
+have been pending for at least `thresholds.elsewhere_seconds`, and nothing suggests that they wait for the operator. For
+pending clusters, the queue wait must also be known (`_examine_facts`).
 """
 
 import shlex
@@ -151,12 +151,12 @@ def _examine_timeline(case: Case) -> Finding | None:
     """Return the finding if the observed RayClusters are stuck, or started slowly, for a reason outside the operator.
 
     If there are both stuck clusters and slow starts that have finished, the text describes the stuck clusters. The
-    result is None if there are neither. It is also None if the operator may be to blame: half a reconcile worker or
-    more is busy on average in all controllers together, at least 20% of the reconciles fail (`causes.errors_dominate`),
-    or there is no figure of any controller.
+    result is None if there are neither. It is also None if the operator may be to blame: at least
+    `thresholds.idle_workers` reconcile workers are busy on average in all controllers together, at least
+    `thresholds.error_ratio` of the reconciles fail (`causes.errors_dominate`), or there is no figure of any controller.
 
-    The finding is critical if the number of stuck clusters times the longest of their waits is at least 1,500 s, where
-    that wait counts for at most 300 s. Otherwise it is a warning, as it always is for finished starts alone.
+    The finding is critical if many clusters are stuck for long (`rate_blocked`). Otherwise it is a warning, as it
+    always is for finished starts alone.
     """
     demand = case.signals.demand
     window = case.signals.window
@@ -211,9 +211,10 @@ def _is_stuck_elsewhere(case: Case, group: UnreadyGroup) -> bool:
 
 
 def _was_slow_elsewhere(case: Case, start: ClusterStart) -> bool:
-    """Whether an unusually slow phase elsewhere took `thresholds.elsewhere_seconds`, and half of a finished start.
+    """Whether an unusually slow phase elsewhere took `thresholds.elsewhere_seconds`, and much of a finished start.
 
-    An image pull of 700 s counts in a start of 1,000 s, but not in a start of 2,000 s.
+    The phase must take `thresholds.elsewhere_share` of the start. If that is a half, an image pull of 700 s counts in a
+    start of 1,000 s, but not in a start of 2,000 s.
     """
     thresholds = case.thresholds
     min_seconds = max(thresholds.elsewhere_seconds, thresholds.elsewhere_share * start.seconds)
@@ -229,8 +230,8 @@ def _explain_unready_clusters(case: Case) -> _Explanation:
     """Say which RayClusters are not ready, and what they wait for. At least one of them is stuck.
 
     Clusters that are not ready but not stuck yet are listed too. Suspended clusters are left out, because they wait on
-    purpose. Clusters that wait for the same thing form a group. Only the first four groups are described, the stuck
-    ones first, and the clusters of further groups are only counted.
+    purpose. Clusters that wait for the same thing form a group. Only the first `_MAX_NAMED_GROUPS` groups are
+    described, the stuck ones first, and the clusters of further groups are only counted.
     """
     demand = case.signals.demand
     groups = [group for group in demand.unready.groups if not group.is_suspended]
@@ -338,9 +339,9 @@ def _check_failures(case: Case) -> Check:
 def _suspect(case: Case) -> Candidate | None:
     """Return a bottleneck outside the operator as a likely cause if Pods or clusters are pending; otherwise None.
 
-    The result is also None if objects are known to wait in the operator's work queue long enough for a warning, such as
-    1 s on average. And it is None if both that wait and the time for which objects have been pending are known, because
-    `_examine` can then decide.
+    The result is also None if objects are known to wait in the operator's work queue long enough for a warning. And it
+    is None if both that wait and the time for which objects have been pending are known, because `_examine` can then
+    decide.
     """
     demand = case.signals.demand
     pending_count = max(demand.clusters_pending.or_else(0.0), demand.pods_pending.or_else(0.0))

@@ -5,13 +5,14 @@ at most 30 s for a created Pod, but waits for a deleted Pod without a limit. A s
 retry. So the sign is a RayCluster that lacks Pods while the operator is idle.
 
 Suppose that a Pod stays Terminating, and its RayCluster therefore lacks a Pod for 300 s. In that time, reconciles and
-their waits in the queue take 10 s in all. Five other clusters are created, and 2 s are allowed for each of them. That
-leaves 300 - 10 - 5 x 2 = 280 s without an explanation, and 60 s are enough for the finding. The confidence is high if
-the operator's log shows a group that was skipped for 30 s or more, and medium otherwise.
+their waits in the queue take 10 s in all. Five other clusters are created, and `RAYCLUSTER_SETTLE_SECONDS` are allowed
+for each of them. If that is 2 s, it leaves 300 - 10 - 5 x 2 = 280 s without an explanation, and
+`thresholds.elsewhere_seconds` are enough for the finding. The confidence is high if the operator's log shows a group
+that was skipped for `thresholds.blocked_group_seconds` or more, and medium otherwise.
 
-That total counts only if a single cluster lacked a Pod for at least 30 s. It does not count if 20% or more of the
-reconciles fail. If the Pods were not observed, a skip of 30 s in the log is enough by itself. `_find_skipped_groups`
-has the details.
+That total counts only if a single cluster lacked a Pod for at least `thresholds.blocked_group_seconds`. It does not
+count if `thresholds.error_ratio` or more of the reconciles fail. If the Pods were not observed, a skip of that length
+in the log is enough by itself. `_find_skipped_groups` has the details.
 
 An operator that does not wait for its cache has the opposite problem. It does not see an object that it has just
 created, and creates the object again. `_find_surplus_creations` finds that case.
@@ -66,11 +67,11 @@ def _examine(case: Case) -> Finding | None:
 def _find_skipped_groups(case: Case) -> Finding | None:
     """Return the finding if an idle operator leaves RayClusters without their Pods; otherwise None.
 
-    If half a reconcile worker or more is busy on average in all controllers together, the result is None, because the
-    operator may simply not have reached the clusters yet. If the RayClusters and their Pods were observed, they decide,
-    even against the log (`_do_missing_pods_show_skips`). If they were not observed, the log decides: it must show a
-    worker group that was skipped for at least `thresholds.blocked_group_seconds`, and that is enough even if many
-    reconciles fail.
+    If at least `thresholds.idle_workers` reconcile workers are busy on average in all controllers together, the result
+    is None, because the operator may simply not have reached the clusters yet. If the RayClusters and their Pods were
+    observed, they decide, even against the log (`_do_missing_pods_show_skips`). If they were not observed, the log
+    decides: it must show a worker group that was skipped for at least `thresholds.blocked_group_seconds`, and that is
+    enough even if many reconciles fail.
 
     The finding is always a warning. Its confidence is high if the log shows such a skip, and medium otherwise. The
     summary calls the operator free of errors only if the figures rule out that many reconciles fail.
@@ -123,8 +124,8 @@ def _do_missing_pods_show_skips(case: Case, unexplained_seconds: float) -> bool:
     The time without an explanation must add up to at least `thresholds.elsewhere_seconds`. But every start and every
     scale-up lacks Pods for a moment, and on a busy platform these moments add up too. So the answer is False if no
     single cluster lacked a Pod for `thresholds.blocked_group_seconds`; if the longest lack is unknown, the total is
-    enough. The answer is also False if at least 20% of the reconciles fail (`causes.errors_dominate`), or if there is
-    no figure of any controller.
+    enough. The answer is also False if at least `thresholds.error_ratio` of the reconciles fail
+    (`causes.errors_dominate`), or if there is no figure of any controller.
     """
     thresholds = case.thresholds
     is_total_long = unexplained_seconds >= thresholds.elsewhere_seconds
@@ -139,10 +140,11 @@ def _do_missing_pods_show_skips(case: Case, unexplained_seconds: float) -> bool:
 def _estimate_unexplained_seconds(case: Case, *, is_skip_logged: bool) -> float:
     """Return the total time for which RayClusters lacked Pods, less the time that has another explanation; at least 0.
 
-    Three things are subtracted: the time of all reconciles and of their waits in the queue, 2 s for each new cluster,
-    and the waits of clusters that have no Pod at all or whose Pods a quota refuses. If the log shows a worker group
-    that was skipped for at least 30 s (`is_skip_logged`), the cache is known to be a cause, and the waits of those
-    clusters are not subtracted. The other two things are subtracted in any case.
+    Three things are subtracted: the time of all reconciles and of their waits in the queue, `RAYCLUSTER_SETTLE_SECONDS`
+    for each new cluster, and the waits of clusters that have no Pod at all or whose Pods a quota refuses. If the log
+    shows a worker group that was skipped for at least `thresholds.blocked_group_seconds` (`is_skip_logged`), the cache
+    is known to be a cause, and the waits of those clusters are not subtracted. The other two things are subtracted in
+    any case.
     """
     demand = case.signals.demand
     lacking_seconds = demand.missing_pod_cluster_seconds.or_else(0.0)

@@ -6,13 +6,13 @@ although nothing moves.
 
 Not every error is a real failure. A conflict (409) usually succeeds at the next try. KubeRay also returns some errors
 only to be called again; these are "control flow", and only the log can tell them from failures. Both kinds are
-subtracted, and the finding is made if at least 20% of the reconciles still fail, in one controller or in all together.
-Fewer than five failures are usually taken for chance (`_is_failing`).
+subtracted, and the finding is made if at least `thresholds.error_ratio` of the reconciles still fail, in one controller
+or in all together. Fewer than `thresholds.fewest_errors` failures are usually taken for chance (`_is_failing`).
 
 Suppose that 100 of a controller's 200 reconciles return an error. The log shows that 10 of the errors are control flow
-and 30 are conflicts. That leaves 60 failures, or 30%, so the finding is a warning. From 50% on it would be critical,
-unless objects wait in a work queue long enough for a warning, and less than 20% of all controllers' reconciles fail
-(`_examine`).
+and 30 are conflicts. That leaves 60 failures, or 30%. If `thresholds.error_ratio` is 20%, the finding is a warning.
+From `_MIN_CRITICAL_RATIO` on it would be critical, unless objects wait in a work queue long enough for a warning, and
+less than `thresholds.error_ratio` of all controllers' reconciles fail (`_examine`).
 """
 
 from advisor.diagnosis import causes
@@ -52,13 +52,14 @@ _PAGE = Page(
 )
 
 _MIN_CRITICAL_RATIO = 0.5
-"""From this share of failed reconciles, the finding has high confidence even without a log, and can be critical
-(it is not if objects wait in a queue long enough for a warning, while less than 20% of all controllers' reconciles
-fail). A retry then fails at least as often as it succeeds, so the pauses between the retries keep growing."""
+"""From this share of failed reconciles, the finding has high confidence even without a log, and can be critical (it is
+not if objects wait in a queue long enough for a warning, while less than `thresholds.error_ratio` of all controllers'
+reconciles fail). A retry then fails at least as often as it succeeds, so the pauses between the retries keep
+growing."""
 _MIN_ALL_FAIL_RATIO = 0.95
-"""From this share of failed reconciles, all reconciles of a controller are taken to fail. Fewer than five failures are
-then enough for the finding, and conflicts are charged to the other controllers first. Assumed: rates and rounded
-figures can show slightly less than 100% even then."""
+"""From this share of failed reconciles, all reconciles of a controller are taken to fail. Fewer than
+`thresholds.fewest_errors` failures are then enough for the finding, and conflicts are charged to the other controllers
+first. Assumed: rates and rounded figures can show slightly less than 100% even then."""
 _MAX_NAMED_CONTROLLERS = 3
 ERROR_LABEL = "most frequent error: "
 """The start of a line of evidence, which an error message from the operator's log follows. That message is untrusted
@@ -69,15 +70,15 @@ FAILING_WRITES = "The API server answered many of the operator's writes with 5xx
 def _examine(case: Case) -> Finding | None:
     """Return the finding if many reconciles fail, in one controller or in all controllers together; otherwise None.
 
-    Many means at least 20%; `_is_failing` and `causes.errors_dominate` have the details. The finding is about the
-    failing controller with the most errors per second. If only the sum over several controllers has too many failures,
-    the texts give the share of all reconciles, and title and summary name no controller.
+    Many means at least `thresholds.error_ratio`; `_is_failing` and `causes.errors_dominate` have the details. The
+    finding is about the failing controller with the most errors per second. If only the sum over several controllers
+    has too many failures, the texts give the share of all reconciles, and title and summary name no controller.
 
-    The finding is critical if at least half of that controller's reconciles fail, and otherwise a warning. If no single
-    controller has too many failures, the share of all reconciles decides instead. But suppose that only a small
-    controller fails, so that `causes.errors_dominate` does not hold for the whole operator, while objects wait
-    noticeably in any work queue. The finding is then only a warning, so that it does not outrank the cause of that
-    wait.
+    The finding is critical if at least `_MIN_CRITICAL_RATIO` of that controller's reconciles fail, and otherwise a
+    warning. If no single controller has too many failures, the share of all reconciles decides instead. But suppose
+    that only a small controller fails, so that `causes.errors_dominate` does not hold for the whole operator, while
+    objects wait noticeably in any work queue. The finding is then only a warning, so that it does not outrank the cause
+    of that wait.
     """
     signals = case.signals
     are_failures_widespread = bool(causes.errors_dominate(case))
@@ -126,12 +127,13 @@ def _examine(case: Case) -> Finding | None:
 def _is_failing(case: Case, controller: ControllerSignals) -> bool:
     """Whether at least `thresholds.error_ratio` of a controller's reconciles fail, and too many to be chance.
 
-    Five failures are enough, and so is an unknown number. If at least `_MIN_ALL_FAIL_RATIO` of the reconciles fail,
-    even one failure is enough: the pauses between retries keep growing, so an object that always fails is seldom
-    reconciled.
+    The number of failures must reach `thresholds.fewest_errors`, or be unknown. If at least `_MIN_ALL_FAIL_RATIO` of
+    the reconciles fail, even one failure is enough: the pauses between retries keep growing, so an object that always
+    fails is seldom reconciled.
 
-    If at least 10% of the updates end in a conflict and the conflicts cannot be counted, `causes.MAX_CONFLICT_RATIO` of
-    the reconciles must fail instead of `thresholds.error_ratio`. Conflicts alone can explain up to that share.
+    If at least `thresholds.conflict_ratio` of the updates end in a conflict and the conflicts cannot be counted,
+    `causes.MAX_CONFLICT_RATIO` of the reconciles must fail instead of `thresholds.error_ratio`. Conflicts alone can
+    explain up to that share.
 
     The share of failures is that of `_estimate_failed_ratio`, which leaves out harmless errors such as counted
     conflicts. If the controller's errors are unknown, the answer is False.
@@ -234,7 +236,7 @@ def describe_failing_writes(case: Case) -> Finding:
     """Return the finding for a time in which jobs or clusters were late because the operator's writes failed.
 
     The caller has already decided that this is the cause. So the finding is returned even if most reconciles succeeded,
-    and the usual limit of 20% failed reconciles is not reached. It is always a warning with medium confidence.
+    and the usual limit (`thresholds.error_ratio`) is not reached. It is always a warning with medium confidence.
     """
     signals = case.signals
     error_rates = [
@@ -282,9 +284,9 @@ def _suspect(case: Case) -> Candidate | None:
 def _describe_sign_of_failures(case: Case) -> str:
     """Say what suggests that many reconciles fail, although their share is unknown.
 
-    The signs are at least five errors in a saved scrape that lacks the total of reconciles, or at least
-    `thresholds.error_ratio` of API requests that were refused (403, 422) or failed (5xx), both added up. If both signs
-    are there, only the first is named. The result is "" without such a sign, and also if the share is known.
+    The signs are at least `thresholds.fewest_errors` errors in a saved scrape that lacks the total of reconciles, or at
+    least `thresholds.error_ratio` of API requests that were refused (403, 422) or failed (5xx), both added up. If both
+    signs are there, only the first is named. The result is "" without such a sign, and also if the share is known.
     """
     if case.failed_ratio is not None:
         return ""

@@ -1,12 +1,14 @@
 """Gives the all-clear: objects are known not to wait noticeably in any work queue.
 
 This rule looks only at the queue wait. The engine drops the all-clear if another rule finds a problem, and withholds it
-while the weights of the possible causes that would refute it add up to 0.45 or more (`engine` has an exception).
+while the weights of the possible causes that would refute it add up to `engine._SERIOUS_DOUBT` or more (`engine` has an
+exception).
 
-Suppose that RayClusters wait 0.01 s in the queue on average, and that no object has waited for 5 s. The mean is below
-the 1 s from which a wait is a warning, so the finding is made. Its confidence is high if at least 20 reconciles were
-seen in all controllers together, and medium otherwise. Longer waits do not prevent the finding if they were only for
-the operator's start, as in a short rollout.
+Suppose that RayClusters wait 0.01 s in the queue on average, and that no object has waited for
+`thresholds.wait_target_seconds`. The mean is below `thresholds.wait_warning_seconds`, from which a wait is a warning,
+so the finding is made. Its confidence is high if at least `thresholds.fewest_reconciles` reconciles were seen in all
+controllers together, and medium otherwise. Longer waits do not prevent the finding if they were only for the operator's
+start, as in a short rollout.
 
 If the queue wait of any controller is unknown, idle workers are not enough for the all-clear. Other figures must then
 show that no object can have waited long, for example because none was queued (`Case.waiting_is_known`).
@@ -195,9 +197,9 @@ def _describe_sign_of_health(case: Case, controller: ControllerSignals) -> str:
     """Say what suggests that a controller keeps up, although its queue wait is unknown; "" if nothing does.
 
     Workers that are less than `thresholds.target_utilisation` busy are always such a sign. Two weaker signs count only
-    if no figure shows a delay and the operator has not restarted: too few objects to form a queue, or less than one
-    reconcile in 20 s while the time of a reconcile is unknown. A rate of exactly 0 is no such sign. Only the first sign
-    that applies is named.
+    if no figure shows a delay and the operator has not restarted: too few objects to form a queue, or a rate of
+    reconciles below `_MAX_SELDOM_PER_SECOND` while the time of a reconcile is unknown. A rate of exactly 0 is no such
+    sign. Only the first sign that applies is named.
     """
     if controller.utilisation.below(case.thresholds.target_utilisation):
         return f"reconcile workers of {controller.controller} are idle for much of the time"

@@ -5,15 +5,15 @@ more workers cannot speed up one object. An object usually gets hot because anot
 because it is a large RayCluster whose Pods are created one after the other.
 
 Suppose that a client writes to the RayCluster team/big all the time. The log shows 2,000 reconciles of this object in
-100 s, which take 90% of the controller's busy time. Half of the busy time makes an object hot. Its 20 reconciles a
-second are also far more than the one a second that timers can explain, so the finding is a warning that names team/big.
-If other objects waited noticeably for a worker, such as 1 s on average, there would be no such finding: the workers
-would then be too few. A hot object that does no harm is only information, or is not reported at all (`_rate_severity`).
+100 s, which take 90% of the controller's busy time. An object is hot from `thresholds.hot_key_share` of that time. Its
+20 reconciles a second are also far more than timers can explain (`thresholds.hot_key_per_second`), so the finding is a
+warning that names team/big. If other objects waited noticeably for a worker, there would be no such finding: the
+workers would then be too few. A hot object that does no harm is only information, or is not reported at all
+(`_rate_severity`).
 
 Metrics name no object, but they can show two similar situations. In the first, a key stays in the queue although
 workers are idle, so it waits for its own long reconcile. In the second, a controller's rate of reconciles is too high
-for the number of its objects, usually from two reconciles a second for each object. `_is_looping` has the limits and
-the exceptions.
+for the number of its objects. `_is_looping` has the limits and the exceptions.
 """
 
 import math
@@ -75,9 +75,9 @@ _RECONCILES_PER_TIMER = 2.0
 to the object, the write causes a second one."""
 _MIN_PODS_OF_LARGE_OBJECT = 10.0
 """If objects have at least this many Pods each on average, the events of the Pods alone can cause a reconcile of each
-object every second. Their controller then counts as looping only from five reconciles a second for each object, instead
-of two. If reconciles are known to make less than one API request each, the Pods are ignored and the limit is one a
-second. The test for a single hot object does not use this number. The number is assumed."""
+object every second. Their controller then counts as looping only from the higher rate of
+`thresholds.hot_key_loop_per_second` for each object. If reconciles are known to make less than one API request each,
+the Pods are ignored. The test for a single hot object does not use this number. The number is assumed."""
 _MIN_SUSPICIOUS_CORES = 2.0
 """An operator mostly waits for the API server, so it is assumed to use fewer CPU cores than this. If it uses at least
 this many, although no figure shows a delay and no objects are counted, an object is probably reconciled in a loop. That
@@ -99,8 +99,8 @@ def _examine(case: Case) -> Finding | None:
 def _find_one_hot_object(case: Case) -> Finding | None:
     """Return the finding if a single object keeps the operator busy; None if no object does, or if it is harmless.
 
-    The result is also None if other objects wait noticeably for a worker, such as 1 s on average, or if there is no
-    figure of any controller. `_rate_severity` decides whether a hot object is harmless.
+    The result is also None if other objects wait noticeably for a worker, or if there is no figure of any controller.
+    `_rate_severity` decides whether a hot object is harmless.
 
     The finding names the object if the log shows which object it is. If only metrics show that some object waits for
     its own reconcile, the finding names no object and has medium confidence. If the object's load ended more than
@@ -155,11 +155,12 @@ def _rate_severity(case: Case, key: KeyLoad) -> Severity | None:
 
     1. Queue waits are long enough for a warning, and some of that time is spent waiting for an object's own running
        reconcile: a warning. No other object waits for the hot object, so this is critical only if the mean wait is at
-       least 5 s and the object got more Pods than reconciles. It is then scaling up, and its own Pods are late.
-    2. The object was reconciled at least `thresholds.fewest_reconciles` times, and at least once a second: a warning.
-       The rate must be five a second in the two cases that `_choose_min_hot_rate` names.
-    3. Its load lasted for at least `causes.MIN_LOOP_SECONDS` of the episode, or kept half a worker busy on average:
-       information.
+       least `thresholds.wait_target_seconds` and the object got more Pods than reconciles. It is then scaling up, and
+       its own Pods are late.
+    2. The object was reconciled at least `thresholds.fewest_reconciles` times, and at least at the rate that
+       `_choose_min_hot_rate` returns: a warning.
+    3. Its load lasted for at least `causes.MIN_LOOP_SECONDS` of the episode, or kept `thresholds.idle_workers` workers
+       busy on average: information.
     4. Otherwise: None.
     """
     is_waiting_for_itself = case.blocked_key_seconds > 0 and case.harm is not Severity.INFO
@@ -178,19 +179,20 @@ def _rate_severity(case: Case, key: KeyLoad) -> Severity | None:
 
 
 def _is_keeping_worker_busy(case: Case, key: KeyLoad) -> bool:
-    """Whether one object alone keeps at least half a reconcile worker busy on average."""
+    """Whether one object alone keeps at least `thresholds.idle_workers` reconcile workers busy on average."""
     return key.busy_share * case.busy_workers >= case.thresholds.idle_workers
 
 
 def _choose_min_hot_rate(case: Case, key: KeyLoad) -> float:
     """Return the reconciles per second from which one object is reconciled too often.
 
-    The usual limit is one a second, which is more than any timer of KubeRay causes. In two cases the limit is five a
-    second. The controller's reconciles make at least one API request each, so they may be real work. Or the input
-    neither names the object nor states its share of the load, so some of the reconciles may belong to other objects.
+    The usual limit is `thresholds.hot_key_per_second`, which is more than any timer of KubeRay causes. In two cases the
+    limit is the higher `thresholds.hot_key_loop_per_second`. The controller's reconciles make at least one API request
+    each, so they may be real work. Or the input neither names the object nor states its share of the load, so some of
+    the reconciles may belong to other objects.
 
     An unknown number of API requests does not raise the limit. If there are no figures of the object's controller, the
-    limit is always one a second.
+    usual limit always applies.
     """
     controller = case.signals.controller(key.controller)
     if controller is None:
@@ -208,7 +210,7 @@ def _name_object(key: KeyLoad) -> str:
 
 
 def _summarise(case: Case, key: KeyLoad) -> str:
-    """Say how often a hot object is reconciled or, below one reconcile a second, that it takes most of the time."""
+    """Say how often a hot object is reconciled or, if timers can explain that rate, that it takes most of the time."""
     subject = _name_object(key)
     if not key.name:
         subject = capitalise(subject)  # A real name, such as team/big, keeps its case at the start of a sentence.
@@ -332,15 +334,15 @@ def _count_objects(case: Case, controller: ControllerSignals) -> float | None:
 def _is_looping(case: Case, controller: ControllerSignals) -> bool:
     """Whether a controller's objects are reconciled more often on average than their timers explain.
 
-    A loop usually begins at two reconciles a second for each object; `_estimate_usual_rate` has the cases with one and
-    five. So 30 reconciles a second are a loop for 10 objects, but not for 100 objects. A resync period below 1 s can
-    raise the limit, to two reconciles for each period.
+    A loop begins at the rate for each object that `_estimate_usual_rate` returns. If that is two a second, 30
+    reconciles a second are a loop for 10 objects, but not for 100 objects. A very short resync period can raise the
+    limit, to `_RECONCILES_PER_TIMER` reconciles for each period.
 
     The answer is False if the number of objects is unknown or 0, or if the episode is shorter than
     `causes.MIN_LOOP_SECONDS`. It is also False if something else explains frequent reconciles: objects wait for a
     worker of this controller, the operator is creating objects, or at least `thresholds.error_ratio` of this
     controller's reconciles return an error. The operator is creating objects if it created any Pod, if a batch is
-    stated, or if it sends at least one POST request for every ten reconciles of this controller.
+    stated, or if it sends at least `_MIN_CREATIONS_PER_RECONCILE` POST requests for each reconcile of this controller.
     """
     demand = case.signals.demand
     object_count = _count_objects(case, controller)
@@ -365,10 +367,11 @@ def _is_looping(case: Case, controller: ControllerSignals) -> bool:
 def _estimate_usual_rate(case: Case, controller: ControllerSignals, object_count: float) -> float:
     """Return the reconciles per second for each object from which a controller counts as looping.
 
-    That is one a second if reconciles are known to make less than one API request each, because only timers then cause
-    reconciles. Otherwise it is five a second if the objects have at least ten Pods each on average, because every Pod
-    has events of its own. In all other cases it is two a second: one for a timer, and one for the write that follows
-    the timer.
+    That is the rate of timers, `thresholds.hot_key_per_second`, if reconciles are known to make less than one API
+    request each, because only timers then cause reconciles. Otherwise it is `thresholds.hot_key_loop_per_second` if the
+    objects have at least `_MIN_PODS_OF_LARGE_OBJECT` Pods each on average, because every Pod has events of its own. In
+    all other cases it is `_RECONCILES_PER_TIMER` times the rate of timers, because the write that follows a timer
+    causes a reconcile too.
     """
     timer_rate = case.thresholds.hot_key_per_second
     if controller.api_calls_per_reconcile.below(1.0):
@@ -383,9 +386,9 @@ def _suspect(case: Case) -> Candidate | None:
     """Return a hot object as a possible cause; None if objects wait for a worker, or no controller has any figure.
 
     If the load of the busiest object is known, `_suspect_busiest_object` decides. Otherwise the weight is LIKELY if
-    events cause many reconciles (`_has_many_events`), and there are at least two reconciles for each write of the
-    operator. It is also LIKELY if the operator uses at least two CPU cores, although no figure shows a delay and no
-    objects are counted. In all other cases, the weight is REMOTE.
+    events cause many reconciles (`_has_many_events`), and another client seems to write to the objects
+    (`causes.has_foreign_writer`). It is also LIKELY if the operator uses at least `_MIN_SUSPICIOUS_CORES` CPU cores,
+    although no figure shows a delay and no objects are counted. In all other cases, the weight is REMOTE.
     """
     if case.backlogged or not case.signals.controllers:
         return None
@@ -410,9 +413,9 @@ def _suspect(case: Case) -> Candidate | None:
 def _has_many_events(case: Case) -> bool:
     """Whether so many reconciles are caused by events, and not by known timers, that an object may be hot.
 
-    That takes one such reconcile a second for each object, or five a second in all if the number of objects is unknown
-    or 0. The reconciles of all controllers and the objects of all kinds are added up. Timers are subtracted only for
-    KubeRay's controllers, and only if their share is known.
+    That takes a rate of `thresholds.hot_key_per_second` for each object, or of `thresholds.hot_key_loop_per_second` in
+    all if the number of objects is unknown or 0. The reconciles of all controllers and the objects of all kinds are
+    added up. Timers are subtracted only for KubeRay's controllers, and only if their share is known.
     """
     known_controllers = [controller for controller in case.signals.controllers if case.is_known_controller(controller)]
     timer_reconciles = sum(
@@ -428,11 +431,11 @@ def _has_many_events(case: Case) -> bool:
 
 
 def _suspect_busiest_object(case: Case, key: KeyLoad) -> Candidate | None:
-    """Return the busiest object as a likely cause if it takes half of the busy time and keeps half a worker busy.
+    """Return the busiest object as a likely cause if it takes `thresholds.hot_key_share` of the busy time.
 
-    Otherwise the result is None, as it is without figures of the object's controller. Only that controller's rate of
-    reconciles can tell whether such an object is in a loop, or has one long piece of work. So the result is also None
-    if that rate is known, because `_examine` can then decide.
+    It must also keep `thresholds.idle_workers` workers busy. Otherwise the result is None, as it is without figures of
+    the object's controller. Only that controller's rate of reconciles can tell whether such an object is in a loop, or
+    has one long piece of work. So the result is also None if that rate is known, because `_examine` can then decide.
     """
     controller = case.signals.controller(key.controller)
     if controller is None or controller.reconciles_per_second.known:

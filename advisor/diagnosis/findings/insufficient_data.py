@@ -3,12 +3,12 @@
 Different causes can show the same figures and need opposite changes. So the advisor does not guess: every form of this
 finding refuses to recommend settings, and tells the user what is missing.
 
-The rule itself finds data that is too thin. For example, three scrapes are fewer than the four that rates need.
+The rule itself finds data that is too thin. For example, rates need at least `thresholds.fewest_scrapes` scrapes.
 
 `undecided` is for data that is sufficient but proves no cause. Suppose that a facts file says only that objects wait
 30 s in the queue of a single worker. Too few workers may be the cause, but so may the rate limiter or a slow API
-server. The finding then has the title "More than one cause is possible". It lists up to three possible causes, and asks
-for the figures that would best tell them apart.
+server. The finding then has the title "More than one cause is possible". It lists the likeliest causes, and asks for
+the figures that would best tell them apart.
 """
 
 from collections.abc import Sequence
@@ -49,8 +49,9 @@ def _examine(case: Case) -> Finding | None:
     """Return the finding if too little was observed for any diagnosis; otherwise None.
 
     That is so if the operator itself cannot be seen, if there is no figure of any controller, or if there are fewer
-    than four scrapes in the whole observation. The finding gives the first of these reasons that applies. The number of
-    scrapes counts only for samples of the metrics, and not for a facts file, saved scrapes or a log.
+    than `thresholds.fewest_scrapes` scrapes in the whole observation. The finding gives the first of these reasons that
+    applies. The number of scrapes counts only for samples of the metrics, and not for a facts file, saved scrapes or a
+    log.
 
     A standby replica has no controllers by design, so their absence does not count for a standby, but too few scrapes
     do. The finding is always information, and refuses any recommendation.
@@ -104,8 +105,8 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
     """Return the finding for figures that prove no cause. It asks the user for the figures that would decide.
 
     `possible` holds all causes that are not ruled out, the likeliest first. `supported` holds those of them that a
-    figure, a setting or a delay points to. Only the first three causes from `supported` can be named, and the summary
-    names at most two.
+    figure, a setting or a delay points to. Only the first `_MAX_CAUSES_IN_EVIDENCE` causes from `supported` can be
+    named, and the summary names at most `_MAX_CAUSES_IN_SUMMARY`.
 
     If a figure shows a delay or points to a problem, the finding names the likeliest causes, and is at least a warning
     if the problem may do harm (`_may_problem_do_harm`). The title is "More than one cause is possible" if `supported`
@@ -154,8 +155,8 @@ def describe_unexplained_delay(case: Case, supported: Sequence[Candidate], possi
 
     The arguments are those of `undecided`. The delay is a fact here, so the title is "The cause is not proven" even if
     no figure of the operator shows a problem, and the summary never offers "healthy" as an explanation. The summary
-    names the first two causes of `supported`; if "healthy" is one of them, the third cause does not take its place. If
-    the operator itself cannot be seen, the finding says that instead.
+    names the first `_MAX_CAUSES_IN_SUMMARY` causes of `supported`; if "healthy" is one of them, the next cause does not
+    take its place. If the operator itself cannot be seen, the finding says that instead.
     """
     if case.is_operator_hidden:
         return _describe_hidden_operator(case)
@@ -175,8 +176,8 @@ def _may_problem_do_harm(case: Case, signs_of_problems: Sequence[Candidate]) -> 
     """Whether a problem whose cause is not proven deserves a warning.
 
     The answer is True unless samples of the metrics show that objects wait only briefly: a moment of backlog then does
-    no harm. But even with short waits, the answer is True if the operator restarted at least three times in the whole
-    observation, or if a figure points to failing reconciles, because the queue wait shows neither of these.
+    no harm. But even with short waits, the answer is True if the operator restarted at least `MANY_RESTARTS` times in
+    the whole observation, or if a figure points to failing reconciles, because the queue wait shows neither of these.
     """
     do_samples_show_short_waits = case.scrapes is not None and case.waiting_is_short
     if not do_samples_show_short_waits:
@@ -186,7 +187,7 @@ def _may_problem_do_harm(case: Case, signs_of_problems: Sequence[Candidate]) -> 
 
 
 def _name_likeliest(candidates: Sequence[Candidate]) -> str:
-    """Return the codes of the first two causes, as in "cpu-limited or hot-key"; "" if there is no cause."""
+    """Return the codes of the first `_MAX_CAUSES_IN_SUMMARY` causes, as in "cpu-limited or hot-key"; "" for none."""
     return " or ".join(candidate.code.value for candidate in candidates[:_MAX_CAUSES_IN_SUMMARY])
 
 

@@ -2,13 +2,13 @@
 
 The first is the wait in the operator's rate limiter. Its metric counts the API requests of all callers, such as the
 recorder of Events. If the reconcile workers are idle, the API requests that wait there delay no reconcile. Such waits
-are pointed out if at least 25% of the API requests wait.
+are pointed out if at least `thresholds.limited_requests_share` of the API requests wait.
 
 The second is the 0.99 quantile of the queue wait. Each bucket of that histogram is ten times as wide as the one before.
 Suppose that 98 objects wait 0.01 s, and two objects wait 1.1 s. These two lie in the bucket from 1 s to 10 s, so
 interpolation gives a quantile of 5.5 s, although no object waited nearly that long. The mean of 0.03 s is exact. A
-quantile is pointed out if it is at least 1 s, and at least three times the mean. `_find_inflated_quantile` has the
-exceptions.
+quantile is pointed out if it is at least `thresholds.wait_warning_seconds`, and at least
+`thresholds.misread_quantile_factor` times the mean. `_find_inflated_quantile` has the exceptions.
 
 The finding is always only information.
 """
@@ -74,9 +74,7 @@ def _examine(case: Case) -> Finding | None:
 def _find_harmless_limiter_waits(case: Case) -> _Misreading | None:
     """Return a misreading if workers are idle while `thresholds.limited_requests_share` of API requests are throttled.
 
-    The workers are idle if less than half a worker is busy on average in all controllers together, and no object is
-    known to wait for a worker. They do not count as idle if the busy workers are unknown for every controller, or for a
-    controller that has work (`Case.idle`). In any other case the result is None.
+    The result is None in any other case, also if the figures do not show whether the workers are idle (`Case.idle`).
     """
     limited_share = case.signals.client.limited_share
     if not case.idle or not limited_share.at_least(case.thresholds.limited_requests_share):
@@ -91,7 +89,7 @@ def _find_inflated_quantile(case: Case, controller: ControllerSignals) -> _Misre
     """Return a misreading if the 0.99 quantile of a controller's queue wait is long, and far above the mean.
 
     Otherwise the result is None. It is also None if either figure is unknown, if the mean is 0, or if the quantile is
-    above the histogram's last bucket, which ends at 1,000 s.
+    above the histogram's last bucket (`QUEUE_BUCKETS_SECONDS`).
     """
     quantile_seconds = controller.queue_wait_seconds_p99.value
     mean_seconds = controller.queue_wait_seconds_mean.value

@@ -2,9 +2,9 @@
 
 Core series are the metrics that every operator built on controller-runtime has, such as `workqueue_depth`. If one is
 missing, something has probably dropped it on the way. The finding is then a warning, unless objects are known to wait
-only briefly anyway: less than 1 s on average, and none for 5 s. The durations of API requests are not core series, and
-KubeRay exposes them only from 1.7 on. If only they are missing, the finding is information. `_examine` has the cases
-without a finding, such as a standby replica.
+only briefly anyway (`Case.waiting_is_short`). The durations of API requests are not core series, and KubeRay exposes
+them only from 1.7 on. If only they are missing, the finding is information. `_examine` has the cases without a finding,
+such as a standby replica.
 
 Suppose that a Prometheus drops all `workqueue_*` series, and shows 500 reconciles. The operator works, but nothing says
 how long objects wait. The finding is a warning that lists the missing series, and it refuses any recommendation. Only

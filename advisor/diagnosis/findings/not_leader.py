@@ -4,10 +4,11 @@ Of an operator's replicas, only the leader reconciles. The leader is the replica
 metrics look perfectly quiet, and say nothing about the load. So if the observed replica led for less than half of the
 time and reconciled nothing, the finding refuses any recommendation, and tells the user to scrape the leader.
 
-A leader that cannot renew its lease in time exits and restarts. That is reported from one loss an hour. Suppose that an
-episode has metrics and a log, and lasts three hours: three losses then give a warning, and two do not. In an episode of
-half an hour, one loss is enough, unless it is the only loss and a process has acquired the lease since. A facts file,
-or a log without metrics, gives a rate of lease errors instead, and one an hour is then always enough.
+A leader that cannot renew its lease in time exits and restarts. That is reported from
+`thresholds.lease_errors_per_hour`. Suppose that this is one loss an hour, and that an episode has metrics and a log,
+and lasts three hours: three losses then give a warning, and two do not. In an episode of half an hour, one loss is
+enough, unless it is the only loss and a process has acquired the lease since. A facts file, or a log without metrics,
+gives a rate of lease errors instead, and one an hour is then always enough.
 """
 
 from advisor.diagnosis.candidates import EVEN, LIKELY, Candidate
@@ -48,12 +49,12 @@ LOST_LEASE = "the operator lost its lease and exited"
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return the finding for a standby replica, or for an operator that loses its lease at least once an hour.
+    """Return the finding for a standby replica, or for an operator that loses its lease too often.
 
     Otherwise the result is None. A standby gets the finding for a standby, whatever its losses are. Next, a known rate
-    of at least one lease error an hour, as from a facts file or a log without metrics, is always reported.
+    of at least `thresholds.lease_errors_per_hour`, as from a facts file or a log without metrics, is always reported.
 
-    Failing that, the log must show at least one loss in the episode, and one for each hour of the episode. But the only
+    Failing that, the log must show at least one loss in the episode, and the losses must reach that rate. But the only
     loss of the whole observation is not reported if a process has acquired the lease since, because the handover has
     then worked.
     """
@@ -75,8 +76,8 @@ def _describe_standby(case: Case) -> Finding:
     """Return the finding for a replica that is not the leader. It refuses any recommendation, and is usually a warning.
 
     After a rollout or a restart, the new process is a standby until the old process's lease has expired. So the finding
-    is only information if the episode lasts at most 60 s, and either is a rollout or belongs to an observation that
-    shows a leader for at least half of its time.
+    is only information if the episode lasts at most `USUAL_HANDOVER_SECONDS`, and either is a rollout or belongs to an
+    observation that shows a leader for at least half of its time.
     """
     is_mostly_leader = case.whole.process.leader.at_least(0.5)
     may_follow_a_leader = case.episode.is_rollout or is_mostly_leader

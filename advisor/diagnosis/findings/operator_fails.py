@@ -4,11 +4,11 @@ This module handles the cases that figures show. If the operator's Pod or log st
 finds that statement, and the report gives it the code of this finding too.
 
 An episode in which the operator was down throughout always gets the finding. Restarts get it if there were at least
-three in the last hour of the data, and the operator has not settled since. Rollouts do not count, and neither do
-restarts that a kill for memory or lost leases explain (`_find_ongoing_restarts`). Suppose that the operator restarted
-20, 16 and 10 minutes ago. Its longest run between these restarts was 6 minutes, so it has to run for more than 12
-minutes to count as settled. It has run for only 10 minutes, so the finding is made. Three minutes later there is no
-finding.
+`MANY_RESTARTS` in the last hour of the data, and the operator has not settled since. Rollouts do not count, and neither
+do restarts that a kill for memory or lost leases explain (`_find_ongoing_restarts`). Suppose that three restarts are
+enough, that `_MIN_SETTLED_FACTOR` is 2, and that the operator restarted 20, 16 and 10 minutes ago. Its longest run
+between these restarts was 6 minutes, so it has to run for more than 12 minutes to count as settled. It has run for only
+10 minutes, so the finding is made. Three minutes later there is no finding.
 """
 
 from itertools import pairwise
@@ -44,10 +44,10 @@ _PAGE = Page(
 )
 
 _WEIGHT_UNDER_LOAD = 0.45
-"""The weight of unexplained restarts as a possible cause, if the operator may be under load: it does not seem idle, and
-is not known to have fewer than 10 objects. It is just below the 0.5 that `memory-limited` gets for the same restarts.
-Assumed: under load, a kill for memory is the commoner reason. The weight is REMOTE (0.1) instead, even under load, if
-the operator is seen at work and restarted only once, or twice in sampled metrics (`_weigh_restarts`)."""
+"""The weight of unexplained restarts as a possible cause, if the operator may be under load (`Case.may_be_loaded`). It
+is just below the weight `EVEN` that `memory-limited` gets for the same restarts. Assumed: under load, a kill for memory
+is the commoner reason. The weight is `REMOTE` instead, even under load, if the operator is seen at work and restarted
+only a few times (`_weigh_restarts`)."""
 _MIN_SETTLED_FACTOR = 2.0
 """An operator has stopped restarting once it has run for more than this many times its longest run between restarts.
 Only the restarts in the last hour of the data count."""
@@ -66,8 +66,8 @@ def _find_ongoing_restarts(case: Case) -> Finding | None:
 
     - The whole observation has a kill for memory, or its log has at least two lost leases, which explain the restarts.
       Other findings report those causes.
-    - The operator has settled: since its last restart, it has run over twice as long as its longest run from one of
-      these restarts to the next.
+    - The operator has settled: since its last restart, it has run over `_MIN_SETTLED_FACTOR` times as long as its
+      longest run from one of these restarts to the next.
     - The episode that is being diagnosed had ended by the first of the restarts.
     """
     data_end = case.whole.window.end
@@ -102,10 +102,8 @@ def _find_ongoing_restarts(case: Case) -> Finding | None:
 def _describe_outage(case: Case) -> Finding:
     """Return the finding for an episode in which the operator was down throughout.
 
-    The finding is critical if the peak number of RayClusters that were not ready, times the length of the outage, is at
-    least 1,500 s. The outage counts for at most 300 s. So the finding is critical for five clusters in an outage of
-    five minutes, and a warning for four clusters in an outage of an hour. It is also a warning if no cluster waited, or
-    if their number is unknown.
+    The finding is critical if many RayClusters were not ready during a long outage (`rate_blocked`). Otherwise it is a
+    warning, also if no cluster waited, or if their number is unknown.
     """
     demand = case.signals.demand
     down_seconds = case.signals.window.seconds
@@ -164,13 +162,14 @@ def _suspect(case: Case) -> Candidate | None:
 def _weigh_restarts(case: Case, restart_count: float) -> float:
     """Return how likely it is, from 0 to 1, that unexplained restarts mean a failing operator.
 
-    The weight is REMOTE (0.1) if the restarts are few and the operator is seen at work: they were probably a rollout,
-    or one failure that is over. Few means one restart or, in samples of the metrics, fewer than three in the whole
-    observation. The operator is seen at work if a figure shows a delay, or if the queue wait is known to be short.
+    The weight is `REMOTE` if the restarts are few and the operator is seen at work: they were probably a rollout, or
+    one failure that is over. Few means one restart or, in samples of the metrics, fewer than `MANY_RESTARTS` in the
+    whole observation. The operator is seen at work if a figure shows a delay, or if the queue wait is known to be
+    short.
 
-    Otherwise the weight is LIKELY (0.8) if the operator has little to do: it seems idle, or has from one to nine
-    objects. If not, or if nothing is known about its load, it may be under load and so short of memory, and the weight
-    is 0.45.
+    Otherwise the weight is `LIKELY` if the operator has little to do: it seems idle, or has few objects
+    (`Case.may_be_loaded`). If not, or if nothing is known about its load, it may be under load and so short of memory,
+    and the weight is `_WEIGHT_UNDER_LOAD`.
     """
     are_few_in_samples = case.scrapes is not None and not case.keeps_restarting
     are_restarts_few = restart_count <= 1.0 or are_few_in_samples

@@ -5,10 +5,10 @@ ten new tokens a second. This is not the client's rate limiter, and no flag of K
 for a token is in no metric, and the reconcile workers are idle.
 
 Suppose that 1,000 objects fail together. The first 100 are retried immediately, and the last after 900 / 10 = 90 s. In
-that time, ten objects a second are added to the queue. So the finding is made if the rate of adds is between 8.5 and
-11.5 a second, the adds are retries, and the workers are less than half busy (`causes.is_retry_bucket_bound`). It is not
-made for a priority queue, or if on average at least one object waits for a worker. If a facts file states another rate
-for the bucket, the adds must be within 15% of that rate instead.
+that time, ten objects a second are added to the queue. So the finding is made if the rate of adds is within
+`thresholds.retry_bucket_tolerance` of the bucket's rate, the adds are retries, and the workers are often idle
+(`causes.is_retry_bucket_bound`). It is not made for a priority queue, or if on average at least one object waits for a
+worker. If a facts file states another rate for the bucket, the adds are compared with that rate instead.
 """
 
 from advisor.diagnosis import causes
@@ -47,10 +47,11 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return a warning for the first controller that is proven to be held to ten retries a second; otherwise None.
+    """Return a warning for the first controller that is proven to be held to the limit on retries; otherwise None.
 
     Only the classic work queue has this limit. So the confidence is medium if the kind of queue is unknown, and high
-    for the classic queue. If a facts file states another rate for the limit, that rate takes the place of ten.
+    for the classic queue. If a facts file states another rate for the limit, that rate takes the place of
+    `RETRY_BUCKET_PER_SECOND`.
     """
     limited_controllers = (
         controller for controller in case.signals.controllers if causes.is_retry_bucket_bound(case, controller)
@@ -92,9 +93,9 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _suspect(case: Case) -> Candidate | None:
-    """Return the work queue's limit of ten retries a second as a possible cause, if the figures leave it open.
+    """Return the work queue's limit on retries as a possible cause, if the figures leave it open.
 
-    That happens if a controller is within 5% of this rate and has idle workers, but it is unknown whether retries or
+    That happens if a controller is very close to that limit and has idle workers, but it is unknown whether retries or
     timers cause its reconciles. It never happens for KubeRay's own controllers, for which the limit is ruled out unless
     it is proven. The first such controller is named, with the weight EVEN. The result is None if the limit is proven or
     ruled out for every controller.

@@ -44,7 +44,7 @@ def _examine(case: Case) -> Finding | None:
 
     At least one object must be queued on average, and the queue must not be known to be empty at the end of the
     episode. No reconcile of the controller may have ended in the whole observation, and a measurement must show that
-    none is running. The texts name at most three controllers.
+    none is running. The texts name at most `_MAX_NAMED_CONTROLLERS` controllers.
     """
     if not case.unserved:
         return None

@@ -5,10 +5,10 @@ reconciles each object again after a fixed period, which is 300 s for RayCluster
 the work queue, so that the operator looks as if it had too few workers. But such a queue drains by itself.
 
 Suppose that an operator with one worker and 1,000 RayClusters restarts, and that a reconcile takes 0.1 s. All 1,000
-objects are queued immediately, and the last of them waits 100 s. A queue with 80% of all objects after a restart is
-enough for the finding, if these are at least ten objects. The objects that were reconciled together also come back
-together. So every 300 s, the worker is busy for 100 s and then idle for 200 s, which gives the finding "A backlog
-returns with each periodic resync".
+objects are queued immediately, and the last of them waits 100 s. A queue with `thresholds.initial_list_ratio` of all
+objects after a restart is enough for the finding, if these are at least `thresholds.initial_list_keys` objects. The
+objects that were reconciled together also come back together. So every 300 s, the worker is busy for 100 s and then
+idle for 200 s, which gives the finding "A backlog returns with each periodic resync".
 
 An episode gets only one form of the finding, and the initial list comes first. A third form is for resyncs that come
 late although workers are free (`_find_late_resyncs`).
@@ -90,11 +90,12 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _find_initial_list_by_priority(case: Case) -> Finding | None:
-    """Return the finding if at least ten objects waited at priority -100 during the operator's start-up; else None.
+    """Return the finding if many objects waited at priority -100 during the operator's start-up; else None.
 
-    The ten objects must have waited at the same time in the queue of one controller; controllers are not added up. Only
-    objects that are queued without a change get that priority. The queue of KubeRay before 1.7 has no priorities, so it
-    always gives None. If several controllers qualify, the finding is about the one with the most such objects.
+    At least `thresholds.initial_list_keys` objects must have waited at the same time in the queue of one controller;
+    controllers are not added up. Only objects that are queued without a change get that priority. The queue of KubeRay
+    before 1.7 has no priorities, so it always gives None. If several controllers qualify, the finding is about the one
+    with the most such objects.
     """
     if case.episode.kind is not EpisodeKind.STARTUP:
         return None
@@ -163,11 +164,11 @@ def _find_initial_list_by_size(case: Case) -> Finding | None:
 def _has_initial_list(case: Case, controller: ControllerSignals) -> bool:
     """Whether a controller is reconciling all its existing objects because the operator has started.
 
-    Either of two signs is enough. The first is that the process started during the episode or less than 60 s before it,
-    and samples of the metrics show that objects wait while many reconciles make hardly a write
-    (`causes.is_wave_without_writes`). The second is that the operator was restarted or rolled out, and the controller's
-    queue at its peak held at least `thresholds.initial_list_ratio` of the objects, and at least ten. The second sign
-    needs the number of objects to be known.
+    Either of two signs is enough. The first is that the process started during the episode or just before it
+    (`causes.has_just_started`), and samples of the metrics show that objects wait while many reconciles make hardly a
+    write (`causes.is_wave_without_writes`). The second is that the operator was restarted or rolled out, and the
+    controller's queue at its peak held at least `thresholds.initial_list_ratio` of the objects, and at least
+    `thresholds.initial_list_keys`. The second sign needs the number of objects to be known.
     """
     if causes.has_just_started(case) and causes.is_wave_without_writes(case, controller):
         return True
@@ -239,8 +240,7 @@ def _find_late_resyncs(case: Case) -> Finding | None:
     """Return a warning if objects are reconciled less often than their resync period demands, despite free workers.
 
     For example, 6,000 objects with a period of 60 s need 100 reconciles a second. The finding is made if the needed
-    rate is more than `thresholds.late_periods_ratio` above the real rate, as with 80 reconciles a second. Otherwise the
-    result is None.
+    rate is more than `thresholds.late_periods_ratio` above the real rate. Otherwise the result is None.
 
     The result is also None if the period is not stated, or if objects of any controller wait for a worker. A controller
     is passed over if its workers are at least `thresholds.target_utilisation` busy, if it reconciles nothing, or if its
@@ -325,7 +325,7 @@ def _suspect(case: Case) -> Candidate | None:
     2. A resync period and the number of objects are stated, but the rate of reconciles or the queue wait is unknown:
        EVEN.
     3. The operator has restarted, and the queue wait is not known to be short: LIKELY. This rule does not apply if the
-       operator seems idle, or is known to have from one to nine objects.
+       operator seems idle, or is known to have few objects (`Case.may_be_loaded`).
     4. Otherwise: None.
     """
     for controller in case.served:
@@ -358,7 +358,7 @@ def _suspect_periodic_backlog(case: Case, controller: ControllerSignals) -> Cand
     """Return a periodic resync as the likely cause of a controller's backlog, with the figures that would decide.
 
     The resync period and the number of objects are the first of these figures, but each only if it is unknown. For
-    KubeRay's RayCluster controller, the default period of 300 s counts as known.
+    KubeRay's RayCluster controller, the default period counts as known.
     """
     name = controller.controller
     period_seconds = causes.get_period_seconds(case, controller)

@@ -1,18 +1,21 @@
 """Finds updates that the API server refuses with 409, because the object has changed since the operator read it.
 
-Such a conflict fails the reconcile, and the work is done again. The finding is made if at least 10% of the PUT and
-PATCH requests end in a conflict, unless the conflicts are known to be fewer than five.
+Such a conflict fails the reconcile, and the work is done again. The finding is made if at least
+`thresholds.conflict_ratio` of the PUT and PATCH requests end in a conflict, unless the conflicts are known to be fewer
+than `thresholds.fewest_errors`.
 
 There are two reasons for conflicts. The operator may have read its cache before its own last write arrived there. That
-is a normal cost of load. It is only information if the operator is under load, if fewer than 10% of the reconciles end
-in a conflict, or if those of one episode among several cost less than 1 s in all (`_are_conflicts_usual`), and
-otherwise a warning. Or another client writes to the same objects, which is always a warning. The number of reconciles
-tells the two apart: each write of another client causes a reconcile, so there are far more reconciles than writes of
-the operator. The polls of running RayJobs and RayServices are not counted as such reconciles.
+is a normal cost of load. It is only information if the operator is under load, if fewer than
+`thresholds.conflict_ratio` of the reconciles end in a conflict, or if those of one episode among several cost less than
+`thresholds.wait_warning_seconds` in all (`_are_conflicts_usual`), and otherwise a warning. Or another client writes to
+the same objects, which is always a warning. The number of reconciles tells the two apart: each write of another client
+causes a reconcile, so there are far more reconciles than writes of the operator. The polls of running RayJobs and
+RayServices are not counted as such reconciles.
 
 Suppose that in 100 s the operator runs 200 reconciles and sends 50 updates, of which 20 end in a conflict. That is 40%
-of the updates. There are four reconciles for each write, and two are enough to blame another client. With more than 100
-writes for the same reconciles, the operator's own cache would be blamed.
+of the updates. There are four reconciles for each write. If `thresholds.passive_reconciles_per_write` is 2, that is
+enough to blame another client. With more than 100 writes for the same reconciles, the operator's own cache would be
+blamed.
 """
 
 from msgspec.structs import replace
@@ -102,10 +105,10 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _are_conflicts_too_few(case: Case) -> bool:
-    """Whether there are known to be fewer than five conflicts, so that their share of the updates means nothing.
+    """Whether the conflicts are known to be fewer than `thresholds.fewest_errors`, so that their share means nothing.
 
-    A saved scrape may not count the conflicts. But each conflict fails a reconcile, so fewer than five failed
-    reconciles in such a scrape also give True. If nothing bounds the number of conflicts, the answer is False.
+    A saved scrape may not count the conflicts. But each conflict fails a reconcile, so equally few failed reconciles in
+    such a scrape also give True. If nothing bounds the number of conflicts, the answer is False.
     """
     min_conflicts = case.thresholds.fewest_errors
     if case.are_conflicts_counted and case.conflicts < min_conflicts:
@@ -125,12 +128,12 @@ def _count_possible_failures(case: Case) -> float:
 
 
 def _has_other_writer(case: Case, write_count: float) -> bool:
-    """Whether another client seems to write to the objects: there are at least two reconciles for each own write.
+    """Whether another client seems to write to the objects, because reconciles far outnumber the operator's writes.
 
-    Polls are not counted. A poll is a reconcile in which the operator, on a timer, asks a running RayJob or RayService
-    for its state. A poll writes nothing, so any platform with many running jobs would otherwise seem to have another
-    writer. If the number of the operator's writes is unknown, the answer is False. Fewer than one write counts as one
-    write, so an operator that writes nothing needs two reconciles.
+    The limit is `thresholds.passive_reconciles_per_write`. Polls are not counted. A poll is a reconcile in which the
+    operator, on a timer, asks a running RayJob or RayService for its state. A poll writes nothing, so any platform with
+    many running jobs would otherwise seem to have another writer. If the number of the operator's writes is unknown,
+    the answer is False. Fewer than one write counts as one write.
     """
     if not causes.has_foreign_writer(case):
         return False
@@ -180,7 +183,7 @@ def _estimate_lost_seconds(case: Case) -> float:
 
 
 def _list_evidence(case: Case) -> tuple[Evidence, ...]:
-    """Return the figures of the conflicts. If the log shows their objects, a last line names the worst three."""
+    """Return the figures of the conflicts. If the log shows their objects, a last line names the worst few."""
     client = case.signals.client
     figures = [
         evidence("PUT and PATCH refused with 409", client.conflict_ratio),
@@ -206,9 +209,9 @@ def _suspect(case: Case) -> Candidate | None:
     The share is decided if the figures show that it is at least `thresholds.conflict_ratio`, or that it is below
     `thresholds.conflict_ratio`.
 
-    If the metrics count any conflicts, and at least one for every 20 reconciles, the weight is LIKELY. An unknown
-    number of reconciles counts as 0 here. Otherwise the share of failed reconciles decides, because each conflict fails
-    a reconcile:
+    If the metrics count any conflicts, and at least `thresholds.surplus_ratio` for each reconcile, the weight is
+    LIKELY. An unknown number of reconciles counts as 0 here. Otherwise the share of failed reconciles decides, because
+    each conflict fails a reconcile:
 
     - No reconcile fails: the result is None.
     - From `thresholds.surplus_ratio` to below `causes.MAX_CONFLICT_RATIO` fail: EVEN.
