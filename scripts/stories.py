@@ -8,17 +8,11 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
-from itertools import pairwise
 from pathlib import Path
 from random import Random
 
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
-from advisor.simulator.queueing.classic_queue import ClassicQueue
 from advisor.simulator.queueing.handlers import LOW_PRIORITY
-from advisor.simulator.queueing.pending_keys import PLACE_WAITING, Record
-from advisor.simulator.queueing.priority_queue import PriorityQueue
-from advisor.simulator.queueing.rate_limiters import OVERALL_BURST
-from advisor.simulator.queueing.types import AddOptions
 from advisor.simulator.run_result import ControllerResult, RunResult
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Existing, Restart, Workload, Writer
@@ -26,7 +20,6 @@ from advisor.simulator.workload import Arrival, Existing, Restart, Workload, Wri
 _PAGE = Path(__file__).resolve().parent.parent / "docs" / "concepts.md"
 _STORY = re.compile(r"(<!-- story: ([a-z-]+) -->\n).*?(?=<!-- end of story -->)", re.DOTALL)
 
-_SECOND_NS = 1_000_000_000
 _SEED = 1
 _CLUSTERS = 100
 _WORKERS = (1, 4, 16)
@@ -55,7 +48,6 @@ def _arrivals(pace_seconds: float) -> Workload:
 
 
 _AT_ONCE = _arrivals(0.0)
-_ALONE = Workload(arrivals=_AT_ONCE.arrivals[:1])
 
 
 def page() -> str:
@@ -103,8 +95,8 @@ def _run(load: Workload, settings: OperatorSettings, world: WorldParameters = _W
 
 
 @cache
-def _burst(concurrency: int, queue: QueueKind = _PRIORITY, replicas: int = 1) -> RunResult:
-    settings = OperatorSettings(concurrency=concurrency, queue=queue, replicas=replicas)
+def _burst(concurrency: int) -> RunResult:
+    settings = OperatorSettings(concurrency=concurrency, queue=_PRIORITY)
     return _run(_AT_ONCE, settings)
 
 
@@ -126,102 +118,11 @@ def _ready(result: RunResult) -> tuple[float, float, float]:
     return ready[0], ready[len(ready) // 2], ready[-1]
 
 
-def _errors(controller: ControllerResult) -> int:
-    return controller.reconciles["error"]
-
-
 def _reconciles(controller: ControllerResult) -> int:
     return sum(controller.reconciles.values())
 
 
-# One queue, step by step.
-
-
-class _ByHand:
-    """A priority queue that records each step as a row of a table."""
-
-    def __init__(self) -> None:
-        self.queue = PriorityQueue()
-        self.rows: list[tuple[str, ...]] = []
-
-    def add(self, now: int, key: str, *, after: int = 0) -> None:
-        words = f"add `{key}`"
-        words += f" after {after} s" if after else ""
-        options = AddOptions(after_ns=after * _SECOND_NS)
-        self.queue.add(now * _SECOND_NS, options, key)
-        self._note(now, words)
-
-    def get(self, now: int, worker: str) -> None:
-        self.queue.get(now * _SECOND_NS, worker)
-        self._note(now, f"worker {worker} asks")
-
-    def done(self, now: int, key: str) -> None:
-        self.queue.done(now * _SECOND_NS, key)
-        self._note(now, f"`{key}` is done")
-
-    def table(self) -> str:
-        return _table(("at", "what happens", "handed out", "ready, in order", "waiting", "being reconciled"), self.rows)
-
-    def _note(self, now: int, words: str) -> None:
-        queue = self.queue
-        out = [f"`{handoff.key}` to worker {handoff.waiter}" for handoff in queue.handoffs]
-        queue.handoffs.clear()
-        ready = sorted(
-            (item for item in queue.pending() if item.place != PLACE_WAITING),
-            key=lambda item: item.sequence,
-        )
-        waiting = [
-            f"`{item.key}` till {item.ready_at_ns // _SECOND_NS} s"
-            for item in queue.pending()
-            if item.place == PLACE_WAITING
-        ]
-        lists = (out, [self._ready_key(item) for item in ready], waiting, [f"`{key}`" for key in queue.started_ns])
-        self.rows.append((f"{now} s", words, *(", ".join(column) for column in lists)))
-
-    def _ready_key(self, record: Record) -> str:
-        return f"`{record.key}`" + (" (locked)" if record.key in self.queue.started_ns else "")
-
-
-def _queue_by_hand() -> str:
-    """Show de-duplication, and a key that is ready and locked at the same time."""
-    hand = _ByHand()
-    hand.add(0, "a")
-    hand.add(0, "b")
-    hand.add(0, "a")
-    hand.get(0, "1")
-    hand.add(1, "a")
-    hand.get(1, "2")
-    hand.get(1, "3")
-    assert len(hand.queue) == 1, "a is ready"
-    assert hand.queue.waiters == 1, "and yet worker 3 has to wait"
-    hand.done(3, "a")
-    assert hand.queue.waiters == 0
-    hand.add(4, "b", after=2)
-    hand.done(5, "b")
-    hand.get(6, "2")
-    return hand.table()
-
-
 # A hundred clusters.
-
-
-def _events_become_reconciles() -> str:
-    """Show how many events the queue merges, by number of workers."""
-    results = {workers: _main(_burst(workers)) for workers in _WORKERS}
-    reconciles = [_reconciles(result) for result in results.values()]
-    assert reconciles == sorted(reconciles)
-    assert all(result.deduplicated_adds > 3 * result.adds for result in results.values())
-    rows = [
-        (
-            str(workers),
-            _figure(result.adds + result.deduplicated_adds),
-            _figure(result.deduplicated_adds),
-            _figure(_reconciles(result)),
-            _figure(_reconciles(result) / _CLUSTERS),
-        )
-        for workers, result in results.items()
-    ]
-    return _table(("workers", "events, timers and retries", "merged by the queue", "reconciles", "per cluster"), rows)
 
 
 def _burst_and_pace() -> str:
@@ -259,42 +160,6 @@ def _hot_key() -> str:
     return _table(("writes go to", "workers", "reconciles per second", "workers busy", "mean wait"), rows)
 
 
-def _conflicts() -> str:
-    """Show the operator's conflicts with its own writes, by watch lag and time between reconciles."""
-    rows, seen = [], []
-    for lag_seconds in (0.005, 0.05, 0.2):
-        world = replace(_WORLD, watch_lag_seconds=lag_seconds)
-        cases = ((_ALONE, 1), (_AT_ONCE, 1), (_AT_ONCE, 4))
-        found = [_run(load, OperatorSettings(concurrency=workers), world) for load, workers in cases]
-        seen.append([totals.conflicts for totals in found])
-        assert all(_errors(_main(totals)) == totals.conflicts for totals in found), "each is a reconcile that failed"
-        rows.append((_seconds(lag_seconds), *(_figure(totals.conflicts) for totals in found)))
-    assert [conflicts[1] for conflicts in seen] == [0, 0, 0]
-    assert all(few[at] < many[at] for few, many in pairwise(seen) for at in (0, 2))
-    return _table(("cache lag", "1 cluster, 1 worker", "100 clusters, 1 worker", "100 clusters, 4 workers"), rows)
-
-
-def _buckets() -> str:
-    """Show the waits in each rate limiter of a throttled client, with one worker and with many."""
-    few, many = _throttled(1), _throttled(16)
-    rows = []
-    for few_totals, many_totals in zip(few.requests, many.requests, strict=True):
-        assert (few_totals.verb, few_totals.kind) == (many_totals.verb, many_totals.kind)
-        waits = [_seconds(totals.limiter_seconds / totals.attempts) for totals in (few_totals, many_totals)]
-        rows.append(
-            (
-                f"{few_totals.verb} {few_totals.kind}",
-                _figure(few_totals.requests),
-                _figure(few_totals.requests / few.run_seconds),
-                *waits,
-            )
-        )
-    total = sum(totals.requests for totals in few.requests)
-    assert total / few.run_seconds > 1.5 * few.settings.qps, "all kinds together go beyond QPS"
-    rows.append(("all", _figure(total), _figure(total / few.run_seconds), "", ""))
-    return _table(("requests", "total", "per second, 1 worker", "mean wait, 1 worker", "mean wait, 16 workers"), rows)
-
-
 def _throttled_client() -> str:
     """Show the metrics of a throttled client, and that more workers do not help."""
     rows = []
@@ -319,18 +184,6 @@ def _throttled_client() -> str:
         "workers' time in the limiter",
     )
     return _table(header, rows)
-
-
-def _replicas() -> str:
-    """Compare the same burst on one, two and three replicas."""
-    results = {replicas: _burst(1, replicas=replicas) for replicas in (1, 2, 3)}
-    last = [_ready(result)[2] for result in results.values()]
-    assert max(last) < 1.01 * min(last)
-    rows = [
-        (str(replicas), _seconds(_ready(result)[2]), _figure(_reconciles(_main(result))))
-        for replicas, result in results.items()
-    ]
-    return _table(("replicas", "last cluster ready after", "reconciles"), rows)
 
 
 # After a restart.
@@ -364,36 +217,9 @@ def _restart_waits() -> str:
     return _table(header, rows)
 
 
-# The classic queue.
-
-
-def _retry_bucket() -> str:
-    """Show when the last key is retried after many fail at the same time."""
-    rows = []
-    for failing in (100, 1000, 10_000):
-        last = []
-        for queue in (PriorityQueue(), ClassicQueue()):
-            queue.add(0, AddOptions(rate_limited=True), *(f"team/cluster-{number}" for number in range(failing)))
-            end_ns = 0
-            while (due_ns := queue.next_deadline_ns()) is not None:
-                end_ns = due_ns
-                queue.tick(due_ns)
-            assert len(queue) == failing
-            last.append(end_ns / _SECOND_NS)
-        assert last[1] >= 10 * last[0] or failing <= OVERALL_BURST
-        rows.append((f"{failing}", *(_seconds(seconds) for seconds in last)))
-    return _table(("keys that fail together", "priority: last retry after", "classic: last retry after"), rows)
-
-
 STORIES: Mapping[str, Callable[[], str]] = {
-    "queue-by-hand": _queue_by_hand,
-    "events-become-reconciles": _events_become_reconciles,
     "burst-and-pace": _burst_and_pace,
     "hot-key": _hot_key,
-    "conflicts": _conflicts,
-    "buckets": _buckets,
     "throttled-client": _throttled_client,
-    "replicas": _replicas,
     "restart-waits": _restart_waits,
-    "retry-bucket": _retry_bucket,
 }

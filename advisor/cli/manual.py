@@ -47,7 +47,8 @@ _OLD_NAMES = {
 }
 """Where the pages and folders are now that earlier builds name in messages and charts."""
 _OLD_SECTIONS = {
-    "incidents#where-the-time-went": "incidents#the-cause",
+    "incidents#the-cause": "incidents#phases",
+    "incidents#where-the-time-went": "incidents#phases",
     "incidents#which-phases-send-a-notice": "incidents#phases",
     "lab#lab-results": "lab",
     "recommendation#a-rollout-is-its-own-trial": "tasks/apply-and-verify#whether-it-helped",
@@ -59,9 +60,14 @@ _OLD_SECTIONS = {
     "recommendation#which-creations-are-pods": "recommendation#limits-of-a-measured-capacity",
     "record#how-it-is-tested": "accuracy#incidents-and-notices",
     "report#accuracy-of-the-diagnosis": "accuracy#diagnosis",
+    "report#limits-of-the-recommendation": "tasks/apply-and-verify#if-you-cannot-give-that-much",
     "report#missing-figures": "analyze#from-a-support-ticket",
     "shifts#result": "accuracy#incidents-and-notices",
     "shifts#result-of-sequences": "accuracy#incidents-and-notices",
+    "sidecar#reconciles-that-log-nothing": "sidecar-metrics",
+    "walkthroughs/first-change#next": "README#tasks",
+    "walkthroughs/night#if-the-cause-is-another-one": "tasks/jobs-are-late-now",
+    "why#causes-and-symptoms": "why#links",
 }
 """Where the topics of earlier builds' sections are now."""
 

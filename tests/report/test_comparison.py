@@ -157,10 +157,8 @@ def test_json_has_the_promised_keys(worked: Comparison) -> None:
 
 
 def test_the_documentation_names_each_default() -> None:
-    page = (ROOT / "docs" / "forecast.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "settings.md").read_text(encoding="utf-8")
     rules = ComparisonRules()
-    assert f"by more than {rules.delay_tolerance:.0%} and {rules.least_delay_seconds:g} s" in page
-    assert f"tolerance is {rules.tolerance:.0%}" in page
-    assert f"a tolerance of {rules.tolerance_per_pass:.0%}" in page
-    assert f"by more than a factor of {rules.load_factor:g} " in page
-    assert f"may differ by a factor of {rules.reconciles_factor:g};" in page
+    tolerances = ("delay_tolerance", "least_delay_seconds", "tolerance", "tolerance_per_pass")
+    for name in (*tolerances, "load_factor", "reconciles_factor"):
+        assert f"| `{name}` | {getattr(rules, name):g} |" in page
