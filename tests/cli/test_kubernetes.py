@@ -62,12 +62,14 @@ def test_the_documented_role_allows_every_request(cluster: Cluster) -> None:
     allowed = {
         (group, resource, verb)
         for rule in rules
+        if "resources" in rule
         for group, resource, verb in product(rule["apiGroups"], rule["resources"], rule["verbs"])
     }
     install_operator(cluster.api)
     cluster.api.forwarded[f"kuberay/{POD}"] = read_idle_metrics
     cluster.analyze("--kubernetes")
-    used = {get_rbac_access(request) for request in cluster.api.requests if request.path != "/metrics"}  # optional
+    used = {get_rbac_access(request) for request in cluster.api.requests if request.path != "/metrics"}
+    assert {"nonResourceURLs": ["/metrics"], "verbs": ["get"]} in rules
     assert ("", "pods/portforward", "get") in used
     assert used <= allowed
     assert cluster.api.verbs == {"GET"}

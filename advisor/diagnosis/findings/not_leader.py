@@ -22,7 +22,7 @@ _PAGE = Page(
     code=FindingCode.NOT_LEADER,
     title="The scraped replica is a standby",
     decisions=(
-        Decision("The lease is lost repeatedly", "stabilise the operator"),
+        Decision("The lease is lost repeatedly", "check its CPU limit and the API server"),
         Decision("The replica is a standby", "scrape the leader", concurrency="no number", limiter="no number"),
     ),
     meaning=(
@@ -35,7 +35,10 @@ _PAGE = Page(
         "rollout, is no loss."
     ),
     refuted_by="Reconciles counted by the scraped instance.",
-    what_to_do="Analyse the leader: `kubectl get lease ray-operator-leader -o yaml` names it.",
+    what_to_do=(
+        "For a standby, analyse the leader: `kubectl get lease ray-operator-leader -o yaml` names it. For a lost "
+        "lease, look for CPU throttling and a slow or unreachable API server at that time, and fix that first."
+    ),
     what_not_to_do="Do not add replicas for throughput: only the leader reconciles.",
     rests_on=(
         "Controllers start after the election, and a process that loses the lease ends "
