@@ -72,7 +72,7 @@ class _WebhookServer(ThreadingHTTPServer):
 
 
 class _ReviewHandler(BaseHTTPRequestHandler):
-    server: _WebhookServer
+    server: _WebhookServer  # type: ignore[mutable-override]
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 

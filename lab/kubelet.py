@@ -58,7 +58,7 @@ def _parse_timestamp(line: str) -> datetime:
 
 
 class _Handler(BaseHTTPRequestHandler):
-    server: "_Server"
+    server: "_Server"  # type: ignore[mutable-override]
     protocol_version = "HTTP/1.1"
 
     def do_GET(self) -> None:

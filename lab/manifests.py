@@ -28,7 +28,7 @@ class _Loader(yaml.CSafeLoader):
     """Reads a bare ``=`` as text, as Kubernetes does; Prometheus Operator's CRDs have one."""
 
 
-_Loader.add_constructor("tag:yaml.org,2002:value", _Loader.construct_yaml_str)
+_Loader.add_constructor("tag:yaml.org,2002:value", _Loader.construct_yaml_str)  # type: ignore[type-var]
 
 
 def modes() -> list[Path]:

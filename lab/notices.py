@@ -141,7 +141,8 @@ def check_notices(lab: Laboratory, release: KubeRayRelease, out: Path) -> list[s
         options = ("--config", config, "--listen-port", str(urlsplit(service).port), "--store-path", out / "history.db")
         lab.plane.processes.start(Process("service", (*PROGRAM, "serve", *options), out / "service.log"))
         stack.enter_context(_steady_load(lab))
-        run, faults = _Run(lab, service, notices, alerts), []
+        run = _Run(lab, service, notices, alerts)
+        faults: list[str] = []
         for step in (run.overload, run.good_change, run.broken_image, run.bad_change):
             lab.say(f"{step.__name__.replace('_', ' ')}; see {service}")
             faults += step()

@@ -15,7 +15,7 @@ _PROXIED: Final = "/proxy/metrics"
 
 
 class _Handler(BaseHTTPRequestHandler):
-    server: "_Server"
+    server: "_Server"  # type: ignore[mutable-override]
     protocol_version = "HTTP/1.1"
 
     def do_GET(self) -> None:

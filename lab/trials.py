@@ -14,7 +14,7 @@ from lab.scenario import OperatorSettings, Scenario
 Record = Callable[[Scenario, Path], object]
 """Runs a scenario and leaves its recording in a folder."""
 
-_SETTINGS: Final = {
+_SETTINGS: Final[dict[str, tuple[str, Callable[[Any], float]]]] = {
     "concurrency": ("concurrency", round),
     "qps": ("qps", float),
     "burst": ("burst", round),
@@ -28,7 +28,7 @@ def measure_once(scenario: Scenario, folder: Path, record: Record) -> dict[str, 
     path = folder / "expected.json"
     if not path.is_file():
         record(scenario, folder)
-    return json.loads(path.read_text(encoding="utf-8"))["measured"]
+    return dict(json.loads(path.read_text(encoding="utf-8"))["measured"])
 
 
 def apply_advice(settings: OperatorSettings, advice: Advice) -> OperatorSettings:

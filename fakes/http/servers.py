@@ -27,7 +27,7 @@ _OWN_LABELS: Final = re.compile(rb'(?<=[{,])(?:instance|job|pod)="[^"]*",?')
 class Handler(BaseHTTPRequestHandler):
     """Delegates responses to the server's behaviour."""
 
-    server: "Server"
+    server: "Server"  # type: ignore[mutable-override]
 
     def do_GET(self) -> None:
         self.server.requests.append(self)

@@ -18,7 +18,7 @@ Behaviour = Callable[["Receiver"], None]
 class Receiver(BaseHTTPRequestHandler):
     """Records each request and responds with the server's behaviour."""
 
-    server: "Hook"
+    server: "Hook"  # type: ignore[mutable-override]
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))

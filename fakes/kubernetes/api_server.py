@@ -318,7 +318,7 @@ def _apply_accept_header(body: dict[str, Any], request: ReceivedRequest) -> dict
 
 
 class _Handler(BaseHTTPRequestHandler):
-    server: "_Server"
+    server: "_Server"  # type: ignore[mutable-override]
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True  # or each body waits 40 ms for the acknowledgement of its headers
 

@@ -32,21 +32,38 @@ def make_container(*args: str, **more: Any) -> dict[str, Any]:
     }
 
 
-def install_operator(api: ApiServer, *args, namespace="kuberay", replicas=1, status=None, **more) -> None:
+def install_operator(
+    api: ApiServer,
+    *args: str,
+    namespace: str = "kuberay",
+    replicas: int = 1,
+    status: dict[str, Any] | None = None,
+    **more: Any,
+) -> None:
     """Put the operator's Deployment and Pod into a cluster."""
     put_deployment(api, *args, namespace=namespace, replicas=replicas, **more)
     if replicas:
         put_operator_pod(api, namespace=namespace, status=status)
 
 
-def put_deployment(api, *args, namespace="kuberay", replicas=1, status=None, metadata=None, **more):
+def put_deployment(
+    api: ApiServer,
+    *args: str,
+    namespace: str = "kuberay",
+    replicas: int = 1,
+    status: dict[str, Any] | None = None,
+    metadata: dict[str, Any] | None = None,
+    **more: Any,
+) -> None:
     spec = {"containers": [make_container(*args, **more.pop("container", {}))], **more}
     deployment = {"replicas": replicas, "selector": {"matchLabels": _LABELS}, "template": {"spec": spec}}
     body = raw("Deployment", "kuberay-operator", namespace=namespace, labels=_LABELS, **metadata or {})
     api.put(body | {"spec": deployment, "status": status or {}})
 
 
-def put_operator_pod(api, name=POD, *, namespace="kuberay", status=None):
+def put_operator_pod(
+    api: ApiServer, name: str = POD, *, namespace: str = "kuberay", status: dict[str, Any] | None = None
+) -> None:
     """Put a Pod of the operator, by default one that has been ready for an hour."""
     started = format_time(api.now() - 3600)
     ready = {
@@ -58,7 +75,7 @@ def put_operator_pod(api, name=POD, *, namespace="kuberay", status=None):
     api.put(body | {"spec": {"nodeName": NODE}, "status": status or ready})
 
 
-def make_crash_status(api, reason="OOMKilled"):
+def make_crash_status(api: ApiServer, reason: str = "OOMKilled") -> dict[str, Any]:
     """The status of an operator in CrashLoopBackOff."""
     ended = format_time(api.now() - 20)
     container = {
@@ -77,7 +94,7 @@ def format_time(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
-def make_log_line(seconds, message):
+def make_log_line(seconds: float, message: str) -> tuple[str, str]:
     """Return the kubelet's timestamp and a line of the operator's log."""
     return format_time(seconds), json.dumps({"level": "info", "ts": format_time(seconds), "msg": message})
 

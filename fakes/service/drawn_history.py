@@ -31,8 +31,9 @@ from advisor.service.store.retention import TIERS
 from advisor.service.store.store import Store
 from advisor.sidecar.export.metrics_collector import SidecarView
 from advisor.sidecar.keys.top_key_tracker import TopKeyTracker
-from advisor.sidecar.runtime.metrics import DurationHistogram, HistogramSnapshot
+from advisor.sidecar.runtime.metrics import HistogramSnapshot
 from advisor.sidecar.views import DURATION_BOUNDS_NS, PriorityView, Reconcile, ShadowView
+from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.types import to_ns
 from advisor.sources.recordings.sidecar import RecentRequests
 from fakes.service.running_service import NOW, World, report
@@ -96,6 +97,7 @@ def add_recommendation(world: World, operator: str, **changed: object) -> None:
     """Store a report that recommends more workers for a burst; keywords replace fields of the recommendation."""
     found = report(operator)
     workers = found.advice.concurrency.value
+    assert workers is not None
     seen = Occurrence(
         since=NOW - 900.0, until=NOW - 800.0, settings={"concurrency": 1.0}, is_late=True, delay_seconds=25.0
     )

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 from unittest.mock import patch
 
 import msgspec
@@ -28,7 +29,7 @@ NOW = 1_796_000_000.0
 class _SharedRoutes(Map):
     """A routing table that keeps the first rule of each endpoint."""
 
-    def add(self, rule: Rule) -> None:
+    def add(self, rule: Rule) -> None:  # type: ignore[override]  # Flask adds only rules
         if all(known.endpoint != rule.endpoint for known in self.iter_rules()):
             super().add(rule)
 
@@ -42,7 +43,7 @@ def make_app(service: Service, access: AccessPolicy) -> Flask:
         return create_app(service, access)
 
 
-def target(name: str, **changed: object) -> RunState:
+def target(name: str, **changed: Any) -> RunState:
     """Build a target's schedule state."""
     usual = RunState(
         name=name,

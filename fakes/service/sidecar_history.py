@@ -133,7 +133,9 @@ def views(folder: Path, step: float) -> Iterator[tuple[float, SidecarView]]:
             case _:
                 observer.add_change(time, item)
                 reconciled.add_change(time, item)
-                blocked.add_change(as_object_change(time, item))
+                line = as_object_change(time, item)
+                assert line is not None
+                blocked.add_change(line)
         if time >= due:
             yield time, _make_view(observer, peaks, reconciled, blocked, time)
             due = time + step

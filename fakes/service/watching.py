@@ -1,10 +1,10 @@
 """The service's checks, analyses, store and notifier for one operator, at its default intervals in virtual time."""
 
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final, Protocol
 
 from advisor.analysis import Options
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, make_operator
@@ -16,7 +16,7 @@ from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.configuration.settings import load_config
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.service.demo.ordinary_life import EXISTING, OrdinaryLife, Rates
-from advisor.service.scheduling.analysis_task import analyse_task
+from advisor.service.scheduling.analysis_task import AnalysisResult, AnalysisTask, analyse_task
 from advisor.service.scheduling.recorder import Recorder
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, RunAnalysis
@@ -54,7 +54,7 @@ class VirtualClock(Clock):
         return self.now
 
 
-def run_here(task, _seconds, _stop):
+def run_here(task: AnalysisTask, _seconds: float, _stop: threading.Event) -> AnalysisResult:
     return analyse_task(task)
 
 
@@ -106,9 +106,14 @@ class Watcher:
             self._due = now + schedule.interval_seconds
             self.recorder.add_report(target, now, target.analyse(self._stop), self._stop)
 
+    def read_report(self, number: int) -> Report:
+        document = self.store.document(number)
+        assert document is not None
+        return decode_report(document)
+
     def list_reports(self, name: str = NAME) -> list[Report]:
         """Return the stored reports, the oldest first."""
-        return [decode_report(self.store.document(row.id)) for row in self.store.reports(name, limit=1000)[::-1]]
+        return [self.read_report(row.id) for row in self.store.reports(name, limit=1000)[::-1]]
 
 
 def make_sweep(at_seconds: float, jobs: int = 40, kind: str = "RayJob") -> tuple[Arrival, ...]:
@@ -122,7 +127,7 @@ def make_sweep(at_seconds: float, jobs: int = 40, kind: str = "RayJob") -> tuple
 class Platform:
     """A simulated operator with an ordinary life, and a service that watches it."""
 
-    def __init__(self, operator: DemoOperator, plan, watcher: Watcher) -> None:
+    def __init__(self, operator: DemoOperator, plan: Callable[[Workload], None], watcher: Watcher) -> None:
         self.operator, self.plan, self.watcher = operator, plan, watcher
         self.seconds = 0
 
@@ -133,10 +138,12 @@ class Platform:
     @property
     def report(self) -> Report:
         """The last report."""
-        return decode_report(self.watcher.store.document(self.watcher.store.latest(NAME).id))
+        row = self.watcher.store.latest(NAME)
+        assert row is not None
+        return self.watcher.read_report(row.id)
 
     @property
-    def recommendation(self) -> Recommendation:
+    def recommendation(self) -> Recommendation | None:
         return self.report.recommendation
 
     def step(self) -> None:
@@ -150,7 +157,7 @@ class Platform:
         elif exposition is not None:
             self.watcher.history.keep(NAME, now, exposition)
 
-    def run(self, minutes: float, **planned) -> Recommendation:
+    def run(self, minutes: float, **planned: Any) -> Recommendation | None:
         """Go on for some minutes, with the parts of a workload that are given; return the recommendation then."""
         self.plan(Workload(**planned))
         for _ in range(round(60 * minutes / STEP_SECONDS)):
@@ -167,7 +174,7 @@ def open_platform(
     rates: Rates | None = LIGHT_LIFE,
     run: RunAnalysis = run_here,
     admit: Admit | None = None,
-    **world,
+    **world: Any,
 ) -> Iterator[Platform]:
     """Start a platform; ``world`` changes the parameters of the simulation.
 
@@ -194,16 +201,21 @@ def list_recommended(notices: list[Notice]) -> list[Notice]:
     return [notice for notice in notices if notice.kind is NoticeKind.RECOMMENDATION]
 
 
-def roll_out(at_seconds: float, **settings: float) -> tuple[Restart, ...]:
+def roll_out(at_seconds: float, **settings: Any) -> tuple[Restart, ...]:
     return (Restart(at_seconds, 5.0, replace(ONE_WORKER, **settings)),)
 
 
-def open_behind(webhook, *, workers=1, **options):
+class _Webhook(Protocol):
+    @property
+    def admit(self) -> Admit: ...
+
+
+def open_behind(webhook: _Webhook, *, workers: int = 1, **options: Any) -> AbstractContextManager[Platform]:
     settings = replace(ONE_WORKER, concurrency=workers)
     return open_platform(settings=settings, rates=None, request_seconds=QUICK, admit=webhook.admit, **options)
 
 
-def set_workers(platform, workers, minutes):
+def set_workers(platform: Platform, workers: float, minutes: float) -> Recommendation | None:
     """Roll out some workers now, and return the recommendation some minutes later."""
     restart = Restart(platform.seconds + 1.0, 5.0, replace(ONE_WORKER, concurrency=round(workers)))
     return platform.run(minutes, restarts=(restart,))

@@ -2,6 +2,7 @@
 
 from collections import deque
 from dataclasses import replace
+from typing import Any
 
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.sidecar.embedded.replay_operator import ReplayOperator
@@ -50,7 +51,7 @@ class ChurningSidecar:
 
     def _start_job(self) -> list[ObservedObject]:
         name = f"job-{self.job_count}"
-        own = {"namespace": f"ci-{self.job_count}", "name": name, "created": self.now - 2.0}
+        own: dict[str, Any] = {"namespace": f"ci-{self.job_count}", "name": name, "created": self.now - 2.0}
         job = self._create(-2.0, replace(_JOB, uid=f"j{name}", **own))
         self._log(-1.9, job, Subject.LAST_LINE)
         job = self._update(-1.8, job, state="Initializing")
@@ -70,7 +71,7 @@ class ChurningSidecar:
         self._change(offset, Change(ChangeType.CREATE, None, new))
         return new
 
-    def _update(self, offset: float, old: ObservedObject, **fields) -> ObservedObject:
+    def _update(self, offset: float, old: ObservedObject, **fields: Any) -> ObservedObject:
         new = replace(old, resource_version=old.resource_version + 1, **fields)
         self._change(offset, Change(ChangeType.UPDATE, old, new))
         return new
@@ -79,10 +80,10 @@ class ChurningSidecar:
         self.data.add_change(self.now + offset, change)
         self._embedded.add_change(self.now + offset, change)
 
-    def _log(self, offset: float, about: ObservedObject, last: Subject, **more) -> None:
+    def _log(self, offset: float, about: ObservedObject, last: Subject, **more: Any) -> None:
         if self._has_log:
             time = self.now + offset
-            key = {"controller": about.kind.lower(), "namespace": about.namespace, "name": about.name}
+            key: dict[str, Any] = {"controller": about.kind.lower(), "namespace": about.namespace, "name": about.name}
             first = LogRecord(time=time, subject=Subject.LINE, reconcile_id=str(time), **key)
             end = LogRecord(time=time + 0.05, subject=last, reconcile_id=str(time), **key, **more)
             self.data.add_log_batch(LogBatch(records=[first, end]))

@@ -1,16 +1,17 @@
 """Feeds a sidecar's core with a loop of rejected workers beside a stuck RayCluster, in virtual time."""
 
 from dataclasses import replace
+from typing import Any
 
 from msgspec import structs
 
-from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
 from advisor.sidecar.export.collected_data import CollectedData
 from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
-from advisor.sources.kubernetes.kinds import KINDS
+from advisor.sources.kubernetes.kinds import KINDS, ObservedObject
 from fakes.kubernetes.objects import NOW, decode, event, make, pod
 
 PODS_PER_SECOND = 10
@@ -44,7 +45,7 @@ class LoopingSidecar:
             self.data.observer.advance(self.now + 0.9)
             self.data.mark_loops(self.now + 0.9)
 
-    def _create_and_reject(self):
+    def _create_and_reject(self) -> ObservedObject:
         self._pod_count += 1
         now, name = self.now, f"demo-g-worker-{self._pod_count:05x}"
         new, failed = (replace(worker, name=name, uid=name, created=now) for worker in (_NEW, _FAILED))
@@ -55,8 +56,13 @@ class LoopingSidecar:
         self.data.events.event(now, WatchEvent(EventType.ADDED, None, warning))
         return failed
 
-    def _log(self, name, time, subjects):
-        owner = {"controller": "raycluster", "namespace": "team-a", "name": name, "reconcile_id": str(time)}
+    def _log(self, name: str, time: float, subjects: list[Subject]) -> None:
+        owner: dict[str, Any] = {
+            "controller": "raycluster",
+            "namespace": "team-a",
+            "name": name,
+            "reconcile_id": str(time),
+        }
         details = {Subject.ERROR: f"delete {PODS_PER_SECOND} unhealthy worker Pods"}
         records = [
             LogRecord(time=time, subject=subject, detail=details.get(subject, ""), **owner) for subject in subjects
@@ -66,4 +72,5 @@ class LoopingSidecar:
     def list_quiet_evidence(self) -> list[object]:
         """Return what the sidecar's recording has about the RayCluster that does not loop."""
         held = self.data.held(lambda: None)
-        return [line for line in (*held.changes(), *held.log()) if line.name.startswith("quiet")]
+        lines: list[ObjectChange | LogRecord] = [*held.changes(), *held.log()]
+        return [line for line in lines if line.name.startswith("quiet")]

@@ -7,7 +7,8 @@ from advisor.model.start import StartPhase
 from advisor.model.webhooks import PodWebhook
 from advisor.sidecar.embedded.operator_pods import PodSettingsView
 from advisor.sidecar.export.metrics_collector import SidecarView
-from advisor.sidecar.keys.key_state import START_BOUNDS_NS, BlockReason, KeyStateView
+from advisor.sidecar.keys.key_state import START_BOUNDS_NS, KeyStateView
+from advisor.sidecar.keys.pod_expectations import BlockReason
 from advisor.sidecar.keys.request_meter import DELAY_BOUNDS_NS, DelayView
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.runtime.metrics import ControllerSnapshot, HistogramSnapshot

@@ -37,7 +37,8 @@ class Stage:
 
     def wait_for(self, plural: str, field: str, value: str) -> None:
         def has_value() -> bool:
-            return self.plane.cluster.get(f"{self.get_path(plural)}/{NAME}").get("status", {}).get(field) == value
+            status: dict[str, object] = self.plane.cluster.get(f"{self.get_path(plural)}/{NAME}").get("status", {})
+            return status.get(field) == value
 
         wait_until(f"{field} {value} in {self.namespace}", has_value, _WAIT_SECONDS, pause=1.0)
 

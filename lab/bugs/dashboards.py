@@ -24,7 +24,7 @@ class Dashboards(ThreadingHTTPServer):
 
 
 class _Handler(BaseHTTPRequestHandler):
-    server: Dashboards
+    server: Dashboards  # type: ignore[mutable-override]
 
     def do_GET(self) -> None:
         """Answer ``http://SERVICE.NAMESPACE.svc.cluster.local:8265/api/jobs/ID``."""

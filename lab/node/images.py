@@ -141,7 +141,7 @@ def _install_root(python: str, context: Path) -> None:
     """Debian with Python and pip in /usr/local, as in the official Python images."""
     root = context / "root"
     mirror = os.environ.get("DEBIAN_MIRROR", "").split()
-    debian = ["debootstrap", "--variant=minbase", "--include=wget,netbase", _DEBIAN, root, *mirror]
+    debian: list[str | Path] = ["debootstrap", "--variant=minbase", "--include=wget,netbase", _DEBIAN, root, *mirror]
     run_command(debian, timeout_seconds=3600)
     for unused in ("var/cache/apt/archives", "usr/share/doc", "usr/share/man", "usr/share/locale", "usr/local"):
         shutil.rmtree(root / unused)

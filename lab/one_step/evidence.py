@@ -64,7 +64,8 @@ def _wait_for_scrapes(store: str, count: int) -> None:
             answer = httpx.get(f"{store}/api/v1/query", params={"query": "up[5m]"}, trust_env=False).raise_for_status()
         except httpx.HTTPError:
             return False
-        return sum(at > since for series in answer.json()["data"]["result"] for at, _ in series["values"]) >= count
+        times: list[float] = [at for series in answer.json()["data"]["result"] for at, _ in series["values"]]
+        return sum(at > since for at in times) >= count
 
     wait_until("scrapes of Prometheus", has_scraped, (count + 2) * _SCRAPE_SECONDS, pause=1.0)
 

@@ -36,7 +36,7 @@ def _make_scenario(
 ) -> Scenario:
     every_seconds = max(every_seconds, _MIN_EVERY_SECONDS)
     # Otherwise more workers would slow the arrivals, and that would count as a shorter delay.
-    pace = {"every_seconds": every_seconds, "at_fixed_times": True}
+    pace: dict[str, Any] = {"every_seconds": every_seconds, "at_fixed_times": True}
     if shape == "scale-ups":
         fields["existing"] = Existing(clusters=count, workers=1, namespaces=(_NAMESPACE,))
         names = tuple(f"{_NAMESPACE}/rc-{index:03d}" for index in range(count))

@@ -33,7 +33,7 @@ from lab.shift.exports import write_recording
 from lab.shift.infrastructure import Infrastructure
 from lab.shift.monitoring import start_sidecar
 from lab.shift.users import Job, Users
-from lab.shift.waits import Request, list_requests
+from lab.shift.waits import Request, Turn, list_requests
 from lab.sidecar_run import samples
 from lab.trials import apply_advice
 
@@ -159,7 +159,7 @@ class _Trial:
         """Wait until all objects of a group have started, and save their true delays."""
         wait_until(f"the objects in {group}", partial(self._have_started, group), _MAX_WAIT_SECONDS, _POLL_SECONDS)
         time.sleep(1.0)  # for the recorder's watch
-        turns = defaultdict(list)
+        turns: defaultdict[str, list[Turn]] = defaultdict(list)
         for request in list_requests(inputs.read_watches(self._inputs), inputs.read_log(self._inputs), time.time()):
             if request.category == "start" and request.subject.startswith(f"{self._platform.kind} {group}/"):
                 turns[request.subject] += request.turns

@@ -21,6 +21,7 @@ import msgspec
 
 from advisor import RecordingSource
 from advisor.analysis import load_source
+from advisor.signals.observations import Observations
 from fakes.processes import LabError
 from lab.binaries import BuildError, KubeRayRelease
 from lab.scenario import ScenarioError
@@ -37,7 +38,7 @@ from lab.shift.loops.scores import format_loop_table, list_false_loops, score_lo
 from lab.shift.monitoring import PROGRAMS
 from lab.shift.paging import PageScore, format_page_details, format_page_table, replay_pages, score_pages
 from lab.shift.plan import LARGE_STOCK, Stock
-from lab.shift.pod_counts import format_pod_counts, list_minutes, read_server_totals
+from lab.shift.pod_counts import Minute, format_pod_counts, list_minutes, read_server_totals
 from lab.shift.recurring.rounds import SWEEP, UNCHANGED_ROUNDS, Story, draw_rounds
 from lab.shift.recurring.scores import format_scores
 from lab.shift.replay import replay
@@ -244,9 +245,10 @@ def ends(folder: Path, *, live: bool) -> None:
 @click.argument("folders", type=_FOLDER, nargs=-1, required=True)
 def pods(folders: tuple[Path, ...]) -> None:
     """Score the Pods that are counted from the operator's metrics, beside a baseline; needs `export` first."""
-    minutes = []
+    minutes: list[Minute] = []
     for folder in folders:
         observed = load_source(RecordingSource(folder / "recording")).observed
+        assert isinstance(observed, Observations)
         minutes += list_minutes(list(read_server_totals(folder / "inputs")), observed)
     click.echo("\n".join(format_pod_counts(minutes)))
 

@@ -81,5 +81,5 @@ def format_pod_counts(minutes: Sequence[Minute]) -> Iterator[str]:
         yield row(factor, by_durations, by_half)
 
 
-def _is_within(factor: float, count: float, true_count: float) -> bool:
-    return true_count / factor <= count <= true_count * factor
+def _is_within(factor: float, count: float | None, true_count: float) -> bool:
+    return count is not None and true_count / factor <= count <= true_count * factor

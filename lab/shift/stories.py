@@ -60,7 +60,7 @@ def _create_clusters(plan: Plan, seconds: float, causes: tuple[str, ...]) -> lis
 
     def create(platform: Platform) -> None:
         with ThreadPoolExecutor(2) as pool:
-            list(pool.map(lambda key: platform.users.create("RayCluster", *key, 3), keys))
+            list(pool.map(lambda key: platform.users.create("RayCluster", key[0], key[1], 3), keys))
 
     plan.at(seconds, _run_aside(create))
     plan.happenings.append(Happening("thousand-clusters", seconds, seconds + 60.0, causes))

@@ -1,5 +1,6 @@
 """Situations from the whole life of Ray objects, and teams' mistakes."""
 
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final
@@ -23,7 +24,7 @@ _job = partial(_make_case, "RayJob")
 _service = partial(_make_case, "RayService")
 
 
-def _create(**fields: Any) -> Action:
+def _create(**fields: Any) -> Callable[..., None]:
     return partial(Workload.create, **fields)
 
 

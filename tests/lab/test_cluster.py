@@ -6,7 +6,7 @@ from fakes.processes import LabError
 from lab import cluster as module
 from lab.cluster import NAMESPACES, Cluster
 from lab.ray_objects import ray_object
-from lab.stubs import PODS, RAYCLUSTERS, TOKEN, ApiServer, api_server, connected, make_ready, pod, raycluster
+from tests.lab.stubs import PODS, RAYCLUSTERS, TOKEN, ApiServer, api_server, connected, make_ready, pod, raycluster
 
 A = "/apis/ray.io/v1/namespaces/team-a/rayclusters/rc-000"
 

@@ -19,7 +19,7 @@ from lab.control_plane import ControlPlane
 from lab.laboratory import Laboratory
 from lab.load import make_existing, take_step
 from lab.scenario import Existing, Faults, Rule, Step
-from lab.stubs import PODS, RAYCLUSTERS, ApiServer, Request, api_server, connected, make_ready, pod, raycluster
+from tests.lab.stubs import PODS, RAYCLUSTERS, ApiServer, Request, api_server, connected, make_ready, pod, raycluster
 
 
 @pytest.fixture

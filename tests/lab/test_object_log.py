@@ -12,7 +12,7 @@ from fakes.processes import wait_until
 from lab import object_log
 from lab.object_log import ObjectLog
 from lab.ray_objects import ray_object
-from lab.stubs import PODS, RAYCLUSTERS, ApiServer, Order, api_server, connected, make_ready, pod, raycluster
+from tests.lab.stubs import PODS, RAYCLUSTERS, ApiServer, Order, api_server, connected, make_ready, pod, raycluster
 
 KINDS = 4
 
