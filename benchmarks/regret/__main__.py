@@ -8,7 +8,6 @@ from functools import partial
 from typing import Final
 
 from benchmarks.regret.command import make_parser, publish
-from benchmarks.regret.earlier_advisor import EARLIER, extract_earlier
 from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.loads import draw_trial
 from benchmarks.regret.scoring import Outcome
@@ -26,25 +25,21 @@ Three rules were added with the published seeds in view.
 
 def main() -> None:
     """Run the trials in parallel."""
-    parser = make_parser("benchmarks.regret", "Score the advice for drawn loads.", EARLIER)
+    parser = make_parser("benchmarks.regret", "Score the advice for drawn loads.")
     parser.add_argument("--level", action="append", choices=LEVELS, help="this evidence for all seeds; may be repeated")
     given = parser.parse_args()
     loads = [draw_trial(seed) for seeds in given.seeds or [PUBLISHED_SEEDS] for seed in seeds]
-    advisors = [ADVICE] * (not given.without_advice) + [EARLIER] * (not given.without_earlier)
-    if EARLIER in advisors:
-        extract_earlier(given.cache)  # before several processes need it
-    run = partial(run_trial, cache=given.cache, levels=given.level or (), advisors=advisors)
+    run = partial(run_trial, cache=given.cache, levels=given.level or ())
     outcomes: list[Outcome] = []
     with ProcessPoolExecutor(given.jobs) as pool:
         for load, results in zip(loads, pool.map(run, loads), strict=True):
             outcomes += results
             for outcome in results:
-                is_miss = outcome.column == ADVICE and outcome.list_misses()
-                if is_miss or (given.verbose and outcome.column in advisors):
+                if outcome.column == ADVICE and (given.verbose or outcome.list_misses()):
                     print(describe_outcome(load, outcome), flush=True)
     tables = format_tables(outcomes)
     print(tables, end="")
-    if not (given.seeds or given.level or given.without_earlier or given.without_advice):
+    if not (given.seeds or given.level):
         publish("regret", tables)
 
 

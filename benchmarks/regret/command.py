@@ -16,13 +16,11 @@ def _parse_seeds(text: str) -> range:
     return seeds
 
 
-def make_parser(module: str, description: str, earlier: str) -> argparse.ArgumentParser:
-    """Return the options of a command that scores the advice beside that of the commit `earlier`."""
+def make_parser(module: str, description: str) -> argparse.ArgumentParser:
+    """Return the options of a command that scores the advice."""
     parser = argparse.ArgumentParser(prog=f"python -m {module}", description=description)
     parser.add_argument("seeds", nargs="*", type=_parse_seeds, help="such as 7 or 0-29; by default the published ones")
-    parser.add_argument("--without-earlier", action="store_true", help=f"leave out the advice of {earlier}")
-    parser.add_argument("--without-advice", action="store_true", help="leave out the present advice, to fill the cache")
-    parser.add_argument("--verbose", action="store_true", help="print each load of each advisor, not only the misses")
+    parser.add_argument("--verbose", action="store_true", help="print each load, not only the misses")
     parser.add_argument("--cache", type=Path, default=_ROOT / ".regret-cache", help="folder for recordings and runs")
     parser.add_argument("--jobs", type=int, help="processes; by default one for each core")
     return parser

@@ -1,14 +1,8 @@
-"""Asks the advisor about one operator again and again, with the memory that the service has.
+"""Asks the advisor about one operator again and again, with the memory that the service has."""
 
-As a program it answers each line of JSON with one. The earlier advisor runs that way, so this module and `evidence`
-may only use what both versions of the package `advisor` have.
-"""
-
-import sys
-from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import yaml
@@ -19,6 +13,7 @@ from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START
 from advisor.analysis.pipeline import Past, follow_operator
+from advisor.analysis.standing.collecting import Standing
 from advisor.model.advice import Advice
 from advisor.model.report import Report
 from advisor.report.rendering.json_report import render_json
@@ -28,9 +23,6 @@ from advisor.service.state.change_log import ChangeLog, find_last_with_settings
 from advisor.service.store.store import Store
 from advisor.simulator.parameters import OperatorSettings
 from benchmarks.regret.evidence import read_evidence
-
-if TYPE_CHECKING:
-    from advisor.analysis.standing.collecting import Standing
 
 _OPERATOR: Final = "kuberay"
 _NOTHING_HELPS: Final = ("No operator setting helps", "no others do better")
@@ -143,16 +135,6 @@ def _find_forecast(report: Report) -> Forecast | None:
     loads, curve = report.recommendation.loads, report.recommendation.curve
     predicted = (load for load in loads if load.then_seconds == delay.then)
     occurrence = next(predicted, loads[0 if curve is None else curve.load]).worst
-    condition = getattr(delay, "condition", "")  # the earlier advisor names none
-    return Forecast(seconds=delay.then, since=occurrence.since, until=occurrence.until, is_conditional=bool(condition))
-
-
-def main() -> None:
-    """Answer the questions on the standard input."""
-    with closing(Follower()) as follower:
-        for line in sys.stdin:
-            print(msgspec.json.encode(follower.ask(msgspec.json.decode(line, type=Question))).decode(), flush=True)
-
-
-if __name__ == "__main__":
-    main()
+    return Forecast(
+        seconds=delay.then, since=occurrence.since, until=occurrence.until, is_conditional=bool(delay.condition)
+    )

@@ -5,30 +5,21 @@ from statistics import fmean, median
 from typing import Final
 
 from advisor.report.rendering.markdown_text import markdown_table
-from benchmarks.regret.earlier_advisor import EARLIER
 from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.scoring import BASELINES, TEN_WORKERS, ForecastError, Outcome, Step
 from benchmarks.regret.trial import ADVICE
 
 _Column = Sequence[Outcome]
 _Rows = Iterator[tuple[str, str]]
-EARLIER_TITLES: Final = {
-    "41a8d26": "without steps (41a8d26)",
-    "01e563f": "without states (01e563f)",
-    "b9a496c": "without the bound (b9a496c)",
-}
-"""The earlier advisors, by what sets each apart from the present one."""
 VERDICTS: Final = {True: "met", False: "**missed**", None: "not measured"}
 
 
 def format_tables(outcomes: Sequence[Outcome]) -> str:
     """Return the tables of the columns that have outcomes."""
-    columns = {name: [item for item in outcomes if item.column == name] for name in (ADVICE, EARLIER, *BASELINES)}
-    tables = [
-        {name: dict(_summarise_settings(column)) for name, column in columns.items() if column},
-        {name: dict(_summarise_reports(columns[name])) for name in (ADVICE, EARLIER) if columns[name]},
-    ]
+    columns = {name: [item for item in outcomes if item.column == name] for name in (ADVICE, *BASELINES)}
+    tables = [{name: dict(_summarise_settings(column)) for name, column in columns.items() if column}]
     if advised := columns[ADVICE]:
+        tables.append({ADVICE: dict(_summarise_reports(advised))})
         by_level = {level: [item for item in advised if item.level == level] for level in LEVELS}
         tables.append({f"{ADVICE}, {level}": dict(_summarise_effects(column)) for level, column in by_level.items()})
         tables.append({ADVICE: {bar: VERDICTS[is_met] for bar, is_met in _judge_bars(advised, columns[TEN_WORKERS])}})
@@ -39,8 +30,7 @@ def format_table(columns: Mapping[str, Mapping[str, str]]) -> str:
     """Return a table of columns that have the same rows."""
     names = next(iter(columns.values()))
     rows = [(name, *(column[name] for column in columns.values())) for name in names]
-    titles = (EARLIER_TITLES.get(name, name) for name in columns)
-    return markdown_table(("", *titles), rows) + "\n"
+    return markdown_table(("", *columns), rows) + "\n"
 
 
 def format_share(results: Iterable[bool]) -> str:

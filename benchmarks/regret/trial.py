@@ -1,4 +1,4 @@
-"""One trial: follow each advisor on a load for up to three rounds, and score that beside the baselines."""
+"""One trial: follow the advice on a load for up to three rounds, and score that beside the baselines."""
 
 import hashlib
 from collections.abc import Callable, Sequence
@@ -7,15 +7,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-import msgspec
-
 from advisor.simulator.parameters import OperatorSettings
-from benchmarks.regret.earlier_advisor import EARLIER, start_earlier
 from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.follower import Answer, Follower, Question
 from benchmarks.regret.loads import PLATFORM_SHAPES, DrawnLoad
 from benchmarks.regret.scoring import MAX_ROLLOUTS, Outcome, Step, make_baselines, score_answers
-from benchmarks.regret.world import World, write_json
+from benchmarks.regret.world import World
 
 ADVICE: Final = "the advice"
 _ROOT: Final = Path(__file__).parents[2]
@@ -32,7 +29,6 @@ _WORLD_SOURCES: Final = (
     "benchmarks/regret/world.py",
 )
 """The code that decides what a load does and what is recorded of it; the advisor's own is not among it."""
-_FOLLOWER_SOURCES: Final = ("benchmarks/regret/evidence.py", "benchmarks/regret/follower.py")
 _Rounds = list[tuple[Question, Answer]]
 
 
@@ -46,27 +42,20 @@ def get_folder(load: DrawnLoad, cache: Path) -> Path:
     return cache.absolute() / f"{load.name}-{_make_digest(repr(load), _WORLD_SOURCES)}"
 
 
-def get_answers_path(folder: Path, commit: str, question: str) -> Path:
-    """Return the file for an earlier advisor's answers; `question` is all that they depend on besides the load."""
-    return folder / f"{commit}-{_make_digest(question, _FOLLOWER_SOURCES)}.json"
+def run_trial(load: DrawnLoad, cache: Path, levels: Sequence[str] = ()) -> list[Outcome]:
+    """Score the baselines and the advice for one load, by default at its seed's level.
 
-
-def run_trial(
-    load: DrawnLoad, cache: Path, levels: Sequence[str] = (), advisors: Sequence[str] = (ADVICE,)
-) -> list[Outcome]:
-    """Score the baselines and the advisors for one load, by default at its seed's level.
-
-    Recordings, runs and the earlier advisor's answers are kept below `cache`.
+    Recordings and runs are kept below `cache`.
     """
     folder = get_folder(load, cache)
     world, outcomes = World(load, folder=folder / "runs"), []
     for level in levels or (get_level(load.seed),):
         for name, settings in make_baselines(load.settings).items():
             outcomes.append(score_answers(world, name, level, [Answer(settings=settings)]))
-        for name in advisors:
-            rounds = (_follow_earlier if name == EARLIER else _follow_present)(world, folder, level)
-            outcome = score_answers(world, name, level, [answer for _, answer in rounds])
-            outcomes.append(replace(outcome, recordings=tuple(question.folder for question, _ in rounds)))
+        with closing(Follower()) as follower:
+            rounds = follow_advice(world, folder, level, follower.ask)
+        outcome = score_answers(world, ADVICE, level, [answer for _, answer in rounds])
+        outcomes.append(replace(outcome, recordings=tuple(question.folder for question, _ in rounds)))
     return outcomes
 
 
@@ -82,19 +71,6 @@ def follow_advice(world: World, folder: Path, level: str, ask: Callable[[Questio
             break
         settings = answer.settings
     return rounds
-
-
-def _follow_present(world: World, folder: Path, level: str) -> _Rounds:
-    with closing(Follower()) as follower:
-        return follow_advice(world, folder, level, follower.ask)
-
-
-def _follow_earlier(world: World, folder: Path, level: str) -> _Rounds:
-    path = get_answers_path(folder, EARLIER, level)
-    if not path.exists():
-        with start_earlier(folder.parent) as ask:
-            write_json(path, follow_advice(world, folder, level, ask))
-    return msgspec.json.decode(path.read_bytes(), type=_Rounds)
 
 
 def _make_digest(text: str, sources: Sequence[str]) -> str:

@@ -11,8 +11,7 @@ from typing import Final
 import yaml
 
 from advisor.manifests.inject.options import parse_mebibytes
-from benchmarks.regret.earlier_advisor import EARLIER
-from benchmarks.scale.run import Result, Setup, measure
+from benchmarks.scale.run import EARLIER, Result, Setup, measure
 from benchmarks.scale.scripted_operator import PROMPT_COUNT, Load
 from fakes.paths import ROOT
 

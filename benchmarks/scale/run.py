@@ -28,6 +28,8 @@ from lab.cgroup import make_container
 from lab.runner import PROGRAM
 from lab.sidecar_run import read_footprint
 
+EARLIER: Final = "41a8d26"
+"""The commit whose analysis is the baseline of CPU time."""
 _LEAD_SECONDS: Final = 6.0
 _SETTLE_SECONDS: Final = 6.0
 _STEADY_SECONDS: Final = 12.0
@@ -99,7 +101,7 @@ def measure(loads: Sequence[Load], setup: Setup) -> Result:
         earlier = []
         if setup.is_compared:  # a load is sized when its incident is over
             time.sleep(CALM_SECONDS - _STEADY_SECONDS)
-            earlier = _analyse(extract_earlier(Path(folder)), watcher.url, _COMPARED_ANALYSES)
+            earlier = _analyse(extract_earlier(Path(folder), EARLIER), watcher.url, _COMPARED_ANALYSES)
         analyses = _analyse(ROOT, watcher.url, len(earlier) or 1)
         incidents = service.read("/api/v1/operators/kuberay/incidents").json()["incidents"]
         checks = watcher.read("/v1/checks").json()

@@ -1,5 +1,6 @@
 """The stories, policies and scoring rules of the closed loop in `make regret`."""
 
+import subprocess
 from collections import Counter
 from contextlib import closing
 from dataclasses import replace
@@ -312,3 +313,19 @@ def test_service_gets_its_preparation_applied_without_a_notice():
     assert trace.notice_seconds is None
     assert [rollout.seconds for rollout in trace.rollouts] == [QUIET_SECONDS]
     assert list_workers(trace)[0] >= 10
+
+
+def test_policy_without_a_column_is_still_the_baseline_of_its_bars():
+    trials = [make_trial(draw_story(0), {ADVICE: make_trace(3600.0), EARLIER: make_trace(7200.0)})]
+    *scores, bars = format_tables(trials, columns=(ADVICE,)).split("\n\n")
+    assert ["2.00 h" in table for table in scores] == [False, False]
+    assert "2.00 h" in bars
+
+
+def test_earlier_advisor_runs_the_extracted_package(tmp_path, capfd):
+    package = tmp_path / EARLIER / "advisor"
+    package.mkdir(parents=True)
+    (package / "__init__.py").write_text("raise SystemExit('the extracted package')")
+    with pytest.raises(subprocess.CalledProcessError):
+        run_trial(draw_story(0), tmp_path, [EARLIER])
+    assert "the extracted package" in capfd.readouterr().err

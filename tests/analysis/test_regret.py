@@ -20,7 +20,6 @@ from advisor.simulator.workload import Arrival, Workload
 from benchmarks.regret.admission import PriorityLevel, Webhook
 from benchmarks.regret.changing.following import follow_story
 from benchmarks.regret.changing.stories import Change, draw_story
-from benchmarks.regret.earlier_advisor import EARLIER, start_earlier
 from benchmarks.regret.evidence import LEVELS, SPARSE_SECONDS
 from benchmarks.regret.follower import Answer, Follower, Forecast, Question, apply_patch
 from benchmarks.regret.loads import PLATFORM_SHAPES, SMALL, DrawnLoad, Server, draw_platform, draw_trial
@@ -159,15 +158,6 @@ def test_no_rollout_is_advised_for_scale_ups_whose_workers_already_fill_the_serv
     assert len(load.workload.scalings) > load.settings.concurrency
     assert load.settings.concurrency / load.server.write_seconds > load.server.writes_per_second
     assert_late_load_gets_no_rollout(load, tmp_path)
-
-
-def test_earlier_advisor_runs_the_extracted_package(tmp_path, capfd):
-    package = tmp_path / EARLIER / "advisor"
-    package.mkdir(parents=True)
-    (package / "__init__.py").write_text("input()\nraise SystemExit('the extracted package')")
-    with start_earlier(tmp_path) as ask, pytest.raises(RuntimeError, match="failed on round0"):
-        ask(Question(folder="round0", level=LEVELS[0], settings=START, calm_until=0.0))
-    assert "the extracted package" in capfd.readouterr().err
 
 
 @pytest.mark.parametrize(("is_conditional", "misses"), [(False, ["wrong forecast"]), (True, [])])

@@ -22,6 +22,7 @@ from fakes.sidecar.processes import value
 from fakes.waiting import HANG_SECONDS
 from lab.runner import PROGRAM
 
+EARLIER = "41a8d26"
 LATE_COUNT = 30
 
 
@@ -35,7 +36,7 @@ def test_service_has_the_incident_a_report_and_the_checks(earlier, tmp_path):
     (tmp_path / "advisor.toml").write_text(f'[[operators]]\nname = "one"\nsidecar.url = "{watcher}"\n')
 
     def start(command, *options):
-        folder = extract_earlier(tmp_path) if command == earlier else ROOT
+        folder = extract_earlier(tmp_path, EARLIER) if command == earlier else ROOT
         process = subprocess.Popen(
             [*PROGRAM, command, *options], cwd=folder, env=os.environ | {"PYTHONPATH": str(folder)}
         )

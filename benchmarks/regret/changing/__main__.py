@@ -5,10 +5,9 @@ from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from typing import Final
 
-from benchmarks.regret.changing.following import STATELESS, Score, run_story
+from benchmarks.regret.changing.following import Score, run_story
 from benchmarks.regret.changing.stories import Change, draw_story
 from benchmarks.regret.command import make_parser, publish
-from benchmarks.regret.earlier_advisor import extract_earlier
 from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.scoring import TEN_WORKERS
 from benchmarks.regret.table import VERDICTS, format_share, format_table, has_share
@@ -23,13 +22,9 @@ The advice was developed with these seeds, so they are not unseen: below 120, 21
 
 
 def format_scores(scores: Sequence[Score]) -> str:
-    """Return the table of all advisors, and the bars."""
-    columns = {name: [score for score in scores if score.column == name] for name in (ADVICE, STATELESS)}
-    tables = [{name: dict(_summarise(column)) for name, column in columns.items() if column}]
-    if columns[ADVICE]:
-        bars = _judge_bars(columns[ADVICE])
-        tables.append({ADVICE: {bar: VERDICTS[is_met] for bar, is_met in bars}})
-    return "\n".join(map(format_table, tables))
+    """Return the table of the scores, and that of the bars."""
+    bars = {bar: VERDICTS[is_met] for bar, is_met in _judge_bars(scores)}
+    return "\n".join(format_table({ADVICE: rows}) for rows in (dict(_summarise(scores)), bars))
 
 
 def _list_fixed(scores: Sequence[Score], levels: Sequence[str] = LEVELS) -> list[bool]:
@@ -61,23 +56,19 @@ def _judge_bars(scores: Sequence[Score]) -> Iterator[tuple[str, bool | None]]:
 
 def main() -> None:
     """Run the stories in parallel."""
-    given = make_parser("benchmarks.regret.changing", "Score the advice on changing platforms.", STATELESS).parse_args()
+    given = make_parser("benchmarks.regret.changing", "Score the advice on changing platforms.").parse_args()
     stories = [draw_story(seed) for seeds in given.seeds or [PUBLISHED_SEEDS] for seed in seeds]
-    advisors = [ADVICE] * (not given.without_advice) + [STATELESS] * (not given.without_earlier)
-    if STATELESS in advisors:
-        extract_earlier(given.cache, STATELESS)  # before several processes need it
     scores: list[Score] = []
     with ProcessPoolExecutor(given.jobs) as pool:
-        for results in pool.map(partial(run_story, cache=given.cache, advisors=advisors), stories):
-            scores += results
-            for score in results:
-                if given.verbose or (score.column == ADVICE and score.has_miss):
-                    story, verdict = score.story, "miss" if score.has_miss else "no miss"
-                    about = f"{story.before.name} ({story.before.admission}), {story.change}, {story.level}"
-                    print(f"{about}, {score.column}: {verdict}; {score.description}", flush=True)
+        for score in pool.map(partial(run_story, cache=given.cache), stories):
+            scores.append(score)
+            if given.verbose or score.has_miss:
+                story, verdict = score.story, "miss" if score.has_miss else "no miss"
+                about = f"{story.before.name} ({story.before.admission}), {story.change}, {story.level}"
+                print(f"{about}: {verdict}; {score.description}", flush=True)
     tables = format_scores(scores)
     print(tables, end="")
-    if not (given.seeds or given.without_earlier or given.without_advice):
+    if not given.seeds:
         publish("changing", tables)
 
 

@@ -1,4 +1,4 @@
-"""Follows an advisor through a story, and scores what it does after the change."""
+"""Follows the advisor through a story, and scores what it does after the change."""
 
 import math
 from collections.abc import Callable, Sequence
@@ -13,7 +13,6 @@ import msgspec
 from advisor.model.advice import Status
 from advisor.simulator.parameters import OperatorSettings
 from benchmarks.regret.changing.stories import Story
-from benchmarks.regret.earlier_advisor import start_earlier
 from benchmarks.regret.evidence import LEVELS
 from benchmarks.regret.follower import Answer, Follower, Question
 from benchmarks.regret.loads import DrawnLoad
@@ -27,11 +26,9 @@ from benchmarks.regret.scoring import (
     make_baselines,
     make_grid_settings,
 )
-from benchmarks.regret.trial import ADVICE, format_settings, get_answers_path, get_folder
-from benchmarks.regret.world import World, write_json
+from benchmarks.regret.trial import format_settings, get_folder
+from benchmarks.regret.world import World
 
-STATELESS: Final = "01e563f"
-"""The last commit whose recommendation had no state."""
 _HELPFUL_RATIO: Final = 0.8
 _HELPFUL_WORKERS: Final = (4, 8, 16)
 
@@ -47,10 +44,9 @@ class Round(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Score:
-    """What came of following one advisor through one story."""
+    """What came of following the advisor through one story."""
 
     story: Story
-    column: str
     can_be_fixed: bool
     is_fixed: bool
     is_harmed: bool
@@ -67,21 +63,11 @@ class Score:
         return is_unfixed or self.is_harmed or self.stays_harmed or self.goes_back_and_forth or not all(self.claims)
 
 
-def run_story(story: Story, cache: Path, advisors: Sequence[str]) -> list[Score]:
-    """Score the advisors on one story. Recordings, runs and the earlier advisor's answers are kept below `cache`."""
-    scores = []
-    for name in advisors:
-        if name == ADVICE:
-            with closing(Follower()) as follower:
-                rounds = follow_story(story, cache, follower.ask)
-        else:
-            path = get_answers_path(get_folder(story.before, cache), name, repr(story))
-            if not path.exists():
-                with start_earlier(cache, name) as ask:
-                    write_json(path, follow_story(story, cache, ask))
-            rounds = msgspec.json.decode(path.read_bytes(), type=list[Round])
-        scores.append(score_rounds(story, name, rounds, cache))
-    return scores
+def run_story(story: Story, cache: Path) -> Score:
+    """Score the advice on one story. Recordings and runs are kept below `cache`."""
+    with closing(Follower()) as follower:
+        rounds = follow_story(story, cache, follower.ask)
+    return score_rounds(story, rounds, cache)
 
 
 def follow_story(story: Story, cache: Path, ask: Callable[[Question], Answer]) -> list[Round]:
@@ -117,7 +103,7 @@ def follow_story(story: Story, cache: Path, ask: Callable[[Question], Answer]) -
     return rounds
 
 
-def score_rounds(story: Story, column: str, rounds: Sequence[Round], cache: Path) -> Score:
+def score_rounds(story: Story, rounds: Sequence[Round], cache: Path) -> Score:
     """Score the rounds of a story by runs without its outage."""
     worlds = {False: _open_world(story.before, cache), True: _open_world(story.after, cache)}
     after, last = worlds[True], rounds[-1]
@@ -131,7 +117,6 @@ def score_rounds(story: Story, column: str, rounds: Sequence[Round], cache: Path
     phases = ([item for item in rounds if item.is_after_change is is_after] for is_after in worlds)
     return Score(
         story=story,
-        column=column,
         can_be_fixed=not after.run(story.after.settings).meets_objective and has_good_settings(after),
         is_fixed=is_good(after, last.settings),
         is_harmed=any(list_harms(world, settings) for world, settings in changes),

@@ -11,7 +11,7 @@ from benchmarks.regret.closed_loop.service import collect_garbage_rarely
 from benchmarks.regret.closed_loop.stories import draw_story
 from benchmarks.regret.closed_loop.table import format_tables
 from benchmarks.regret.closed_loop.timeline import describe_trial
-from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, run_trial
+from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, THUMB, run_trial
 from benchmarks.regret.command import make_parser, publish
 from benchmarks.regret.earlier_advisor import extract_earlier
 
@@ -25,7 +25,9 @@ The advice was developed with these seeds, so they are not unseen: 0 to 599, 370
 
 def main() -> None:
     """Run the trials in parallel."""
-    parser = make_parser("benchmarks.regret.closed_loop", "Follow the advice during drawn backlogs.", EARLIER)
+    parser = make_parser("benchmarks.regret.closed_loop", "Follow the advice during drawn backlogs.")
+    parser.add_argument("--without-earlier", action="store_true", help=f"leave out the advice of {EARLIER}")
+    parser.add_argument("--without-advice", action="store_true", help="leave out the present advice, to fill the cache")
     parser.add_argument("--policy", action="append", choices=POLICIES, help="run only this policy; may be repeated")
     parser.add_argument("--quiet-beginning", action="store_true", help="apply the preparation before each load")
     given = parser.parse_args()
@@ -49,10 +51,9 @@ def main() -> None:
         for trial in pool.map(partial(run_trial, cache=given.cache, policies=policies), stories):
             trials.append(trial)
             print("\n".join(describe_trial(trial, timelines)), flush=True)
-    tables = format_tables(trials)
-    print(tables, end="")
+    print(format_tables(trials), end="")
     if not given.seeds and not given.quiet_beginning and len(policies) == len(POLICIES):
-        publish("closed-loop", tables)
+        publish("closed-loop", format_tables(trials, columns=(ADVICE, THUMB)))
 
 
 if __name__ == "__main__":

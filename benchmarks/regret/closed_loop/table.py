@@ -7,11 +7,11 @@ from typing import Final, NamedTuple
 from advisor.report.rendering.markdown_text import markdown_table
 from benchmarks.regret.closed_loop.run import Trace
 from benchmarks.regret.closed_loop.stories import SHAPES
-from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, THUMB, Trial
-from benchmarks.regret.table import EARLIER_TITLES, VERDICTS, format_share, format_table
+from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, THUMB, Trial
+from benchmarks.regret.table import VERDICTS, format_share, format_table
 from lab.estimated_ends import CONSTANT_END_SECONDS, EstimatedEnd
 
-_TITLES: Final = {ADVICE: "the advice", EARLIER: EARLIER_TITLES[EARLIER], THUMB: "rule of thumb"}
+_TITLES: Final = {ADVICE: "the advice", EARLIER: f"without the bound ({EARLIER})", THUMB: "rule of thumb"}
 _MAX_UNCHECKED_RATIO: Final = 0.1
 _MAX_RATIO_TO_EARLIER: Final = 1.1
 _MAX_PREPARED_RATIO: Final = 0.5
@@ -51,9 +51,9 @@ class Bar(NamedTuple):
     baseline: str
 
 
-def format_tables(trials: Sequence[Trial]) -> str:
-    """Return the tables of the policies that were run."""
-    policies = list(trials[0].outcomes)
+def format_tables(trials: Sequence[Trial], columns: Sequence[str] = POLICIES) -> str:
+    """Return the tables of those policies in `columns` that were run. The bars use all that were run."""
+    policies = [policy for policy in trials[0].outcomes if policy in columns]
     is_prepared = trials[0].story.quiet_seconds > 0
     summarise_all = _summarise_preparation if is_prepared else _summarise
     judge = judge_preparation if is_prepared else judge_bars
