@@ -15,6 +15,11 @@ spec:
         image:
           registry: registry.example.com
         watcher:
+          # With these two, the advisor limits its steps behind an admission webhook that fails open.
+          apiServerMetrics:
+            enabled: true
+          webhookConfigurations:
+            enabled: true
           login:
             # Create this Secret first, with the key token: docs/install.md#the-watchers-login.
             existingSecret: advisor-watcher
