@@ -13,11 +13,11 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.findings import Findings
 from advisor.advice.patches import Target
-from advisor.advice.search import Sizing
 from advisor.analysis import Options, load_source
 from advisor.analysis.pipeline import follow_operator
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.incident import Category
+from advisor.model.setting_values import Sizing
 from advisor.report.rendering.markdown_text import markdown_table
 from advisor.signals.observations import Observations
 from advisor.sources.recordings.recording import RecordingSource
@@ -83,7 +83,7 @@ def _read_run(path: Path) -> _Run | None:
         models = LoadModel(kept.model, replace(inputs, random=Random), kept), LoadModel(kept.model, inputs, kept)
     arrivals = [start.list_turns(end)[0][0] for start in starts]
     delay_seconds = fmean(start.get_delay_seconds(end) for start in starts)
-    return _Run(Sizing.from_settings(report.settings), delay_seconds, max(arrivals) - min(arrivals), models)
+    return _Run(report.settings.values.sizing, delay_seconds, max(arrivals) - min(arrivals), models)
 
 
 def format_pairs(pairs: Sequence[Pair]) -> str:

@@ -6,6 +6,7 @@ The constructor of a msgspec struct cannot be wrapped, so subclasses accept the 
 import warnings
 from collections.abc import Callable, Iterable
 from functools import partial
+from types import MappingProxyType
 from typing import Any, Final
 
 import msgspec
@@ -22,6 +23,12 @@ from advisor.knowledge.defaults import (
 )
 from advisor.knowledge.metrics import metric
 from advisor.knowledge.reconcile_programs import _RAYCLUSTER, ExternalCall, RequestCost
+from advisor.model.setting_table import FLAG_SETTINGS, SETTINGS
+
+FLAGS: Final = MappingProxyType({name.value: SETTINGS[name].flag for name in FLAG_SETTINGS})
+CONFIGURATION_FIELDS: Final = MappingProxyType(
+    {name.value: SETTINGS[name].configuration_field for name in FLAG_SETTINGS}
+)
 
 # By controller: the kind of its key, and the first release that has it.
 _PROGRAMS: Final = {

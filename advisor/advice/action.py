@@ -50,7 +50,7 @@ from advisor.diagnosis.leading import (
 from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.knowledge.known_bugs import BUGS, RELEASES
 from advisor.model.action import Action, ActionKind, OtherSettings, Situation
-from advisor.model.advice import Occurrence, Recommendation, RecommendationState, Status
+from advisor.model.advice import Knob, Occurrence, Recommendation, RecommendationState, Status
 from advisor.model.finding import Question, Severity
 from advisor.model.phase import BacklogTrend, PhaseKind
 from advisor.model.reason import ReasonKind
@@ -498,6 +498,6 @@ def asks_to_go_back(report: Report) -> bool:
         return has_state(report, RecommendationState.GOING_BACK)
     if report.recommendation is None:
         return True
-    knobs = dict(report.advice.knobs())
+    knobs: dict[str, Knob] = dict(report.advice.knobs())
     changes = (changed for changed in report.change.settings if changed.setting in knobs)
     return all(knobs[changed.setting].value == changed.before for changed in changes)

@@ -10,7 +10,7 @@ a *rule*, which says among other things which setting can fix the finding.
 
 from typing import Final
 
-from advisor.advice.values import get_present_values, rank_value
+from advisor.advice.values import rank_value
 from advisor.diagnosis.causes import is_scaling_up
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident
@@ -22,14 +22,8 @@ from advisor.model.instructions import is_command, list_instructions
 from advisor.model.phase import PhaseKind
 from advisor.model.reason import KnownBug
 from advisor.model.report import Report
+from advisor.model.setting_table import SettingName
 
-_SETTING_OF_RESOURCE: Final = {
-    "concurrency": "concurrency",
-    "limiter": "qps",
-    "cpu": "cpu_cores",
-    "memory": "memory_bytes",
-}
-"""For each value of `Rule.fixed_by`, the name of the setting in `Advice`."""
 _MIN_REPEATED_RECONCILES: Final = 10
 """A RayCluster that holds a worker by creating Pods is taken to be scaled again and again from this many reconciles on.
 That applies only if it got more Pods than it had reconciles; otherwise its reconciles just count as slow. KubeRay
@@ -39,11 +33,10 @@ creates all Pods of one scale-up in one reconcile, and needs only a few more rec
 def get_fixing_setting(report: Report) -> str:
     """Return the name of the setting that can fix the report's first finding, such as "qps"; "" if no setting can.
 
-    The result is one of "concurrency", "qps", "cpu_cores" and "memory_bytes". It is also "" if the fix is a setting for
-    which the advisor recommends no value, such as the period of the resync.
+    The result is also "" if the fix is a setting for which the advisor recommends no value, such as the period of the
+    resync.
     """
-    resource = rule_for(report.findings[0].code).fixed_by
-    return "" if resource is None else _SETTING_OF_RESOURCE[resource]
+    return rule_for(report.findings[0].code).fixed_by or ""
 
 
 def get_lasting_incident(report: Report) -> Incident | None:
@@ -120,7 +113,7 @@ def must_explain_setting(report: Report) -> bool:
     if not is_cause(first_finding) or not setting:
         return False
     if needs_remedy(report):
-        may_deny_present_cause = setting in ("cpu_cores", "qps") or not has_own_instruction(report)
+        may_deny_present_cause = setting in (SettingName.CPU, SettingName.QPS) or not has_own_instruction(report)
         if may_deny_present_cause:
             return getattr(report.advice, setting).direction is Direction.NO_NUMBER
     return first_finding.until is None or not has_own_instruction(report)
@@ -159,7 +152,7 @@ def find_forbidden_setting(report: Report) -> str:
     if report.recommendation is None or not has_state(report, RecommendationState.HELD):
         return ""
     needed = report.recommendation.needed
-    for name, present_value in get_present_values(report.advice).items():
+    for name, present_value in report.advice.present_values.items():
         if name in needed and rank_value(needed[name]) > rank_value(present_value):
             return name
     return ""
@@ -187,7 +180,7 @@ def find_applied_values(report: Report) -> dict[str, float]:
     if load is None:
         return {}
     old_values = load.worst.settings
-    present_values = get_present_values(report.advice)
+    present_values = report.advice.present_values
     return {
         name: value
         for name, value in present_values.items()

@@ -12,7 +12,6 @@ One step goes only a bounded way (`step.py`). If that is too little, the rollout
 The workers from this calculation are rounded up, and QPS and CPU get room to spare. `size_for_backlog` has the details.
 """
 
-import math
 from collections.abc import Mapping
 from typing import Final
 
@@ -23,6 +22,7 @@ from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog, Demand
 from advisor.advice.search import choose_at_least, estimate_needs
 from advisor.advice.server.rows import CLEAR_FACTOR
+from advisor.model.setting_table import SettingName
 
 _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
 """The workers that a backlog needs are rounded up to one of these numbers: 4, 6, 8, 12, 16, 24 and so on. Small changes
@@ -49,16 +49,16 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     backlog = inputs.backlog
     if backlog is None or backlog.awaits_effect:
         return {}
-    current = inputs.current
+    present = inputs.present
     rulings = backlog.load.rulings
     allowed = list_allowed([LoadModel(backlog.load, inputs)], ceilings, inputs)
     demand = backlog.find_largest_demand(inputs.policy)
     needed_workers = demand.count_needed_workers(inputs.policy)
 
-    workers = current.concurrency
+    workers = present.workers
     if rulings.concurrency.may_help or rulings.concurrency.is_untried:
-        workers = min(_choose_workers(backlog, needed_workers, inputs), allowed["concurrency"][-1])
-    values = {"concurrency": workers}
+        workers = min(_choose_workers(backlog, needed_workers, inputs), allowed[SettingName.CONCURRENCY][-1])
+    values: dict[str, float] = {SettingName.CONCURRENCY: workers}
 
     # Idle workers need neither QPS nor CPU. But a young backlog does not show how much will arrive, so it gets room:
     # until it has been measured for two minutes, QPS and CPU are sized for at least one whole step (by default four
@@ -68,15 +68,16 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     speedup = busy_workers / demand.working_workers
     needs = estimate_needs(speedup, backlog.used_qps, backlog.used_cores, inputs.policy, cpu_share=demand.cpu_share)
     if _fits_into_burst(backlog, demand, inputs):
-        needs["qps"] = 0.0
+        needs[SettingName.QPS] = 0.0
     for name, least in needs.items():
         if rulings.get(name).may_help:
             values[name] = choose_at_least(allowed[name], least)
-    if current.cpu_cores == math.inf and values.get("cpu_cores") == allowed["cpu_cores"][0]:
-        # The limit is not known, and the operator is assumed to have the lowest allowed limit already.
-        del values["cpu_cores"]
-    raised = {name: value for name, value in values.items() if value != current.get(name)}
-    is_only_unknown_limit = raised.keys() == {"cpu_cores"} and current.cpu_cores == math.inf
+    is_cpu_unknown = not present.is_known(SettingName.CPU)
+    if is_cpu_unknown and values.get(SettingName.CPU) == allowed[SettingName.CPU][0]:
+        # The operator is assumed to have the lowest allowed limit already.
+        del values[SettingName.CPU]
+    raised = {name: value for name, value in values.items() if value != present.get_limit(name)}
+    is_only_unknown_limit = raised.keys() == {SettingName.CPU} and is_cpu_unknown
     if is_only_unknown_limit and not inputs.may_be_at_unknown_limit(backlog.used_cores):
         return {}  # nothing suggests that the limit binds, and the value might even be below the present limit
     return raised
@@ -93,7 +94,7 @@ def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInput
     backlog that the settings inherited from before a restart or an outage keeps the present number, even below ten. Ten
     is the default of `policy.first_step_workers`.
     """
-    workers = inputs.current.concurrency
+    workers = inputs.present.workers
     least_workers = inputs.policy.first_step_workers
     if needed_workers > workers:
         # Idle workers cost almost nothing, but a step that is too small costs a second restart, and its trial
@@ -113,4 +114,5 @@ def _fits_into_burst(backlog: Backlog, demand: Demand, inputs: AdviceInputs) -> 
     requests_per_worker_second = backlog.used_qps / demand.busy_workers
     arriving_qps = requests_per_worker_second * demand.work.arriving_workers
     waiting_count = requests_per_worker_second * demand.work.waiting_seconds
-    return arriving_qps < inputs.current.qps and waiting_count <= inputs.present.get("burst", 0.0)
+    has_enough_qps = arriving_qps < inputs.present.get_limit(SettingName.QPS)
+    return has_enough_qps and waiting_count <= inputs.present.get(SettingName.BURST, 0.0)

@@ -20,12 +20,14 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
-from advisor.advice.search import SETTINGS, Model, Sizing, get_highest, list_values, round_up, search_settings
+from advisor.advice.search import Model, get_highest, list_values, round_up, search_settings
 from advisor.advice.slow_writes import size_try
 from advisor.advice.step import get_step_qps, get_step_workers
 from advisor.advice.values import rank_value
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import SettingValues, Sizing
 
 _MIN_RAISE_FACTOR: Final = 2.0
 """A QPS or CPU limit *binds* if a finding shows that it was too low for a load, and it has not been raised since. Such
@@ -47,14 +49,16 @@ def search_within(
     setting above what is allowed now (`_can_stay`). And if the present CPU limit is unknown, the result may have no CPU
     limit (an infinite one), although the search found one (`_drop_needless_limit`).
     """
-    current = inputs.current
+    current = inputs.present.sizing
     allowed = list_allowed(models, ceilings, inputs)
     preferred = [sizing for sizing in (current, standing) if _can_stay(sizing, allowed, models, current)]
     outcomes: list[Model] = [model.get_outcome for model in models]
     if inputs.planned is not None:
         outcomes.append(inputs.planned)
-    if _is_short_of("concurrency", models, current):
-        allowed["concurrency"] = _select_enough_for_polls(allowed["concurrency"], models, inputs.policy)
+    if _is_short_of(SettingName.CONCURRENCY, models, current):
+        allowed[SettingName.CONCURRENCY] = _select_enough_for_polls(
+            allowed[SettingName.CONCURRENCY], models, inputs.policy
+        )
     chosen = search_settings(outcomes, allowed, inputs.policy, preferred)
     if chosen in preferred or inputs.candidates:
         return chosen
@@ -62,7 +66,7 @@ def search_within(
 
 
 def _can_stay(
-    sizing: Sizing, allowed: Mapping[str, Sequence[float]], models: Sequence[LoadModel], current: Sizing
+    sizing: Sizing, allowed: Mapping[SettingName, Sequence[float]], models: Sequence[LoadModel], current: Sizing
 ) -> bool:
     """Whether the search may return some present or standing settings unchanged.
 
@@ -73,11 +77,11 @@ def _can_stay(
     The result is also False if a setting is above both its highest ``allowed`` value and its ``current`` value. A
     current value that is above all allowed values may stay.
     """
-    for name in ("qps", "cpu_cores"):
+    for name in (SettingName.QPS, SettingName.CPU):
         is_binding = any(model.simulated is None and model.is_short_of(name, current) for model in models)
         if is_binding and sizing.get(name) < allowed[name][0]:
             return False
-    return all(sizing.get(name) <= max(allowed[name][-1], current.get(name)) for name in SETTINGS)
+    return all(sizing.get(name) <= max(allowed[name][-1], current.get(name)) for name in SIZING_SETTINGS)
 
 
 def _select_enough_for_polls(workers: Sequence[float], models: Sequence[LoadModel], policy: Policy) -> Sequence[float]:
@@ -107,7 +111,7 @@ def step_within(model: LoadModel, ceilings: Mapping[str, Ceiling], inputs: Advic
 
 def list_allowed(
     models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
-) -> dict[str, Sequence[float]]:
+) -> dict[SettingName, Sequence[float]]:
     """Return the values that the concurrency, QPS and CPU limit may each have, in rising order.
 
     These are the candidates of the inputs if a setting has any, and otherwise the values of `_list_values`.
@@ -118,16 +122,18 @@ def list_allowed(
     """
     allowed = {
         name: inputs.candidates.get(name) or _list_values(name, models, inputs.target, inputs.policy)
-        for name in SETTINGS
+        for name in SIZING_SETTINGS
     }
     for name in allowed.keys() & ceilings.keys():
-        highest = max(inputs.current.get(name), min(allowed[name][-1], ceilings[name].value))
+        highest = max(inputs.present.get_limit(name), min(allowed[name][-1], ceilings[name].value))
         lower_values = [value for value in allowed[name] if value < highest]
         allowed[name] = [*lower_values, highest]
     return allowed
 
 
-def _drop_needless_limit(chosen: Sizing, allowed: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
+def _drop_needless_limit(
+    chosen: Sizing, allowed: Mapping[SettingName, Sequence[float]], inputs: AdviceInputs
+) -> Sizing:
     """Return the chosen settings without their CPU limit, if the present limit is unknown and may well be enough.
 
     The operator's own metrics do not show its CPU limit, so nothing proves that the limit binds now. A limit is
@@ -138,14 +144,14 @@ def _drop_needless_limit(chosen: Sizing, allowed: Mapping[str, Sequence[float]],
     Settings without a CPU limit have an infinite one. What the operator is known to get is the lowest ``allowed``
     limit. If the present limit is known, ``chosen`` is returned unchanged.
     """
-    if inputs.target.settings.cpu_limit_cores.known:
+    if inputs.present.is_known(SettingName.CPU):
         return chosen
-    without_limit = chosen.with_value("cpu_cores", math.inf)
-    changes_only_cpu = without_limit == inputs.current
-    needs_more_cpu = chosen.cpu_cores > allowed["cpu_cores"][0]
+    without_limit = chosen.with_value(SettingName.CPU, math.inf)
+    changes_only_cpu = without_limit == inputs.present.sizing
+    needs_more_cpu = chosen.cpu_cores > allowed[SettingName.CPU][0]
     if changes_only_cpu or not needs_more_cpu:
         return without_limit
-    return chosen.with_value("cpu_cores", max(chosen.cpu_cores, inputs.applied.get("cpu_cores", 0.0)))
+    return chosen.with_value(SettingName.CPU, max(chosen.cpu_cores, inputs.applied.get(SettingName.CPU, 0.0)))
 
 
 def raise_to(sizing: Sizing, values: Mapping[str, float]) -> Sizing:
@@ -155,17 +161,17 @@ def raise_to(sizing: Sizing, values: Mapping[str, float]) -> Sizing:
     unknown concurrency or QPS stays infinite. Values of other settings, such as Burst, are ignored. A negative QPS
     among the values turns the client limiter off, and so raises the QPS to infinity.
     """
-    for name in SETTINGS:
+    for name in SIZING_SETTINGS:
         if name not in values:
             continue
-        is_unknown_limit = name == "cpu_cores" and sizing.cpu_cores == math.inf
+        is_unknown_limit = name == SettingName.CPU and sizing.cpu_cores == math.inf
         value = rank_value(values[name])
         if is_unknown_limit or value > sizing.get(name):
             sizing = sizing.with_value(name, value)
     return sizing
 
 
-def _list_values(name: str, models: Sequence[LoadModel], target: Target, policy: Policy) -> Sequence[float]:
+def _list_values(name: SettingName, models: Sequence[LoadModel], target: Target, policy: Policy) -> Sequence[float]:
     """Return the values of a setting that the loads may need, in rising order, before any ceiling.
 
     The list has only one value if the setting cannot rise, for example because it has no limit. Two rules for that are
@@ -176,25 +182,26 @@ def _list_values(name: str, models: Sequence[LoadModel], target: Target, policy:
     For an unknown CPU limit, the value of `_get_least_cpu_limit` takes the place of the present value. `_list_workers`,
     `_list_qps` and `_list_cores` have the rules for each setting.
     """
-    current = Sizing.from_settings(target.settings)
+    present = target.settings.values
+    current = present.sizing
     # A cautious policy raises a setting only if a load lacks this setting, or lacks workers.
-    lacks_it_or_workers = _is_short_of(name, models, current) or _is_short_of("concurrency", models, current)
+    lacks_it_or_workers = _is_short_of(name, models, current) or _is_short_of(SettingName.CONCURRENCY, models, current)
     may_rise = lacks_it_or_workers or not policy.cautious
-    if name == "concurrency":
-        return _list_workers(models, current, policy) if may_rise else (current.concurrency,)
-    if name == "qps":
+    if name == SettingName.CONCURRENCY:
+        return _list_workers(models, present, policy) if may_rise else (current.concurrency,)
+    if name == SettingName.QPS:
         release = find_qps_release(target.settings)
         if release is not None:
             # The running release has no flag for the QPS. The only other value is the default after an upgrade.
-            return (release.default_qps if _is_short_of("qps", models, current) else current.qps,)
+            return (release.default_qps if _is_short_of(SettingName.QPS, models, current) else current.qps,)
         return _list_qps(models, current, policy) if may_rise else (current.qps,)
     cores = current.cpu_cores
-    if not target.settings.cpu_limit_cores.known:
+    if not present.is_known(SettingName.CPU):
         cores = _get_least_cpu_limit(models, target, policy)
     return _list_cores(cores, models, current, policy) if may_rise else (cores,)
 
 
-def _list_workers(models: Sequence[LoadModel], current: Sizing, policy: Policy) -> Sequence[float]:
+def _list_workers(models: Sequence[LoadModel], present: SettingValues, policy: Policy) -> Sequence[float]:
     """Return the numbers of workers from the present one up to one step, but no more than there are objects to serve.
 
     If the loads wait in a client limiter whose QPS is unknown, no higher QPS can be recommended. More workers would
@@ -203,15 +210,17 @@ def _list_workers(models: Sequence[LoadModel], current: Sizing, policy: Policy) 
     The policy's limit bounds the list too (`get_highest`). If the present number is unknown, or already at or above one
     of the bounds, it is the only number.
     """
-    is_behind_unknown_limiter = current.qps == math.inf and _is_short_of("qps", models, current)
-    if current.concurrency == math.inf or is_behind_unknown_limiter:
+    current = present.sizing
+    lacks_qps = _is_short_of(SettingName.QPS, models, current)
+    is_behind_unknown_limiter = lacks_qps and not present.has_limit(SettingName.QPS)
+    if not present.has_limit(SettingName.CONCURRENCY) or is_behind_unknown_limiter:
         return (current.concurrency,)
     queues = [queue for model in models for queue in model.queues]
     steady_workers = max((queue.steady_workers for queue in queues), default=0.0)
     is_late = _is_late(models, current)
-    highest = get_highest("concurrency", current.concurrency, policy, is_late=is_late, needed=steady_workers)
+    highest = get_highest(SettingName.CONCURRENCY, current.concurrency, policy, is_late=is_late, needed=steady_workers)
     highest = min(highest, _count_most_objects(models), get_step_workers(models, policy))
-    return list_values("concurrency", current.concurrency, highest)
+    return list_values(SettingName.CONCURRENCY, current.concurrency, highest)
 
 
 def _count_most_objects(models: Sequence[LoadModel]) -> float:
@@ -244,16 +253,16 @@ def _list_qps(models: Sequence[LoadModel], current: Sizing, policy: Policy) -> S
     """
     if current.qps == math.inf:
         return (current.qps,)
-    lacking = [model for model in models if model.is_short_of("qps", current)]
-    doubled = round_up("qps", _MIN_RAISE_FACTOR * current.qps)
-    highest = get_highest("qps", current.qps, policy, is_late=bool(lacking) or _is_late(models, current))
+    lacking = [model for model in models if model.is_short_of(SettingName.QPS, current)]
+    doubled = round_up(SettingName.QPS, _MIN_RAISE_FACTOR * current.qps)
+    highest = get_highest(SettingName.QPS, current.qps, policy, is_late=bool(lacking) or _is_late(models, current))
     highest = min(highest, max(doubled, get_step_qps(models, current.concurrency, policy)))
     lowest = current.qps
     if any(model.simulated is None for model in lacking):
-        lowest = min(highest, _raise_binding_limit("qps", current.qps, lacking, policy))
+        lowest = min(highest, _raise_binding_limit(SettingName.QPS, current.qps, lacking, policy))
     elif any(model.may_wait_in_limiter for model in models):
         lowest = min(highest, doubled)
-    return list_values("qps", lowest, highest)
+    return list_values(SettingName.QPS, lowest, highest)
 
 
 def _list_cores(cores: float, models: Sequence[LoadModel], current: Sizing, policy: Policy) -> Sequence[float]:
@@ -265,15 +274,15 @@ def _list_cores(cores: float, models: Sequence[LoadModel], current: Sizing, poli
     """
     if cores == math.inf:
         return (cores,)
-    lacking = [model for model in models if model.is_short_of("cpu_cores", current)]
-    highest = get_highest("cpu_cores", cores, policy, is_late=bool(lacking) or _is_late(models, current))
+    lacking = [model for model in models if model.is_short_of(SettingName.CPU, current)]
+    highest = get_highest(SettingName.CPU, cores, policy, is_late=bool(lacking) or _is_late(models, current))
     lowest = cores
     if lacking:
-        lowest = min(highest, _raise_binding_limit("cpu_cores", cores, lacking, policy))
-    return list_values("cpu_cores", lowest, highest)
+        lowest = min(highest, _raise_binding_limit(SettingName.CPU, cores, lacking, policy))
+    return list_values(SettingName.CPU, lowest, highest)
 
 
-def _raise_binding_limit(name: str, value: float, lacking: Sequence[LoadModel], policy: Policy) -> float:
+def _raise_binding_limit(name: SettingName, value: float, lacking: Sequence[LoadModel], policy: Policy) -> float:
     """Return the least value for a limit that the ``lacking`` loads have hit, rounded up to a round value.
 
     If a model can tell how much is missing, that is twice ``value``, and the search may go higher. It is enough that
@@ -285,7 +294,7 @@ def _raise_binding_limit(name: str, value: float, lacking: Sequence[LoadModel], 
     return round_up(name, value * factor)
 
 
-def _is_short_of(name: str, models: Sequence[LoadModel], current: Sizing) -> bool:
+def _is_short_of(name: SettingName, models: Sequence[LoadModel], current: Sizing) -> bool:
     return any(model.is_short_of(name, current) for model in models)
 
 

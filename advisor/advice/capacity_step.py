@@ -16,11 +16,12 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.search import Sizing
 from advisor.advice.server.capacity import describe_capacity
 from advisor.advice.server.rows import CLEAR_FACTOR, FAR_FACTOR, SAME_FACTOR
 from advisor.advice.step import count_lasting_workers
 from advisor.model.advice import Capacity
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import Sizing
 
 
 def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
@@ -38,7 +39,7 @@ def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     if capacity.is_harmful:
         polling_workers = min(polling_workers, capacity.tried_workers // FAR_FACTOR)
     most_workers = max(capacity.workers, polling_workers)
-    workers = inputs.current.concurrency
+    workers = inputs.present.workers
     is_nearly_reached = workers < most_workers <= SAME_FACTOR * workers
     return Ceiling(workers if is_nearly_reached else most_workers, describe_capacity(capacity))
 
@@ -54,16 +55,18 @@ def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> 
     """
     capacity = inputs.capacity
     ceiling = find_capacity_ceiling(inputs)
-    workers = inputs.current.concurrency
+    workers = inputs.present.workers
     if capacity is None or ceiling is None or workers in (math.inf, ceiling.value):
         return None
     if workers < ceiling.value:
         if not _has_gone_back_too_far(capacity, models, inputs):
             return None
-        return inputs.current.with_value("concurrency", ceiling.value)
+        return inputs.present.sizing.with_value(SettingName.CONCURRENCY, ceiling.value)
     if not _must_step_back(capacity, ceiling.value, models, inputs):
         return None
-    return inputs.current.with_value("concurrency", _choose_fewer_workers(capacity, ceiling.value, inputs))
+    return inputs.present.sizing.with_value(
+        SettingName.CONCURRENCY, _choose_fewer_workers(capacity, ceiling.value, inputs)
+    )
 
 
 def _has_gone_back_too_far(capacity: Capacity, models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
@@ -76,7 +79,7 @@ def _has_gone_back_too_far(capacity: Capacity, models: Sequence[LoadModel], inpu
     writes. A load may need more if it has been late, was measured with more workers than the capacity, and is not
     proven to be in time with the present settings. Without such a load the result is False.
     """
-    is_far_below = CLEAR_FACTOR * inputs.current.concurrency <= capacity.served_writes
+    is_far_below = CLEAR_FACTOR * inputs.present.workers <= capacity.served_writes
     at_capacity = [model for model in models if model.was_late and model.measured.concurrency > capacity.workers]
     return is_far_below and not all(model.is_served_now for model in at_capacity)
 
@@ -88,7 +91,7 @@ def _must_step_back(
 
     They are if so many workers have done harm, or if they are far too many and a late load was quicker with fewer.
     """
-    workers = inputs.current.concurrency
+    workers = inputs.present.workers
     if workers < capacity.tried_workers and _has_served_since(capacity, inputs):
         return False
     if not capacity.has_failures:
@@ -110,9 +113,11 @@ def _has_served_since(capacity: Capacity, inputs: AdviceInputs) -> bool:
     The run must be undisturbed, have measured writes, and have begun after the capacity was last met. It need not have
     been in time. Any kept load that has a capacity counts.
     """
-    workers = inputs.current.concurrency
+    workers = inputs.present.workers
     trials = [trial for kept in inputs.loads if kept.load.capacity for trial in kept.load.trials if trial.writes]
-    return any(trial.since > capacity.time and trial.settings.get("concurrency") == workers for trial in trials)
+    return any(
+        trial.since > capacity.time and trial.settings.get(SettingName.CONCURRENCY) == workers for trial in trials
+    )
 
 
 def _was_quicker_with_fewer(model: LoadModel, inputs: AdviceInputs) -> bool:
@@ -126,9 +131,11 @@ def _was_quicker_with_fewer(model: LoadModel, inputs: AdviceInputs) -> bool:
     present_trial = get_last_with(model.kept.load, inputs.present)
     if present_trial is None or not present_trial.is_late:
         return False
-    workers = inputs.current.concurrency
+    workers = inputs.present.workers
     present_seconds = present_trial.delay_seconds or 0.0
-    with_fewer = [trial for trial in model.kept.load.trials if trial.settings.get("concurrency", workers) < workers]
+    with_fewer = [
+        trial for trial in model.kept.load.trials if trial.settings.get(SettingName.CONCURRENCY, workers) < workers
+    ]
     return any(SAME_FACTOR * (trial.delay_seconds or math.inf) <= present_seconds for trial in with_fewer)
 
 
@@ -139,8 +146,8 @@ def _choose_fewer_workers(capacity: Capacity, ceiling_workers: float, inputs: Ad
     be 5, the 6 stay, so that the user is not sent a new value every few minutes. They do not stay if 6 parallel Pods
     would still fail.
     """
-    workers = inputs.current.concurrency
-    recommended = inputs.unapplied.get("concurrency", workers)
+    workers = inputs.present.workers
+    recommended = inputs.unapplied.get(SettingName.CONCURRENCY, workers)
     is_similar = max(recommended, ceiling_workers) < FAR_FACTOR * min(recommended, ceiling_workers)
     would_fail = capacity.has_failures and recommended > capacity.after.answered_parallel
     return recommended if recommended < workers and is_similar and not would_fail else ceiling_workers

@@ -18,10 +18,10 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.kept import KeptLoad
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.slow_writes import find_try_ceiling
 from advisor.advice.values import rank_value
 from advisor.advice.webhook_bound import find_webhook_bound
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 
 
 def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
@@ -40,21 +40,21 @@ def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
     try_ceiling = find_try_ceiling(inputs)
     may_try = try_ceiling is not None or inputs.backlog is not None
     workers_ceiling = try_ceiling or find_capacity_ceiling(inputs)
-    ceilings = {} if workers_ceiling is None else {"concurrency": workers_ceiling}
+    ceilings: dict[str, Ceiling] = {} if workers_ceiling is None else {SettingName.CONCURRENCY: workers_ceiling}
     for load in _list_ruling_loads(inputs):
-        old_memory_bytes = load.settings.memory_limit_bytes.value or math.inf
-        has_more_memory = inputs.present.get("memory_bytes", 0.0) > old_memory_bytes
-        for name in SETTINGS:
+        old_memory_bytes = load.settings.values.get_limit(SettingName.MEMORY)
+        has_more_memory = inputs.present.get(SettingName.MEMORY, 0.0) > old_memory_bytes
+        for name in SIZING_SETTINGS:
             ruling = load.rulings.get(name)
             is_lifted = (ruling.is_for_memory and has_more_memory) or (ruling.is_untried and may_try)
             if ruling.effect is Effect.HARMFUL and not is_lifted:
-                ceiling = Ceiling(Sizing.from_settings(load.settings).get(name), ruling.reason)
+                ceiling = Ceiling(load.settings.values.get_limit(name), ruling.reason)
                 ceilings[name] = min(ceilings.get(name, ceiling), ceiling)
     bound = find_webhook_bound(inputs)
-    most_workers = ceilings["concurrency"].value if "concurrency" in ceilings else math.inf
+    most_workers = ceilings[SettingName.CONCURRENCY].value if SettingName.CONCURRENCY in ceilings else math.inf
     if bound is not None and bound.workers < most_workers:
         # Mostly this bound is not why the workers stay. `add_webhook_limit` gives the reason where it is.
-        ceilings["concurrency"] = Ceiling(bound.workers, reason="")
+        ceilings[SettingName.CONCURRENCY] = Ceiling(bound.workers, reason="")
     return ceilings
 
 

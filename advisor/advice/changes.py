@@ -33,6 +33,7 @@ from advisor.model.results.comparison import (
     PredictionCheck,
     PredictionResult,
 )
+from advisor.model.setting_table import RESOURCE_LIMITS
 from advisor.model.signal import Unit
 
 _MAX_CORRECTING_CHANGES: Final = 5
@@ -46,7 +47,6 @@ wrong."""
 _NOISE_SECONDS: Final = 0.1
 """This is added to the measured and to the predicted time before they are divided. Otherwise 40 ms instead of 10 ms
 would count as an error of a factor of four, although people do not notice a difference below 0.1 s."""
-_RESOURCE_LIMITS: Final = frozenset({"cpu_cores", "memory_bytes"})
 
 
 class MeasuredChange(NamedTuple):
@@ -77,7 +77,7 @@ class HarmfulChange(NamedTuple):
         """
         lowered = {name for name, old, new in list_numbers(self.settings) if rank_value(new) < rank_value(old)}
         others = {changed.setting for changed in self.settings} - lowered
-        return lowered if others <= _RESOURCE_LIMITS else set()
+        return lowered if others <= set(RESOURCE_LIMITS) else set()
 
 
 class Ceiling(NamedTuple):

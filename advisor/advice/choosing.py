@@ -42,9 +42,11 @@ from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import is_minor, list_serving
 from advisor.advice.results.choice import Choice, SizingMethod, make_choice
 from advisor.advice.results.upgrade import find_upgraded_target, upgrade_for_workers
-from advisor.advice.search import SETTINGS, Sizing, size_burst
+from advisor.advice.search import size_burst
 from advisor.advice.values import list_moves, rank_value
 from advisor.advice.webhook_bound import limit_workers
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import Sizing
 
 
 def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
@@ -70,11 +72,11 @@ def _choose(inputs: AdviceInputs) -> Choice:
 
     at_capacity = find_step_to_capacity(models, inputs)
     if at_capacity is not None:
-        at_capacity = at_capacity.with_value("concurrency", limit_workers(at_capacity.concurrency, inputs))
+        at_capacity = at_capacity.with_value(SettingName.CONCURRENCY, limit_workers(at_capacity.concurrency, inputs))
         # A step down is always allowed. A step up to the capacity must not pass the ceiling of the workers.
         # If it would, the other methods choose instead.
-        max_workers = max(inputs.current.concurrency, ceilings["concurrency"].value)
-        if at_capacity != inputs.current and at_capacity.concurrency <= max_workers:
+        max_workers = max(inputs.present.workers, ceilings[SettingName.CONCURRENCY].value)
+        if at_capacity != inputs.present.sizing and at_capacity.concurrency <= max_workers:
             return make_choice(models, sized, at_capacity, ceilings, inputs, SizingMethod.CAPACITY)
 
     method, chosen = _find_values(deciding, ceilings, inputs)
@@ -86,9 +88,9 @@ def _choose(inputs: AdviceInputs) -> Choice:
         sized = deciding  # these two methods need no model of a load, so they hold for all deciding loads
     choice = make_choice(models, sized, chosen, ceilings, inputs, method)
 
-    has_found_new_values = method is SizingMethod.SEARCH and chosen != inputs.current
+    has_found_new_values = method is SizingMethod.SEARCH and chosen != inputs.present.sizing
     if has_found_new_values and not is_worth_restart(choice, sized, inputs):
-        without_search = raise_to(inputs.current, _list_standing(deciding, ceilings, inputs))
+        without_search = raise_to(inputs.present.sizing, _list_standing(deciding, ceilings, inputs))
         without_search = raise_to(without_search, _size_backlog_unless_simulated(deciding, ceilings, inputs))
         choice = make_choice(models, sized, without_search, ceilings, inputs, method)
     if list_moves(choice.advice) or not sized:
@@ -115,9 +117,9 @@ def _consider_upgrade(choice: Choice, model: LoadModel, inputs: AdviceInputs) ->
 
 def _find_lower_ceilings(chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> dict[str, Ceiling]:
     """Return the new or lower ceilings that keep the chosen values from repeating a change that did worse."""
-    wanted = {name: chosen.get(name) for name in SETTINGS if chosen.get(name) != inputs.current.get(name)}
-    if wanted.get("qps", math.inf) < math.inf:
-        wanted["burst"] = size_burst(wanted["qps"], 0.0, inputs.policy)
+    wanted = chosen.select_changed(inputs.present.sizing)
+    if wanted.get(SettingName.QPS, math.inf) < math.inf:
+        wanted[SettingName.BURST] = size_burst(wanted[SettingName.QPS], 0.0, inputs.policy)
     of_changes = find_ceilings(inputs.present, wanted, inputs.valid_changes)
     return {
         name: ceiling
@@ -139,7 +141,7 @@ def _find_values(
     chosen = raise_to(for_loads, _size_backlog_unless_simulated(deciding, ceilings, inputs))
     if chosen != for_loads:
         return SizingMethod.FIRST_STEP, chosen
-    if inputs.is_measuring_rollout and chosen == inputs.current:
+    if inputs.is_measuring_rollout and chosen == inputs.present.sizing:
         return SizingMethod.WAIT, chosen
     return method, chosen
 
@@ -177,13 +179,13 @@ def _find_values_for_loads(
     The result of the search is raised to the values that were recommended before and still stand (`_list_standing`). A
     quick analysis does not search, and has only those values.
     """
-    current = inputs.current
+    current = inputs.present.sizing
     sized = select_sizable(deciding)
     served = _find_settings_that_served(deciding, ceilings, inputs)
     if served is not None:
         # A trial does not show a CPU limit that cannot be seen. Such a limit is taken to have been applied together
         # with the other values, so it is recommended together with them again.
-        unseen = {name: value for name, value in inputs.unapplied.items() if name not in inputs.present}
+        unseen = {name: value for name, value in inputs.unapplied.items() if not inputs.present.is_known(name)}
         return SizingMethod.MEASURED, raise_to(served, unseen)
 
     finished = [model for model in sized if not model.is_unfinished]
@@ -258,14 +260,9 @@ def _find_settings_that_served(
     unserved = [model for model in deciding if not model.load.has_just_begun and not model.is_served_now]
     late_loads = [model.kept.load for model in unserved if model.kept is not None and model.misses_objective]
     for values in list_serving(late_loads):
-        # A present value of 0 or less means that there is no limit, so no value is higher than that.
-        raised = {
-            name: value
-            for name, value in values.items()
-            if rank_value(value) > inputs.present.get(name, math.inf) > 0.0
-        }
-        sizing = raise_to(inputs.current, raised)
-        if sizing != inputs.current and select_allowed(raised, ceilings) == raised:
+        raised = {name: value for name, value in values.items() if rank_value(value) > inputs.present.get_limit(name)}
+        sizing = raise_to(inputs.present.sizing, raised)
+        if sizing != inputs.present.sizing and select_allowed(raised, ceilings) == raised:
             return sizing
     return None
 
@@ -281,11 +278,11 @@ def _awaits_result(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
         return False
     if any(model.is_late_now or model.is_doubtful_now for model in models):
         return False
-    applied = inputs.current
-    if "cpu_cores" in inputs.applied:
+    applied = inputs.present.sizing
+    if SettingName.CPU in inputs.applied:
         # A load that ran with an unknown CPU limit counts as having had an infinite one. The limit that was then
         # recommended and applied must not look like a cut, so it counts as infinite too.
-        applied = applied.with_value("cpu_cores", math.inf)
+        applied = applied.with_value(SettingName.CPU, math.inf)
     return all(model.was_late and applied.is_at_least(model.measured) for model in models)
 
 

@@ -35,7 +35,7 @@ def select_deciding(models: Sequence[LoadModel], inputs: AdviceInputs) -> list[L
 def _has_queued(model: LoadModel, inputs: AdviceInputs) -> bool:
     if model.load.is_cleanup or not model.load.queued_seconds:
         return False
-    return model.measured.is_at_least(inputs.current)
+    return model.measured.is_at_least(inputs.present.sizing)
 
 
 def select_sizable(models: Sequence[LoadModel]) -> list[LoadModel]:

@@ -34,7 +34,6 @@ from advisor.advice.loads.kept import is_doubtful_with, is_late_with
 from advisor.advice.readiness.preparation import prepare
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice
 from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
-from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.states import Trigger, find_next_state
 from advisor.advice.values import (
     get_values,
@@ -47,6 +46,8 @@ from advisor.advice.values import (
 )
 from advisor.advice.webhook_bound import limit_earlier_values
 from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import SettingValues
 
 _MAX_CALM_SHARE: Final = 0.5
 """A delay is far within the objective if it is at most this share of what the objective allows."""
@@ -192,7 +193,7 @@ def _find_triggers(choice: Choice, advice: Advice, last: Recommendation | None, 
     is_found = {
         Trigger.OVERLOAD: choice.method is SizingMethod.CAPACITY and lowers_workers(advice),
         Trigger.HARM: _must_go_back(choice, advice, last, inputs),
-        Trigger.BLIND: "concurrency" not in present,
+        Trigger.BLIND: not present.is_known(SettingName.CONCURRENCY),
         Trigger.FORBIDDEN: is_forbidden and not is_in_time and inputs.capacity is None,
         Trigger.BACKLOG: needs_new_values and choice.method is SizingMethod.FIRST_STEP,
         Trigger.SHORTAGE: needs_new_values and not is_in_time,
@@ -233,7 +234,7 @@ def _list_next_needed(state: RecommendationState, advice: Advice, inputs: Advice
     settings. The memory limit is never among the needed values.
     """
     needed = dict(inputs.applied)
-    if state is RecommendationState.HELD or "concurrency" not in inputs.present:
+    if state is RecommendationState.HELD or not inputs.present.is_known(SettingName.CONCURRENCY):
         needed |= inputs.unapplied
     if state is not RecommendationState.OFFERED:
         needed |= get_values(list_moves(advice))
@@ -276,7 +277,7 @@ def _overloads_server(values: Mapping[str, float], inputs: AdviceInputs) -> bool
     capacity = inputs.capacity
     if capacity is None or not capacity.is_harmful:
         return False
-    return values.get("concurrency", 0.0) >= capacity.tried_workers
+    return values.get(SettingName.CONCURRENCY, 0.0) >= capacity.tried_workers
 
 
 def _is_undone_by_standing_values(
@@ -305,10 +306,10 @@ def _has_fixed_shortage(change: HarmfulChange, inputs: AdviceInputs) -> bool:
     limit count here, not Burst or the memory limit.
     """
     old_values = inputs.present | get_old_values(change.settings)
-    before = Sizing.from_values(*map(old_values.get, SETTINGS))
-    has_lowered_any = not inputs.current.is_at_least(before)
+    before = SettingValues(old_values).sizing
+    has_lowered_any = not inputs.present.sizing.is_at_least(before)
     if not has_lowered_any:
         return False
-    raised = [name for name in SETTINGS if before.get(name) < inputs.current.get(name)]
+    raised = [name for name in SIZING_SETTINGS if before.get(name) < inputs.present.get_limit(name)]
     late_models = [LoadModel(kept.model, inputs, kept) for kept in inputs.loads if kept.modelled.is_late]
     return any(model.is_short_of(name, before) for model in late_models for name in raised)

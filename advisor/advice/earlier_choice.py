@@ -18,8 +18,8 @@ from advisor.advice.ceilings import list_forbidden
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.kept import is_late_with, is_served_with
 from advisor.advice.results.choice import Choice
-from advisor.advice.search import Sizing
-from advisor.advice.values import get_present_values, get_values, is_same, list_moves
+from advisor.advice.values import get_values, is_same, list_moves
+from advisor.model.setting_table import SettingName
 
 
 def reuse_choice(earlier: Choice, basis: str, inputs: AdviceInputs) -> Choice | None:
@@ -35,11 +35,11 @@ def reuse_choice(earlier: Choice, basis: str, inputs: AdviceInputs) -> Choice | 
     """
     if inputs.loads and earlier.basis == basis:
         return earlier
-    if inputs.loads and "concurrency" not in inputs.present:
+    if inputs.loads and not inputs.present.is_known(SettingName.CONCURRENCY):
         # The operator's new Pod shows no settings while it waits for the lease, so nothing can be chosen now. The empty
         # basis makes the next analysis that sees the settings choose again.
         return replace(earlier, basis="", curve=None)
-    kept_present_settings = not list_moves(earlier.advice) and Sizing.after(earlier.advice) == inputs.current
+    kept_present_settings = not list_moves(earlier.advice) and earlier.advice.sizing == inputs.present.sizing
     if _is_quick_without_news(inputs) and kept_present_settings:
         return replace(earlier, curve=None)
     return None
@@ -67,7 +67,7 @@ def _is_quick_without_news(inputs: AdviceInputs) -> bool:
     """
     has_backlog = inputs.backlog is not None or any(kept.model.has_just_begun for kept in inputs.loads)
     capacity = inputs.capacity
-    is_overloading = capacity is not None and capacity.has_failures and inputs.current.concurrency > capacity.workers
+    is_overloading = capacity is not None and capacity.has_failures and inputs.present.workers > capacity.workers
     return inputs.is_quick and not has_backlog and not is_overloading
 
 
@@ -76,7 +76,7 @@ def _is_applied(choice: Choice, inputs: AdviceInputs) -> bool:
 
     Only the concurrency, QPS, Burst and the CPU limit are compared. A value above the chosen one gives False.
     """
-    chosen_values = get_present_values(choice.advice) | get_values(list_moves(choice.advice))
+    chosen_values = choice.advice.present_values | get_values(list_moves(choice.advice))
     return is_same(chosen_values, inputs.present)
 
 

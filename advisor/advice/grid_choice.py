@@ -12,14 +12,18 @@ workers than with 8, that cell could be chosen instead (`search.py`).
 
 import math
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from itertools import product
 
 from advisor.advice.decision import advise
-from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.simulated_predictions import rate_run
-from advisor.advice.search import SETTINGS, Outcome, Sizing, get_highest, is_noticed_gain
+from advisor.advice.planning import make_planned_inputs
+from advisor.advice.search import Outcome, get_highest, is_noticed_gain
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.settings import Settings, SettingSource
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import SettingValues, Sizing
 from advisor.simulator.forecast import Cell, Grid
 
 
@@ -57,21 +61,24 @@ def choose_cell(
     if present_cell is None:
         return None
     cells = _index_cells(grid, present_cell, rate_cell, policy)
-    current = _get_sizing(present_cell)
+    current = _get_values(present_cell).sizing
     candidates = _list_candidates(cells, current, policy, is_late=rate_cell(present_cell).strain > 1.0)
 
     chosen = current
     if candidates:
-        inputs = AdviceInputs.for_planned_load(
-            lambda sizing: rate_cell(cells[sizing]), current, candidates, objective, policy
-        )
-        chosen = Sizing.after(advise(inputs).advice)
+        settings = Settings.from_values(_get_values(present_cell), SettingSource.STATED)
+        inputs = make_planned_inputs(settings, objective, policy)
+        inputs = replace(inputs, planned=lambda sizing: rate_cell(cells[sizing]), candidates=candidates)
+        chosen = advise(inputs).advice.sizing
     meets_target = get_share_of_target(cells[chosen]) <= 1.0
     return cells[chosen] if meets_target else None
 
 
-def _get_sizing(cell: Cell) -> Sizing:
-    return Sizing.from_values(cell.settings.concurrency, cell.settings.qps, cell.settings.cpu_limit_cores)
+def _get_values(cell: Cell) -> SettingValues:
+    values = SettingValues(concurrency=cell.settings.concurrency, qps=cell.settings.qps)
+    if cell.settings.cpu_limit_cores is not None:
+        values[SettingName.CPU] = cell.settings.cpu_limit_cores
+    return values
 
 
 def _index_cells(
@@ -82,9 +89,9 @@ def _index_cells(
     A table may have several cells that differ only in their burst, which the search does not choose. Of these, the
     present cell or else the one with the smallest burst is taken, unless another burst gains noticeably.
     """
-    cells = {_get_sizing(present_cell): present_cell}
+    cells = {_get_values(present_cell).sizing: present_cell}
     for cell in grid.cells:  # from the smallest settings to the largest
-        sizing = _get_sizing(cell)
+        sizing = _get_values(cell).sizing
         best_cell = cells.setdefault(sizing, cell)
         if is_noticed_gain(rate_cell(best_cell), rate_cell(cell), policy):
             cells[sizing] = cell
@@ -93,7 +100,7 @@ def _index_cells(
 
 def _list_candidates(
     cells: Mapping[Sizing, Cell], current: Sizing, policy: Policy, *, is_late: bool
-) -> dict[str, Sequence[float]]:
+) -> dict[SettingName, Sequence[float]]:
     """Return for each setting the values that the search may try, in rising order.
 
     These are the table's values from the present value up to the policy's limit. The cell of the present settings adds
@@ -103,18 +110,20 @@ def _list_candidates(
     every QPS and CPU limit.
     """
     other_sizings = [sizing for sizing in cells if sizing != current]
-    candidates: dict[str, Sequence[float]] = {}
-    for name in SETTINGS:
+    candidates: dict[SettingName, Sequence[float]] = {}
+    for name in SIZING_SETTINGS:
         simulated_values = sorted({sizing.get(name) for sizing in other_sizings})
         highest = get_highest(name, current.get(name), policy, is_late=is_late)
         allowed_values = [value for value in simulated_values if current.get(name) <= value <= highest]
         candidates[name] = allowed_values or simulated_values
 
     def has_all_cells(workers: float) -> bool:
-        combinations = product(candidates["qps"], candidates["cpu_cores"])
+        combinations = product(candidates[SettingName.QPS], candidates[SettingName.CPU])
         return all(Sizing(workers, qps, cores) in cells for qps, cores in combinations)
 
     # A what-if run that was interrupted lacks some of the cells with the most workers. The search could ask for a
     # missing cell, so these numbers of workers are left out.
-    candidates["concurrency"] = [workers for workers in candidates["concurrency"] if has_all_cells(workers)]
-    return candidates if candidates["concurrency"] else {}
+    candidates[SettingName.CONCURRENCY] = [
+        workers for workers in candidates[SettingName.CONCURRENCY] if has_all_cells(workers)
+    ]
+    return candidates if candidates[SettingName.CONCURRENCY] else {}

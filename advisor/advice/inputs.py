@@ -5,7 +5,6 @@ RayJobs was late last night (`loads`), nothing waits now (`backlog` is None), an
 workers that were recommended (`unapplied`).
 """
 
-import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -15,17 +14,16 @@ from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
 from advisor.advice.patches import Target
-from advisor.advice.search import Model, Sizing
+from advisor.advice.search import Model
 from advisor.advice.server.rows import SAME_FACTOR, Row
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
-from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Capacity, Day, RolloutTrial
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
-from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.readiness import Costs
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import SettingValues
 from advisor.model.webhooks import MeasuredWebhook
-from advisor.signals.settings import get_known_values
 
 if TYPE_CHECKING:
     from advisor.simulator.fitting.calibration import RandomSource
@@ -48,7 +46,7 @@ class AdviceInputs:
     planned: Model | None = None
     # For each setting, the only values that the search may try, in rising order. Only what-if runs give such values.
     # For a setting that has none, the policy and the size of one step decide (`bounds.list_allowed`).
-    candidates: Mapping[str, Sequence[float]] = field(default_factory=dict)
+    candidates: Mapping[SettingName, Sequence[float]] = field(default_factory=dict)
     # Earlier changes of the settings with their measured effects, the newest first. A change whose effect has not been
     # measured yet is left out, and so is one that is more than 30 days old (by default).
     changes: Sequence[MeasuredChange] = ()
@@ -88,54 +86,10 @@ class AdviceInputs:
     # server's capacity and a try need no search either.
     is_quick: bool = False
 
-    @classmethod
-    def for_planned_load(
-        cls,
-        load: Model,
-        current: Sizing,
-        candidates: Mapping[str, Sequence[float]],
-        objective: Objective,
-        policy: Policy,
-    ) -> "AdviceInputs":
-        """Return the inputs for a load that exists only as a model, as in a what-if run.
-
-        The operator is taken to be KubeRay with the ``current`` settings. Nothing was observed, so there are no
-        findings that could forbid any of the ``candidates``.
-        """
-        unknown = Setting(None, SettingSource.UNKNOWN)
-
-        def make_setting(value: float) -> Setting:
-            return Setting(value, SettingSource.STATED) if value < math.inf else unknown
-
-        settings = Settings(
-            version=None,
-            concurrency=make_setting(current.get("concurrency")),
-            qps=make_setting(current.get("qps")),
-            burst=unknown,
-            cpu_limit_cores=make_setting(current.get("cpu_cores")),
-            memory_limit_bytes=unknown,
-        )
-        return cls(
-            target=Target(settings, KUBERAY),
-            findings=Findings.for_planned_load(settings),
-            objective=objective,
-            policy=policy,
-            planned=load,
-            candidates=candidates,
-        )
-
     @property
-    def present(self) -> dict[str, float]:
-        """The settings that the operator runs with now, by name. A setting whose value is unknown is left out."""
-        return get_known_values(self.target.settings)
-
-    @property
-    def current(self) -> Sizing:
-        """The concurrency, QPS and CPU limit that the operator runs with now. An unknown value is infinite.
-
-        QPS is also infinite if the client limiter is off.
-        """
-        return Sizing.from_settings(self.target.settings)
+    def present(self) -> SettingValues:
+        """The values that the operator runs with now."""
+        return self.target.settings.values
 
     @property
     def is_measuring_rollout(self) -> bool:
@@ -182,7 +136,7 @@ class AdviceInputs:
         applied. The use must be within a factor of 1.25 of such a limit, which is 0.08 to 0.125 cores for the chart. So
         a use of 0.09 cores may be throttled, whereas nothing suggests that a use of 0.17 cores is.
         """
-        if self.target.settings.cpu_limit_cores.known:
+        if self.present.is_known(SettingName.CPU):
             return False
-        likely_limits = (CHART_CPU_LIMIT_CORES, self.applied.get("cpu_cores", CHART_CPU_LIMIT_CORES))
+        likely_limits = (CHART_CPU_LIMIT_CORES, self.applied.get(SettingName.CPU, CHART_CPU_LIMIT_CORES))
         return any(limit / SAME_FACTOR <= used_cores <= SAME_FACTOR * limit for limit in likely_limits)

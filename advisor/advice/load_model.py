@@ -30,12 +30,14 @@ from advisor.advice.loads.kept import KeptLoad, get_last_with, is_doubtful_with,
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.search import SETTINGS, Outcome, Sizing, size_burst
+from advisor.advice.search import Outcome, size_burst
 from advisor.advice.server.rows import CLEAR_FACTOR, SAME_FACTOR
 from advisor.diagnosis import causes
 from advisor.model.advice import DelayForecast, Occurrence, Prediction, Writes, narrow_to_pods
 from advisor.model.formatting import format_value
 from advisor.model.incident import Category
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import SettingValues, Sizing
 from advisor.model.signal import Unit
 
 if TYPE_CHECKING:
@@ -78,7 +80,7 @@ class LoadModel:
     def __init__(self, load: Load, inputs: AdviceInputs, kept: KeptLoad | None = None) -> None:
         self.load = load
         self.kept = kept
-        self.measured = Sizing.from_settings(load.settings)  # the settings with which `load` was measured
+        self.measured = load.settings.values.sizing  # the settings with which `load` was measured
         self._inputs = inputs
         self._target = inputs.target
         self._policy = inputs.policy
@@ -159,7 +161,7 @@ class LoadModel:
         is_fix_unproven = self.was_late and self.is_doubtful_now
         if self.is_served_now and not is_fix_unproven:
             return False
-        return self.get_outcome(self._inputs.current).strain > 1.0
+        return self.get_outcome(self._inputs.present.sizing).strain > 1.0
 
     @cached_property
     def _strain_factor(self) -> float:
@@ -231,10 +233,12 @@ class LoadModel:
         is_late_burst = self.is_burst and self.is_late_now
         if not is_late_burst or not self.load.rulings.concurrency.is_untried:
             return False
-        current = self._inputs.current
+        current = self._inputs.present.sizing
         if self.load.has_just_begun or self.measured != current:
             return False
-        has_tried_more = any(trial.settings.get("concurrency", 0.0) > current.concurrency for trial in self._trials)
+        has_tried_more = any(
+            trial.settings.get(SettingName.CONCURRENCY, 0.0) > current.concurrency for trial in self._trials
+        )
         return not has_tried_more and self._inputs.capacity is None
 
     @property
@@ -367,7 +371,7 @@ class LoadModel:
             return False
         return sizing.concurrency >= SAME_FACTOR * self.parallel_writes
 
-    def is_short_of(self, name: str, current: Sizing) -> bool:
+    def is_short_of(self, name: SettingName, current: Sizing) -> bool:
         """Whether a finding shows that the named setting was too low for the load, and it has not been raised since."""
         is_needed = self.load.rulings.get(name).effect is Effect.NEEDED
         return is_needed and current.get(name) <= self.measured.get(name)
@@ -567,8 +571,8 @@ class LoadModel:
         if served_workers is not None:
             is_server_full = self.measured.concurrency >= served_workers
             if sizing.concurrency >= served_workers:
-                sizing = sizing.with_value("concurrency", max(served_workers, self.measured.concurrency))
-        for name in SETTINGS:
+                sizing = sizing.with_value(SettingName.CONCURRENCY, max(served_workers, self.measured.concurrency))
+        for name in SIZING_SETTINGS:
             ruling = self.load.rulings.get(name)
             can_gain = ruling.effect is Effect.NEEDED if is_server_full else ruling.may_help
             if not can_gain:
@@ -614,5 +618,4 @@ class LoadModel:
 
 def _get_sizing(occurrence: Occurrence) -> Sizing:
     """Return the concurrency, QPS and CPU limit that a load ran with. An unknown value is infinite."""
-    values = [occurrence.settings.get(name) for name in SETTINGS]
-    return Sizing.from_values(*values)
+    return SettingValues(occurrence.settings).sizing

@@ -26,17 +26,16 @@ from msgspec.structs import replace
 from advisor.advice.deployment_patches import Deployment, list_flag_operations, make_deployment_patches
 from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES, has_feature_gates_first
 from advisor.knowledge.command_line import effective_flags, find_flag, flag_values, without_program
-from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS
+from advisor.knowledge.defaults import CONTAINER_NAME
 from advisor.knowledge.managers import describe_precondition
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
 from advisor.model.advice import Advice, Patch
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Installer, Placement
 from advisor.model.inputs.settings import Settings
+from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, RESOURCE_LIMITS, SETTINGS, SettingName
 
 _MEBIBYTE: Final = 1024.0**2
-_SETTING_TITLES: Final = {"concurrency": "reconcile workers", "qps": "QPS", "burst": "Burst"}
-"""The settings that a profile can describe, with the names that a patch in words uses for them."""
 _KEEP_SIDECAR_COMMENT: Final = (
     "# helm upgrade removes the injected sidecar, also with --reuse-values. To keep it, pass again:\n"
     "# --post-renderer kuberay-advisor-inject --post-renderer-args=--image=IMAGE (docs/install.md#inject-the-sidecar)\n"
@@ -82,7 +81,7 @@ def add_patches(advice: Advice, target: Target, subject: str = "") -> Advice:
         patches = render_patches(advice, target.settings.version, target.args, target.placement)
     else:
         patches = profile_patches(advice, target.profile, target.args, subject, target.placement)
-    changes_flags = any(name in FLAGS for name in _get_new_values(advice))
+    changes_flags = any(name in FLAG_SETTINGS for name in advice.new_values)
     precondition = describe_precondition(target.placement.manager, changes_flags=changes_flags)
     if precondition and any(patch.is_preferred for patch in patches):
         warning = Patch(kind="words", title="before you apply it", text=f"{precondition}\n", is_preferred=True)
@@ -100,7 +99,7 @@ def render_patches(
     oldest known one. `args` is the operator's command line, or empty if that is unknown. `_make_kuberay_patches` says
     which forms are returned.
     """
-    new_values = _get_new_values(advice)
+    new_values = advice.new_values
     if not new_values:
         return ()
     version = lookup_or_oldest(version_text)
@@ -143,9 +142,9 @@ def _add_caveat(patch: Patch, new_values: Mapping[str, float], version: KubeRayV
         return patch
     title = patch.title
     if version is None:
-        if "qps" in new_values or "burst" in new_values:
+        if any(name in LIMITER_SETTINGS for name in new_values):
             title += f"; KubeRay before {FIRST_CHART_WITH_VALUES.series} does not start with --qps or --burst"
-    elif not version.helm_value_paths and "concurrency" in new_values:
+    elif not version.helm_value_paths and SettingName.CONCURRENCY in new_values:
         title += f"; chart {version.series} has no value for the flag, so a Helm release needs a post-renderer"
     return replace(patch, title=title)
 
@@ -158,7 +157,7 @@ def _name_charts_for_unknown_release(new_values: Mapping[str, float], args: tupl
 
     For these settings, the result reads "1.5 or newer; older charts ignore all but resources".
     """
-    changes_a_flag = any(name in FLAGS for name in new_values)
+    changes_a_flag = any(name in FLAG_SETTINGS for name in new_values)
     if not changes_a_flag:
         return "of any release"
     first_chart = FIRST_CHART_WITH_VALUES
@@ -179,7 +178,7 @@ def _render_upgrade_patches(advice: Advice, placement: Placement) -> tuple[Patch
     Helm values are not marked as preferred. The result is empty if there is no value to set.
     """
     chart = f"{FIRST_CHART_WITH_VALUES.series} or newer, with the upgrade"
-    new_values = _get_new_values(advice.after_upgrade())
+    new_values = advice.after_upgrade().new_values
     helm_patch = _make_kuberay_helm_patch(new_values, FIRST_CHART_WITH_VALUES, chart, (), placement)
     if helm_patch is None:
         return ()
@@ -191,25 +190,13 @@ def format_helm_values(values: Mapping[str, str]) -> str:
     return "".join(f"{line}\n" for line in _list_yaml_lines(values))
 
 
-def _get_new_values(advice: Advice) -> dict[str, float]:
-    """Return the value of each setting that gets a new one, by the setting's name."""
-    return {name: knob.value for name, knob in advice.knobs() if knob.moves and knob.value is not None}
-
-
 def format_advised_values(advice: Advice) -> dict[str, str]:
     """Return the new values of an advice as a manifest spells them, such as {"concurrency": "8", "cpu_cores": "500m"}.
 
     Settings that keep their value, or for which no value can be given, are left out. So are values that can be set only
     after an upgrade. The CPU limit is always in millicores ("2000m"), and the memory limit in MiB ("1024Mi").
     """
-    formatted = {}
-    for name, value in _get_new_values(advice).items():
-        if name in FLAGS:
-            formatted[name] = _format_number(value)
-        else:
-            _resource, quantity = _list_limits({name: value})[0]
-            formatted[name] = quantity
-    return formatted
+    return {name: _format_for_manifest(name, value) for name, value in advice.new_values.items()}
 
 
 def _make_kuberay_patches(
@@ -231,10 +218,10 @@ def _make_kuberay_patches(
     if helm_patch is not None:
         yield helm_patch
 
-    settings = {name: _format_number(value) for name, value in new_values.items() if name in FLAGS}
+    settings = {name: _format_number(value) for name, value in new_values.items() if name in FLAG_SETTINGS}
     flags = []
     if settings and _has_configuration_file(command_line):
-        fields = "".join(f"{CONFIGURATION_FIELDS[name]}: {value}\n" for name, value in settings.items())
+        fields = "".join(f"{SETTINGS[name].configuration_field}: {value}\n" for name, value in settings.items())
         yield Patch(
             kind="configuration",
             title="fields of the operator's Configuration file; flags are ignored while it is used",
@@ -243,8 +230,8 @@ def _make_kuberay_patches(
     else:
         for name, value in settings.items():
             # An operator does not start with a flag that it lacks, and old releases lack --qps and --burst.
-            if name == "concurrency" or version.has_qps_flags:
-                flags.append((FLAGS[name], value))
+            if name not in LIMITER_SETTINGS or version.has_qps_flags:
+                flags.append((SETTINGS[name].flag, value))
 
     deployment = _describe_kuberay_deployment(command_line, placement)
     if flags and not deployment.can_patch(flags):
@@ -270,12 +257,12 @@ def _make_kuberay_helm_patch(
     The patch is marked as preferred if it sets all new values. It is not if, for example, it has the CPU limit but the
     chart has no value for the concurrency.
     """
-    settings = {name: value for name, value in new_values.items() if name in FLAGS}
+    settings = {name: value for name, value in new_values.items() if name in FLAG_SETTINGS}
     paths = _find_helm_paths(version, command_line)
     values_by_path = {}
     for name, value in settings.items():
         if name in paths:
-            values_by_path[paths[name]] = f"{value:.1f}" if name == "qps" else _format_number(value)
+            values_by_path[paths[name]] = f"{value:.1f}" if name == SettingName.QPS else _format_number(value)
     lines = _list_yaml_lines(values_by_path)
     if limits := _list_limits(new_values):
         lines += ["resources:", "  limits:", *(f"    {resource}: {quantity}" for resource, quantity in limits)]
@@ -347,7 +334,7 @@ def profile_patches(
     controller: `subject` is the controller that gets the new concurrency, and "" means all controllers. The result is
     empty if no setting gets a new value.
     """
-    patches = _make_profile_patches(_get_new_values(advice), profile, args, subject, placement)
+    patches = _make_profile_patches(advice.new_values, profile, args, subject, placement)
     return _mark_preferred(list(patches), placement.installer)
 
 
@@ -364,7 +351,7 @@ def _make_profile_patches(
     """
     settings = [
         _ProfileSetting(name, profile.knob(name), _format_number(new_values[name]))
-        for name in _SETTING_TITLES
+        for name in FLAG_SETTINGS
         if name in new_values
     ]
     limits = _list_limits(new_values)
@@ -457,8 +444,8 @@ def _describe_in_words(setting: _ProfileSetting, subject: str) -> str:
     Only the concurrency names the controller, and only if `subject` is not "". The remark follows in parentheses, after
     a space. The line ends with a newline.
     """
-    line = _SETTING_TITLES[setting.name]
-    if setting.name == "concurrency" and subject:
+    line = "Burst" if setting.name == SettingName.BURST else SETTINGS[setting.name].phrase
+    if setting.name == SettingName.CONCURRENCY and subject:
         line += f" of {subject}"
     line += f": {setting.value}"
     if setting.ways.words:
@@ -496,12 +483,16 @@ def _list_limits(new_values: Mapping[str, float]) -> list[tuple[str, str]]:
     The CPU limit comes first. It is always in whole millicores, and the memory limit in whole MiB: 2 cores are "2000m",
     and 1 GiB is "1024Mi".
     """
-    limits = []
-    if "cpu_cores" in new_values:
-        limits.append(("cpu", f"{new_values['cpu_cores'] * 1000:.0f}m"))
-    if "memory_bytes" in new_values:
-        limits.append(("memory", f"{new_values['memory_bytes'] / _MEBIBYTE:.0f}Mi"))
-    return limits
+    names = [name for name in RESOURCE_LIMITS if name in new_values]
+    return [(SETTINGS[name].resource, _format_for_manifest(name, new_values[name])) for name in names]
+
+
+def _format_for_manifest(name: str, value: float) -> str:
+    if name == SettingName.CPU:
+        return f"{value * 1000:.0f}m"
+    if name == SettingName.MEMORY:
+        return f"{value / _MEBIBYTE:.0f}Mi"
+    return _format_number(value)
 
 
 def _make_argument_list(flags: Sequence[tuple[str, str]], title: str) -> Patch:

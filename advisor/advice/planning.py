@@ -1,5 +1,6 @@
 """The recommendation for an operator of which nothing was observed, from stated or assumed costs."""
 
+from dataclasses import replace
 from typing import Final
 
 from advisor.advice.decision import advise
@@ -12,39 +13,31 @@ from advisor.knowledge.versions import latest
 from advisor.model.advice import Recommendation
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
-from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.model.inputs.settings import Settings, SettingSource
 from advisor.model.readiness import Costs
+from advisor.model.setting_values import SettingValues
 from advisor.model.webhooks import MeasuredWebhook
 
-
-def _make_default(value: float) -> Setting:
-    return Setting(float(value), SettingSource.VERSION_DEFAULT)
-
-
-CHART_DEFAULTS: Final = Target(
-    Settings(
-        version=None,
-        concurrency=_make_default(defaults.DEFAULT_CONCURRENCY),
-        qps=_make_default(latest().default_qps),
-        burst=_make_default(latest().default_burst),
-        cpu_limit_cores=_make_default(defaults.CHART_CPU_LIMIT_CORES),
-        memory_limit_bytes=_make_default(defaults.CHART_MEMORY_LIMIT_BYTES),
-    ),
-    KUBERAY,
+_CHART_VALUES: Final = SettingValues(
+    concurrency=float(defaults.DEFAULT_CONCURRENCY),
+    qps=latest().default_qps,
+    burst=float(latest().default_burst),
+    cpu_cores=defaults.CHART_CPU_LIMIT_CORES,
+    memory_bytes=float(defaults.CHART_MEMORY_LIMIT_BYTES),
 )
-"""The operator that KubeRay's chart installs without any values."""
+CHART_DEFAULTS: Final = Settings.from_values(_CHART_VALUES, SettingSource.VERSION_DEFAULT)
+"""The settings that KubeRay's chart installs without any values."""
+
+
+def make_planned_inputs(settings: Settings, objective: Objective, policy: Policy) -> AdviceInputs:
+    """Return the inputs for a KubeRay operator that was not observed, so that no finding forbids any value."""
+    findings = Findings.for_planned_load(settings)
+    return AdviceInputs(target=Target(settings, KUBERAY), findings=findings, objective=objective, policy=policy)
 
 
 def recommend_for_costs(
-    costs: Costs,
-    objective: Objective,
-    policy: Policy,
-    target: Target = CHART_DEFAULTS,
-    webhooks: tuple[MeasuredWebhook, ...] | None = None,
+    costs: Costs, objective: Objective, policy: Policy, webhooks: tuple[MeasuredWebhook, ...] | None = None
 ) -> Recommendation:
-    """Return what an analysis would recommend for a quiet operator with these costs."""
-    findings = Findings.for_planned_load(target.settings)
-    inputs = AdviceInputs(
-        target=target, findings=findings, objective=objective, policy=policy, costs=costs, webhooks=webhooks
-    )
-    return advise(inputs).recommendation
+    """Return what an analysis would recommend for a quiet operator with the chart's defaults and these costs."""
+    inputs = make_planned_inputs(CHART_DEFAULTS, objective, policy)
+    return advise(replace(inputs, costs=costs, webhooks=webhooks)).recommendation

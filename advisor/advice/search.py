@@ -22,21 +22,18 @@ gain (`_lower_setting`). And the present settings stay if no load would gain not
 import math
 from bisect import bisect_left
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
 from typing import Final, NamedTuple, TypeAlias
 
-from advisor.model.advice import Advice
 from advisor.model.inputs.policy import Policy
-from advisor.model.inputs.settings import Settings
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import Sizing
 
-SETTINGS: Final = ("concurrency", "qps", "cpu_cores")
-"""The settings that limit the operator's throughput. The burst and the memory limit are derived after the search."""
-_SEARCH_ORDER: Final = ("qps", "cpu_cores", "concurrency")
+_SEARCH_ORDER: Final = (SettingName.QPS, SettingName.CPU, SettingName.CONCURRENCY)
 _POWERS_OF_TWO: Final = tuple(2.0**power for power in range(-1, 21))
 _COARSE_VALUES: Final = {
-    "concurrency": tuple(value for value in _POWERS_OF_TWO if value >= 4.0),
-    "qps": tuple(digit * 10.0**power for power in range(1, 7) for digit in (1, 2, 3, 5)),
-    "cpu_cores": _POWERS_OF_TWO,
+    SettingName.CONCURRENCY: tuple(value for value in _POWERS_OF_TWO if value >= 4.0),
+    SettingName.QPS: tuple(digit * 10.0**power for power in range(1, 7) for digit in (1, 2, 3, 5)),
+    SettingName.CPU: _POWERS_OF_TWO,
 }
 """The round values that the search prefers: 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; 0.5, 1, 2, ... cores.
 The search also tries the lowest and the highest allowed value, which need not be round. The round values are far apart,
@@ -54,58 +51,6 @@ _MAX_AMPLE_STRAIN: Final = 0.5
 """A load whose slow requests use at most half of their allowed time would still be in time at twice its size.
 (`Outcome` says which requests are the slow ones.) Once a load is served this well by more workers than a first step has
 (10 by default), it asks for no further workers."""
-
-
-@dataclass(frozen=True, slots=True)
-class Sizing:
-    """One value for each setting that limits throughput. A value is infinite if there is no limit, or none is known."""
-
-    concurrency: float
-    qps: float
-    cpu_cores: float
-
-    @classmethod
-    def from_values(cls, *values: float | None) -> "Sizing":
-        """Return the sizing for a concurrency, a QPS and a CPU limit, given in this order.
-
-        None, zero and negative values mean no limit, and become infinity.
-        """
-        return cls(*map(_get_limit, values))
-
-    @classmethod
-    def from_settings(cls, settings: Settings) -> "Sizing":
-        """Return the sizing that an operator runs with. A setting that is unknown or turned off becomes infinity."""
-        return cls.from_values(settings.concurrency.value, settings.qps.value, settings.cpu_limit_cores.value)
-
-    @classmethod
-    def after(cls, advice: Advice) -> "Sizing":
-        """Return the sizing once the advice is applied. A setting that gets no new value keeps its present value.
-
-        A value that can be set only after an upgrade of KubeRay does not count, unless the caller passes
-        `advice.after_upgrade()`.
-        """
-        knobs = [getattr(advice, name) for name in SETTINGS]
-        values = [knob.value if knob.moves else knob.current for knob in knobs]
-        return cls.from_values(*values)
-
-    def get(self, name: str) -> float:
-        """Return the value of the setting "concurrency", "qps" or "cpu_cores"."""
-        return float(getattr(self, name))
-
-    def is_at_least(self, other: "Sizing") -> bool:
-        """Whether each of the three values is at least as high as the same setting in ``other``."""
-        return all(self.get(name) >= other.get(name) for name in SETTINGS)
-
-    def with_value(self, name: str, value: float) -> "Sizing":
-        """Return a copy in which the named setting has this value."""
-        return replace(self, **{name: value})
-
-
-def _get_limit(value: float | None) -> float:
-    """Return the value of a setting, or infinity for the values that mean no limit: None, zero and less."""
-    if value is not None and value > 0:
-        return value
-    return math.inf
 
 
 class Outcome(NamedTuple):
@@ -139,7 +84,7 @@ class _Tolerance(NamedTuple):
     seconds: float
 
 
-def round_up(name: str, value: float) -> float:
+def round_up(name: SettingName, value: float) -> float:
     """Return the smallest round value of a setting that is at least ``value``, such as 16 for 9 workers.
 
     The round values are 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; and 0.5, 1, 2, ... cores. A value above
@@ -149,7 +94,7 @@ def round_up(name: str, value: float) -> float:
     return next((coarse for coarse in _COARSE_VALUES[name] if coarse >= min_value), value)
 
 
-def round_down(name: str, value: float) -> float:
+def round_down(name: SettingName, value: float) -> float:
     """Return the largest round value of a setting that is at most ``value``, such as 8 for 15 workers.
 
     The round values are 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; and 0.5, 1, 2, ... cores. A value below
@@ -158,7 +103,7 @@ def round_down(name: str, value: float) -> float:
     return max((coarse for coarse in _COARSE_VALUES[name] if coarse <= value), default=value // 1.0)
 
 
-def get_highest(name: str, current: float, policy: Policy, *, is_late: bool, needed: float = 0.0) -> float:
+def get_highest(name: SettingName, current: float, policy: Policy, *, is_late: bool, needed: float = 0.0) -> float:
     """Return the highest value that may be recommended for a setting. The result is never below ``current``.
 
     Usually this is the policy's limit: by default 32 workers, QPS 300 or 2 cores. There are two exceptions:
@@ -172,11 +117,15 @@ def get_highest(name: str, current: float, policy: Policy, *, is_late: bool, nee
     """
     value_after_step = policy.largest_step * current
     if policy.cautious:
-        if name == "concurrency" and value_after_step < math.inf:
+        if name == SettingName.CONCURRENCY and value_after_step < math.inf:
             value_after_step = float(math.floor(value_after_step))
         return max(current, value_after_step)
 
-    limits = {"concurrency": policy.max_workers, "qps": policy.max_qps, "cpu_cores": policy.max_cpu_cores}
+    limits = {
+        SettingName.CONCURRENCY: policy.max_workers,
+        SettingName.QPS: policy.max_qps,
+        SettingName.CPU: policy.max_cpu_cores,
+    }
     limit = limits[name]
     is_near_limit = 2.0 * current > limit
     if is_late and is_near_limit:
@@ -186,7 +135,7 @@ def get_highest(name: str, current: float, policy: Policy, *, is_late: bool, nee
     return max(current, limit, steady_value)
 
 
-def list_values(name: str, lowest: float, highest: float) -> tuple[float, ...]:
+def list_values(name: SettingName, lowest: float, highest: float) -> tuple[float, ...]:
     """Return the values to try for a setting, in rising order: both bounds, and the round values between them.
 
     From 1 to 10 workers, these are 1, 4, 8 and 10. If ``highest`` is not above ``lowest``, only ``lowest`` is returned.
@@ -204,7 +153,7 @@ def choose_at_least(values: Sequence[float], least: float) -> float:
 
 def search_settings(
     models: Sequence[Model],
-    values: Mapping[str, Sequence[float]],
+    values: Mapping[SettingName, Sequence[float]],
     policy: Policy,
     kept: Sequence[Sizing] = (),
 ) -> Sizing:
@@ -220,7 +169,7 @@ def search_settings(
         kept: settings that should stay if possible, such as the present ones, in order of preference. The first of
             them over which no load would gain noticeably is returned instead of the result of the search.
     """
-    highest_values = [values[name][-1] for name in SETTINGS]
+    highest_values = [values[name][-1] for name in SIZING_SETTINGS]
     chosen = Sizing(*highest_values)
     for name in _SEARCH_ORDER:
         chosen = _lower_setting(models, chosen, name, values[name], policy)
@@ -254,7 +203,7 @@ def is_noticed_gain(before: Outcome, after: Outcome, policy: Policy) -> bool:
 
 
 def _lower_setting(
-    models: Sequence[Model], start: Sizing, name: str, values: Sequence[float], policy: Policy
+    models: Sequence[Model], start: Sizing, name: SettingName, values: Sequence[float], policy: Policy
 ) -> Sizing:
     """Return ``start`` with the lowest of the ``values`` of one setting at which no load gets noticeably slower.
 
@@ -269,7 +218,7 @@ def _lower_setting(
     def is_enough(value: float) -> bool:
         sizing = start.with_value(name, value)
         demanding_models = models
-        if name == "concurrency" and value > policy.first_step_workers:
+        if name == SettingName.CONCURRENCY and value > policy.first_step_workers:
             demanding_models = [model for model in models if not _is_amply_served(model(sizing))]
         return all(_is_close(model(sizing), model(start), tolerance) for model in demanding_models)
 
@@ -277,7 +226,7 @@ def _lower_setting(
         return start.with_value(name, values[0])
     # Each try may cost a simulation. Most loads need neither more QPS nor more CPU, so for these two settings the
     # lowest value is tried first, which usually saves the binary search.
-    if name != "concurrency" and is_enough(values[0]):
+    if name != SettingName.CONCURRENCY and is_enough(values[0]):
         return start.with_value(name, values[0])
     lowest_index = bisect_left(values, True, hi=len(values) - 1, key=is_enough)
     return start.with_value(name, values[lowest_index])
@@ -291,15 +240,15 @@ def _is_amply_served(outcome: Outcome) -> bool:
     return outcome.strain <= _MAX_AMPLE_STRAIN
 
 
-def _get_tolerance(name: str, policy: Policy) -> _Tolerance:
+def _get_tolerance(name: SettingName, policy: Policy) -> _Tolerance:
     """Return how much delay a lower value of a setting may add.
 
     By default that is 10% or 0.25 s for fewer workers, 20% or 1.5 s for a lower QPS, and 10% or 0.5 s for less CPU. Of
     the fraction and the seconds, the larger allowance counts.
     """
-    if name == "concurrency":
+    if name == SettingName.CONCURRENCY:
         return _Tolerance(policy.close_ratio, policy.smallest_gain_ratio * policy.wait_target_seconds)
-    if name == "qps":
+    if name == SettingName.QPS:
         return _Tolerance(_QPS_RATIO_FACTOR * policy.close_ratio, _QPS_SECONDS_FACTOR * policy.close_seconds)
     return _Tolerance(policy.close_ratio, policy.close_seconds)
 
@@ -333,7 +282,7 @@ def size_burst(qps: float, fanout_pods: float, policy: Policy) -> int:
 
 def estimate_needs(
     speedup: float, used_qps: float, used_cores: float, policy: Policy, *, cpu_share: float = 1.0
-) -> dict[str, float]:
+) -> dict[SettingName, float]:
     """Return the QPS and the CPU limit, by name, that an operator needs to get ``speedup`` times as much work done.
 
     Both have room to spare: by default 30% more QPS, and a limit that is 80% used. ``cpu_share`` is the part of the
@@ -341,4 +290,7 @@ def estimate_needs(
     of the 0.2 used cores grow with the work, it needs a limit of 0.5 / 0.8 = 0.625 cores.
     """
     cpu_factor = 1.0 + cpu_share * (speedup - 1.0)
-    return {"qps": speedup * used_qps * policy.qps_headroom, "cpu_cores": cpu_factor * used_cores / policy.cpu_headroom}
+    return {
+        SettingName.QPS: speedup * used_qps * policy.qps_headroom,
+        SettingName.CPU: cpu_factor * used_cores / policy.cpu_headroom,
+    }

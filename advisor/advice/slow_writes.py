@@ -14,12 +14,14 @@ from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.search import Sizing, choose_at_least, estimate_needs
+from advisor.advice.search import choose_at_least, estimate_needs
 from advisor.advice.server.capacity import seems_queued
 from advisor.advice.server.rows import CLEAR_FACTOR, Pressure, Row
 from advisor.advice.step import count_whole_step_workers
 from advisor.model.advice import Writes
 from advisor.model.formatting import format_value
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import Sizing
 from advisor.model.signal import Unit
 
 
@@ -34,9 +36,9 @@ def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
     None if there is neither such a backlog nor such a load, if nothing suggests that the writes queue, or if the
     present workers are unknown.
     """
-    if inputs.current.concurrency == math.inf:
+    if not inputs.present.has_limit(SettingName.CONCURRENCY):
         return None
-    smallest_step = float(math.ceil(CLEAR_FACTOR * inputs.current.concurrency))
+    smallest_step = float(math.ceil(CLEAR_FACTOR * inputs.present.workers))
     if inputs.backlog is not None and inputs.capacity is None:
         slowdown = _describe_slowdown(inputs.backlog.writes, inputs.server_rows)
         if slowdown:
@@ -65,7 +67,7 @@ def _describe_slowdown(pods: Writes | None, rows: Sequence[Row]) -> str:
     return f"a Pod takes {now}, and took {earlier} with fewer workers"
 
 
-def size_try(model: LoadModel, allowed: Mapping[str, Sequence[float]], inputs: AdviceInputs) -> Sizing:
+def size_try(model: LoadModel, allowed: Mapping[SettingName, Sequence[float]], inputs: AdviceInputs) -> Sizing:
     """Return the workers of one whole step, with the QPS and CPU that they need if all of them are busy.
 
     ``allowed`` has the values that each setting may have, in rising order. If no queue of the load lacked workers, each
@@ -76,14 +78,14 @@ def size_try(model: LoadModel, allowed: Mapping[str, Sequence[float]], inputs: A
     If the load's findings do not say that more QPS or CPU may help, that setting gets its lowest allowed value.
     """
     policy = inputs.policy
-    chosen = Sizing(**{name: values[0] for name, values in allowed.items()})
+    chosen = Sizing(*(allowed[name][0] for name in SIZING_SETTINGS))
     queue = model.main_queue
     if queue is None:
         return chosen
-    workers = min(count_whole_step_workers([model], policy), allowed["concurrency"][-1])
-    chosen = chosen.with_value("concurrency", max(chosen.concurrency, workers))
+    workers = min(count_whole_step_workers([model], policy), allowed[SettingName.CONCURRENCY][-1])
+    chosen = chosen.with_value(SettingName.CONCURRENCY, max(chosen.concurrency, workers))
     speedup = chosen.concurrency / queue.working_workers
-    needs = estimate_needs(speedup, queue.usage["qps"] or 0.0, queue.usage["cpu_cores"] or 0.0, policy)
+    needs = estimate_needs(speedup, queue.usage[SettingName.QPS] or 0.0, queue.usage[SettingName.CPU] or 0.0, policy)
     for name, needed in needs.items():
         if model.load.rulings.get(name).may_help:
             chosen = chosen.with_value(name, choose_at_least(allowed[name], needed))

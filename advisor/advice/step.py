@@ -22,6 +22,7 @@ from advisor.advice.server.rows import CLEAR_FACTOR
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SettingName
 
 _SLOW_WRITES_FACTOR: Final = 2.0
 """The factor of a step for a kept load whose writes could take more than 1 s after a whole step, which is the shortest
@@ -66,7 +67,7 @@ def get_step_qps(models: Sequence[LoadModel], workers: float, policy: Policy) ->
     write_seconds = max((model.write_seconds or 0.0 for model in models), default=0.0)
     if not write_seconds or workers <= get_step_workers(models, policy):
         return math.inf
-    return round_up("qps", _count_step_writes(models, policy) / write_seconds)
+    return round_up(SettingName.QPS, _count_step_writes(models, policy) / write_seconds)
 
 
 def _count_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
@@ -114,7 +115,7 @@ def _count_writes_before_timeouts(widest: LoadModel, models: Sequence[LoadModel]
     if widest.kept is not None and could_time_out:
         factor = min(factor, _SLOW_WRITES_FACTOR)
     # The workers that a burst gets for its polls also send its writes, so the same timeout bounds them.
-    polling_workers = round_down("concurrency", min(_count_polling_workers(models), safe_writes))
+    polling_workers = round_down(SettingName.CONCURRENCY, min(_count_polling_workers(models), safe_writes))
     return max(_multiply_writes(widest, factor, models, policy), _count_smallest_step(widest), polling_workers)
 
 
@@ -137,7 +138,7 @@ def _count_writes_within(seconds: float, widest: LoadModel, models: Sequence[Loa
         return wanted_writes
     # Below ten, any even number is recommended: the usual values 4 and 8 would be too far apart.
     even_writes = min(2.0 * (bearable_writes // 2.0), policy.first_step_workers)
-    writes = max(even_writes, round_down("concurrency", bearable_writes))
+    writes = max(even_writes, round_down(SettingName.CONCURRENCY, bearable_writes))
     if all(map(_has_writes_in_time, models)):
         return writes
     return max(_count_smallest_step(widest), writes)
@@ -156,7 +157,7 @@ def _multiply_writes(widest: LoadModel, factor: float, models: Sequence[LoadMode
     of ten workers, unless all loads are known to be in time.
     """
     writes = factor * _NOISE_FACTOR * widest.parallel_writes
-    writes = writes // 1.0 if policy.cautious else round_down("concurrency", writes)
+    writes = writes // 1.0 if policy.cautious else round_down(SettingName.CONCURRENCY, writes)
     if all(model.is_known_in_time for model in models):
         return writes
     return max(writes, policy.first_step_workers)
@@ -215,7 +216,7 @@ def _count_polling_workers(models: Sequence[LoadModel]) -> float:
     need of 1.5 workers gives 4.
     """
     workers = max((model.polling_workers for model in models), default=0.0)
-    return round_up("concurrency", workers) if workers > 1.0 else 0.0
+    return round_up(SettingName.CONCURRENCY, workers) if workers > 1.0 else 0.0
 
 
 def count_lasting_workers(models: Sequence[LoadModel]) -> float:

@@ -1,8 +1,7 @@
 """Compares and converts the values of the operator's settings.
 
-*Values* are a dictionary by the name of the setting, such as `{"concurrency": 10.0, "qps": 100.0}`. A setting whose
-value is unknown is missing from the dictionary. *Moves* are a dictionary of the settings that should change, each with
-a `Knob` that has the direction, the present value and the new value.
+*Values* are a dictionary by the name of the setting, as in `SettingValues`. *Moves* are a dictionary of the settings
+that should change, each with a `Knob` that has the direction, the present value and the new value.
 
 Suppose that the recommendation raises the concurrency from 1 to 10 and QPS from 100 to 200. `list_moves` returns these
 two moves. If the user then sets only the concurrency, `select_unapplied` returns `{"qps": 200.0}`.
@@ -10,12 +9,13 @@ two moves. If the user then sets only the concurrency, `select_unapplied` return
 
 import math
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final
+from typing import Any, Final
 
 from advisor.model.advice import Advice, Direction, Knob, Recommendation, keep_setting
 from advisor.model.inputs.change import ChangedSetting
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 
-_SIZED_SETTINGS: Final = ("concurrency", "qps", "burst", "cpu_cores")
+_LOAD_SETTINGS: Final = (*SIZING_SETTINGS, SettingName.BURST)
 """The settings whose values are chosen for the loads. The memory limit is not among them: it follows from the number of
 objects in the cluster, which each analysis sees anew."""
 
@@ -45,7 +45,7 @@ def is_at_least(values: Mapping[str, float], others: Mapping[str, float]) -> boo
     A setting that is missing on either side is not compared, so the result is true if the two have no setting in
     common. A negative QPS means no limit, and counts as the highest value.
     """
-    shared_names = [name for name in _SIZED_SETTINGS if name in values and name in others]
+    shared_names = [name for name in _LOAD_SETTINGS if name in values and name in others]
     return all(rank_value(values[name]) >= rank_value(others[name]) for name in shared_names)
 
 
@@ -62,7 +62,7 @@ def list_moves(advice: Advice) -> dict[str, Knob]:
     return {
         name: Knob(direction=knob.direction, current=knob.current, value=knob.value)
         for name, knob in advice.after_upgrade().knobs()
-        if name in _SIZED_SETTINGS and knob.moves
+        if name in _LOAD_SETTINGS and knob.moves
     }
 
 
@@ -118,17 +118,7 @@ def select_unapplied(moves: Mapping[str, Knob], values: Mapping[str, float]) -> 
     return {name: value for name, value in new_values.items() if name not in reached_names}
 
 
-def get_present_values(advice: Advice) -> dict[str, float]:
-    """Return the values that the operator had when the advice was made. Unknown settings are left out."""
-    return {name: knob.current for name, knob in advice.knobs() if knob.current is not None}
-
-
 def keep_settings(values: Mapping[str, float], reason: str) -> Advice:
     """Return the advice to leave every setting at its present value, with the same reason for each setting."""
-    return Advice(
-        concurrency=keep_setting(values.get("concurrency"), reason),
-        qps=keep_setting(values.get("qps"), reason),
-        burst=keep_setting(values.get("burst"), reason),
-        cpu_cores=keep_setting(values.get("cpu_cores"), reason),
-        memory_bytes=keep_setting(values.get("memory_bytes"), reason),
-    )
+    knobs: dict[str, Any] = {name: keep_setting(values.get(name), reason) for name in SettingName}
+    return Advice(**knobs)

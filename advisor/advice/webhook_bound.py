@@ -12,6 +12,7 @@ from advisor.advice.changes import get_old_values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.webhook_rates import count_allowed_workers, estimate_rate
+from advisor.model.setting_table import SettingName
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook
 
 
@@ -39,8 +40,8 @@ def find_webhook_bound(inputs: AdviceInputs) -> WebhookBound | None:
     if not bounds:
         return None
     lowest = min(bounds, key=lambda bound: bound.workers)
-    recommended_workers = min(lowest.workers, inputs.unapplied.get("concurrency", 0.0))
-    standing_workers = max(inputs.current.concurrency, recommended_workers)
+    recommended_workers = min(lowest.workers, inputs.unapplied.get(SettingName.CONCURRENCY, 0.0))
+    standing_workers = max(inputs.present.workers, recommended_workers)
     # The best measured rate creeps up by chance, which is worth neither a restart nor a new recommendation.
     if lowest.workers < SAME_FACTOR * standing_workers:
         return lowest._replace(workers=standing_workers)
@@ -63,12 +64,12 @@ def limit_earlier_values(inputs: AdviceInputs) -> AdviceInputs:
     if bound is None:
         return inputs
     unapplied = dict(inputs.unapplied)
-    if unapplied.get("concurrency", 0.0) > bound.workers:
-        unapplied["concurrency"] = bound.workers
-        if bound.workers == inputs.current.concurrency:
-            del unapplied["concurrency"]
+    if unapplied.get(SettingName.CONCURRENCY, 0.0) > bound.workers:
+        unapplied[SettingName.CONCURRENCY] = bound.workers
+        if bound.workers == inputs.present.workers:
+            del unapplied[SettingName.CONCURRENCY]
     harmful = inputs.harmful
-    if harmful is not None and get_old_values(harmful.settings).get("concurrency", 0.0) > bound.workers:
-        others = [changed for changed in harmful.settings if changed.setting != "concurrency"]
+    if harmful is not None and get_old_values(harmful.settings).get(SettingName.CONCURRENCY, 0.0) > bound.workers:
+        others = [changed for changed in harmful.settings if changed.setting != SettingName.CONCURRENCY]
         harmful = harmful._replace(settings=others) if others else None
     return dataclasses.replace(inputs, unapplied=unapplied, harmful=harmful)

@@ -24,6 +24,7 @@ from advisor.diagnosis.case import Case
 from advisor.model.advice import Writes
 from advisor.model.incident import DelayOrigin, Incident
 from advisor.model.phase import PhaseKind
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Window, divide
 from advisor.signals.observations import Observations
 from advisor.signals.requests.queue_work import estimate_controller_work
@@ -139,8 +140,8 @@ def _measure(
         load=load,
         demands=demands,
         writes=writes,
-        used_qps=(usage["qps"] or 0.0) if writes is None else writes.per_second,
-        used_cores=usage["cpu_cores"] or 0.0,
+        used_qps=(usage[SettingName.QPS] or 0.0) if writes is None else writes.per_second,
+        used_cores=usage[SettingName.CPU] or 0.0,
         has_priorities=case.signals.queue == "priority",
     )
 

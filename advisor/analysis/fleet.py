@@ -147,14 +147,14 @@ def summarise_report(report: Report) -> FleetVerdict:
 def _summarise_readiness(recommendation: Recommendation | None) -> FleetReadiness | None:
     if recommendation is None or (readiness := recommendation.readiness) is None:
         return None
-    knobs = () if recommendation.preparation is None else recommendation.preparation.knobs()
+    values = {} if recommendation.preparation is None else recommendation.preparation.new_values
     return FleetReadiness(
         kind=readiness.costs.kind,
         burst_count=readiness.present.burst_count,
         per_minute=readiness.present.per_minute,
         running_count=readiness.present.running_count,
         is_assumed=readiness.is_assumed,
-        preparation=tuple((name, knob.value) for name, knob in knobs if knob.moves and knob.value is not None),
+        preparation=tuple(values.items()),
     )
 
 

@@ -24,13 +24,13 @@ from advisor.model.advice import Day
 from advisor.model.incident import LoadDelay
 from advisor.model.readiness import Costs
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
+from advisor.model.setting_table import SettingName
 from advisor.model.signals import Episode
 from advisor.report.figures import collect_figures
 from advisor.report.summary.headline import make_headline
 from advisor.report.summary.phase_actions import add_phase_actions
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.objects.bug_signs import find_report_bugs
-from advisor.signals.settings import get_known_values
 from advisor.signals.work.account import list_poll_loads
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
 def _accept_recommended(options: Options, past: Past | None) -> Options:
     """Return the options with which no number of workers that the advice gives is a finding."""
     last = None if past is None else past.changes.recommendation
-    workers = max(options.policy.max_workers, 0.0 if last is None else last.needed.get("concurrency", 0.0))
+    workers = max(options.policy.max_workers, 0.0 if last is None else last.needed.get(SettingName.CONCURRENCY, 0.0))
     least = max(options.thresholds.over_provisioned_workers, workers + 1.0)
     return with_setting(options, "thresholds", "over_provisioned_workers", least)
 
@@ -108,7 +108,7 @@ def _read_inputs(loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *,
         findings = dataclasses.replace(findings, is_behind=any(found.until is None for found in diagnosed.incidents))
     settings = case.whole.settings
     # The episode adds stated limits, and the workers of its controller. A service would take those for a change.
-    if not is_followed and get_known_values(settings).items() <= get_known_values(case.signals.settings).items():
+    if not is_followed and settings.values.items() <= case.signals.settings.values.items():
         limit = (
             settings.cpu_limit_cores if settings.cpu_limit_cores.known else findings.episode.settings.cpu_limit_cores
         )
@@ -269,7 +269,7 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
         verdict="",
         source=loaded.info,
         findings=present.findings,
-        advice=keep_settings(get_known_values(target.settings), ""),
+        advice=keep_settings(target.settings.values, ""),
         predictions=(),
         figures=figures,
         missing=absent,

@@ -25,7 +25,8 @@ from advisor.analysis.options import Options
 from advisor.analysis.peak_rows import find_peak_row
 from advisor.delay.work import TRIAL_SECONDS
 from advisor.model.advice import KEPT_SECONDS, RolloutTrial, Writes
-from advisor.model.inputs.settings import Settings
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import SettingValues
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.pod_spans import PodSpan, list_pod_spans
@@ -143,24 +144,23 @@ class RowReader:
     def _list_spans(self, window: Window) -> list[PodSpan]:
         """Return the spans of a window, marked as distorted where the operator's own limits may have slowed Pods."""
         observed = self._observed
-        settings = observed.settings(window)
+        values = observed.settings(window).values
         spans = []
         for span in list_pod_spans(observed, select_scrapes(observed.answered_scrapes, window)):
             if observed.resizes:  # a limit has changed without a restart
-                settings = observed.settings(span.window)
-            is_distorted = span.pods.is_distorted or self._is_held_back(span, settings)
+                values = observed.settings(span.window).values
+            is_distorted = span.pods.is_distorted or self._is_held_back(span, values)
             spans.append(span._replace(pods=replace(span.pods, is_distorted=is_distorted)))
         return spans
 
-    def _is_held_back(self, span: PodSpan, settings: Settings) -> bool:
+    def _is_held_back(self, span: PodSpan, values: SettingValues) -> bool:
         """Whether the operator's QPS or CPU limit, rather than the server, may have decided the rate of Pods."""
-        qps = math.inf if settings.limiter_off else settings.qps.value or math.inf
-        if SAME_FACTOR * span.pods.per_second >= qps:
+        if SAME_FACTOR * span.pods.per_second >= values.get_limit(SettingName.QPS):
             return True
         mean_cores = self._observed.measure_cpu_cores(span.window) or 0.0
         peak_cores = mean_cores * span.window.seconds / span.sending_seconds
-        if settings.cpu_limit_cores.known:
-            return peak_cores >= self._cpu_used_ratio * (settings.cpu_limit_cores.value or math.inf)
+        if values.is_known(SettingName.CPU):
+            return peak_cores >= self._cpu_used_ratio * values.get_limit(SettingName.CPU)
         possible_cores = [cores for cores in self._likely_cores if mean_cores <= SAME_FACTOR * cores]
         may_be_at_limit = any(peak_cores >= self._cpu_used_ratio * cores for cores in possible_cores)
         return may_be_at_limit and not span.are_only_pods_slow

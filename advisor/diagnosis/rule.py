@@ -3,7 +3,7 @@
 Take the finding ``client-throttled``, which says that the operator's own rate limiter delays its API requests. Its rule
 has a `Page` for the manual, and a function ``examine`` that returns the finding if an episode's figures prove it. Its
 function ``suspect`` names it as a possible cause if the figures leave it open. The other fields tell the rest of the
-program how to treat the finding: ``fixed_by="limiter"``, for example, says that other values of QPS and Burst fix it.
+program how to treat the finding: ``fixed_by``, for example, names the setting whose value can fix it.
 
 The functions `finding`, `evidence` and `check` help a rule to build its finding.
 """
@@ -11,7 +11,7 @@ The functions `finding`, `evidence` and `check` help a rule to build its finding
 import enum
 from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass, replace
-from typing import Literal, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import msgspec
 
@@ -22,10 +22,8 @@ from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingC
 from advisor.model.formatting import UNKNOWN_SIGNAL, format_signal
 from advisor.model.inputs.policy import Policy
 from advisor.model.reason import ReasonKind
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Quality, Signal
-
-Resource: TypeAlias = Literal["concurrency", "limiter", "cpu", "memory"]
-"""A setting of the operator for which the advisor can recommend a value. "limiter" stands for both QPS and Burst."""
 
 
 class Role(enum.IntEnum):
@@ -130,8 +128,9 @@ class Rule:
     does not apply during an incident, which has its own start, or to input without a course over time."""
 
     # What the finding means for the settings.
-    fixed_by: Resource | None = None
-    """The setting whose value can fix the problem; None if none of the settings that the advisor recommends can."""
+    fixed_by: SettingName | None = None
+    """The setting whose value can fix the problem; None if none of the settings that the advisor recommends can.
+    QPS stands for the whole client limiter, since the burst follows from it."""
     has_own_setting: bool = False
     """Whether the fix is a setting for which the advisor recommends no value, such as the period of the resync. The
     finding's instructions name that setting, so the report must not say that no setting helps."""

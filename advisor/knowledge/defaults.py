@@ -9,14 +9,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
 
-# Flags and fields of the configuration file: kuberay, ray-operator/main.go and
-# ray-operator/apis/config/v1alpha1/configuration_types.go. What 0 means: client-go, rest/config.go.
-FLAGS: Final[Mapping[str, str]] = MappingProxyType(
-    {"concurrency": "--reconcile-concurrency", "qps": "--qps", "burst": "--burst"}
-)
-CONFIGURATION_FIELDS: Final[Mapping[str, str]] = MappingProxyType(
-    {"concurrency": "reconcileConcurrency", "qps": "qps", "burst": "burst"}
-)
+# Defaults of flags: kuberay, ray-operator/main.go. What 0 means: client-go, rest/config.go.
 DEFAULT_CONCURRENCY: Final = 1
 ZERO_QPS_MEANS: Final = 5.0
 """client-go's default QPS, used if the flag is 0."""

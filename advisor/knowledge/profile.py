@@ -10,6 +10,7 @@ import msgspec
 from msgspec import Meta
 
 from advisor.knowledge.reconcile_programs import ReconcileProgram, find_program
+from advisor.model.setting_table import FLAG_SETTINGS
 
 SCHEMA: Final = "kuberay-advisor/profile/v1"
 KUBERAY_NAME: Final = "kuberay"
@@ -135,7 +136,7 @@ class Profile(_Part, frozen=True, kw_only=True):
 
     def knobs(self) -> tuple[tuple[str, Knob], ...]:
         """Return names and settings in display order."""
-        return (("concurrency", self.concurrency), ("qps", self.qps), ("burst", self.burst))
+        return tuple((name, getattr(self, name)) for name in FLAG_SETTINGS)
 
 
 def matches_pattern(pattern: str, text: str) -> bool:

@@ -14,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from advisor.knowledge.metrics.catalogue import find_metric
+from advisor.model.setting_table import FLAG_SETTINGS, SETTINGS
 
 QueueKind: TypeAlias = Literal["classic", "priority"]
 Release: TypeAlias = tuple[int, int, int]
@@ -118,11 +119,7 @@ _V1_5: Final = replace(
     default_qps=100.0,
     default_burst=200,
     has_qps_flags=True,
-    helm_value_paths=(
-        ("concurrency", "reconcileConcurrency"),
-        ("qps", "kubeClient.qps"),
-        ("burst", "kubeClient.burst"),
-    ),
+    helm_value_paths=tuple((name.value, SETTINGS[name].chart_value) for name in FLAG_SETTINGS),
 )
 
 # The chart refuses a negative QPS from this series on; the flag itself still takes one.

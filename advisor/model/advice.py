@@ -8,6 +8,8 @@ import msgspec
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Category, CategoryShare, Objective
 from advisor.model.readiness import Readiness
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import SettingValues, Sizing
 from advisor.model.signals import KeyLoad, NamespaceLoad
 from advisor.model.webhooks import MeasuredWebhook
 
@@ -52,10 +54,6 @@ class KnobAdvice(Knob, frozen=True, kw_only=True):
     """Advice on one setting; ``value`` is the value to set, ``current`` for keep, None if unknown."""
 
     reason: str
-
-
-KNOBS: Final = ("concurrency", "qps", "burst", "cpu_cores", "memory_bytes")
-"""The settings in display order."""
 
 
 def keep_setting(current: float | None, reason: str) -> KnobAdvice:
@@ -184,18 +182,33 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
         """Whether any setting gets another value."""
         return any(knob.moves for _, knob in self.knobs())
 
+    @property
+    def present_values(self) -> SettingValues:
+        """The values that the operator had when the advice was made."""
+        return SettingValues({name: knob.current for name, knob in self.knobs() if knob.current is not None})
+
+    @property
+    def new_values(self) -> dict[str, float]:
+        """The values to set. Those that need an upgrade are only in the advice that `after_upgrade` returns."""
+        return {name: knob.value for name, knob in self.knobs() if knob.moves and knob.value is not None}
+
+    @property
+    def sizing(self) -> Sizing:
+        """The limits on throughput once the `new_values` are set."""
+        return SettingValues(self.present_values | self.new_values).sizing
+
     def after_upgrade(self) -> "Advice":
         """Return the advice with the values that the upgrade allows."""
-        raised = {
+        raised: dict[str, KnobAdvice] = {
             name: msgspec.structs.replace(knob, direction=Direction.RAISE, value=value)
             for name, knob in self.knobs()
             if (value := getattr(self.upgrade, name, None)) is not None
         }
         return msgspec.structs.replace(self, **raised)
 
-    def knobs(self) -> tuple[tuple[str, KnobAdvice], ...]:
+    def knobs(self) -> tuple[tuple[SettingName, KnobAdvice], ...]:
         """Return names and advice in display order."""
-        return tuple((name, getattr(self, name)) for name in KNOBS)
+        return tuple((name, getattr(self, name)) for name in SettingName)
 
 
 class LoadKind(enum.StrEnum):

@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from typing import Final
 
+from advisor.model.setting_table import RESOURCE_LIMITS, SETTINGS, SettingName
 from advisor.model.signal import Quality, Signal, Unit
 
 _MILLI, _MICRO = 1e-3, 1e-6
@@ -140,27 +141,30 @@ _FORMATTERS: dict[str, Callable[[float], str]] = {
 
 UNKNOWN: Final = "-"
 """Shown for an unknown value."""
-_UNITS: Final = {
-    "cpu_cores": Unit.CORES,
-    "cpu_limit_cores": Unit.CORES,
-    "memory_bytes": Unit.BYTES,
-    "memory_limit_bytes": Unit.BYTES,
+_RESOURCE_UNITS: Final = {
+    key: SETTINGS[name].unit for name in RESOURCE_LIMITS for key in (name, SETTINGS[name].settings_field)
 }
-_SETTING_NAMES: Final = {"qps": "QPS", "cpu_cores": "CPU limit", "memory_bytes": "memory limit"}
+"""The unit of each resource limit. Comparisons and what-if runs name a limit by its field in `Settings`."""
 
 
 def get_setting_name(name: str) -> str:
     """Return the one name that a setting has in all text."""
-    return _SETTING_NAMES.get(name) or name.removesuffix("_cores").removesuffix("_bytes")
+    return SETTINGS[name].label if name in SETTINGS else name.removesuffix("_cores").removesuffix("_bytes")
+
+
+def mention_setting(name: str) -> str:
+    """Return the name of a setting inside a sentence, where a resource limit needs its article."""
+    label = get_setting_name(name)
+    return f"the {label}" if name in RESOURCE_LIMITS else label
 
 
 def format_setting(name: str, value: float | None, unknown: str = UNKNOWN) -> str:
     """Format a setting's value with its unit; a QPS below zero means no client limiter."""
     if value is None:
         return unknown
-    if name in _UNITS:
-        return format_value(value, _UNITS[name])
-    return "off" if name == "qps" and value < 0 else f"{value:g}"
+    if name in _RESOURCE_UNITS:
+        return format_value(value, _RESOURCE_UNITS[name])
+    return "off" if name == SettingName.QPS and value < 0 else f"{value:g}"
 
 
 def format_setting_change(name: str, before: float | None, after: float | None) -> str:

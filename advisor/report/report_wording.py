@@ -20,6 +20,7 @@ from advisor.model.formatting import (
 )
 from advisor.model.report import EpisodeReport, Figure, Report
 from advisor.model.results.fleet import FleetVerdict
+from advisor.model.setting_table import RESOURCE_LIMITS
 from advisor.model.signal import MAX_SHOWN_SPREAD, Unit
 from advisor.model.start import START_PHASES, StartPhase
 
@@ -55,7 +56,6 @@ def get_hint(reason: str, *, is_kuberay: bool = True) -> str:
 KEY_HEADS = ("object", "busy", "reconciles", "errors", "conflicts", "Pods created")
 PREDICTION_HEADS = ("quantity", "without the change", "with it", "low", "high")
 
-_LIMITS = frozenset({"cpu_cores", "memory_bytes"})
 _BUDGET = (
     ("api_server", "API server"),
     ("client_limiter", "client limiter"),
@@ -172,7 +172,7 @@ def knob_rows(advice: Advice) -> list[KnobRow]:
         )
         for name, knob in advice.knobs()
         # Without a known limit and without advice there is no row.
-        if knob.current is not None or knob.direction is not Direction.KEEP or name not in _LIMITS
+        if knob.current is not None or knob.direction is not Direction.KEEP or name not in RESOURCE_LIMITS
     ]
 
 

@@ -19,6 +19,7 @@ from advisor.model.inputs.work import HotKeyLimits, Key
 from advisor.model.reason import Loop
 from advisor.model.report import Timeline
 from advisor.model.server_failures import LevelRejections, UncheckedCalls
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
@@ -57,13 +58,7 @@ from advisor.signals.samples.curves import Gauge, merge_times, select_scrapes
 from advisor.signals.samples.instances import Instances
 from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VANISHED_LABEL
 from advisor.signals.samples.signal_factory import SignalFactory
-from advisor.signals.settings import (
-    apply_pod_values,
-    fill_cpu_limit,
-    get_flag_concurrency,
-    get_known_values,
-    resolve_settings,
-)
+from advisor.signals.settings import apply_pod_values, fill_cpu_limit, get_flag_concurrency, resolve_settings
 from advisor.signals.work.history import KeyTotals, namespace_loads, sum_totals
 
 _MAX_STARTS = 20
@@ -253,7 +248,7 @@ class Observations:
         """Return the change of the CPU limit that holds in most of a window, if the window begins soon after it."""
         middle = (window.start + window.end) / 2.0
         earlier = [resize for resize in self.resizes if resize.time <= middle]
-        last = next((resize for resize in reversed(earlier) if resize.settings[0].setting == "cpu_cores"), None)
+        last = next((resize for resize in reversed(earlier) if resize.settings[0].setting == SettingName.CPU), None)
         if last is None or window.start > last.time + _STEADY_CPU_SECONDS:
             return None
         used_cores = self._process.measure_cpu_cores(Window(last.time - _STEADY_CPU_SECONDS, last.time))
@@ -268,7 +263,7 @@ class Observations:
         if whole is None or not starts:
             return []
         lifetimes = (Window(*bounds) for bounds in pairwise((whole.start, *starts, whole.end)))
-        values = (get_known_values(self.settings(lifetime)) for lifetime in lifetimes)
+        values = (self.settings(lifetime).values for lifetime in lifetimes)
         changes = starmap(list_changed_values, pairwise(values))
         return [Rollout(start, changed) for start, changed in zip(starts, changes, strict=True) if changed]
 
@@ -494,7 +489,7 @@ class Observations:
         whole = self.whole()
         if controller.name in self._profile.fixed_workers or whole is None:
             return None
-        if (configured := self.pod_settings.get(window).values.get("concurrency")) is not None:
+        if (configured := self.pod_settings.get(window).values.get(SettingName.CONCURRENCY)) is not None:
             return configured
         then, now = controller.concurrency(window), controller.concurrency(whole)
         return get_flag_concurrency(self._setup, self._profile, controller.name) if then in (None, now) else None

@@ -10,13 +10,7 @@ from collections.abc import Mapping
 import msgspec
 
 from advisor.knowledge.command_line import find_flag, flag_values, is_started_indirectly, without_program
-from advisor.knowledge.defaults import (
-    CONFIGURATION_FIELDS,
-    DEFAULT_CONCURRENCY,
-    FLAGS,
-    ZERO_BURST_MEANS,
-    ZERO_QPS_MEANS,
-)
+from advisor.knowledge.defaults import DEFAULT_CONCURRENCY, ZERO_BURST_MEANS, ZERO_QPS_MEANS
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.profiles import KUBERAY
 from advisor.knowledge.versions import (
@@ -30,9 +24,10 @@ from advisor.knowledge.versions import (
 from advisor.model.formatting import format_setting, get_setting_name
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.inputs.source_data import ReadNote, Setup
+from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, SETTINGS, SettingName
 from advisor.signals.metrics.pod_settings import PodValues
 
-_CLIENT_GO_DEFAULTS = {"qps": ZERO_QPS_MEANS, "burst": float(ZERO_BURST_MEANS)}
+_CLIENT_GO_DEFAULTS = {SettingName.QPS: ZERO_QPS_MEANS, SettingName.BURST: float(ZERO_BURST_MEANS)}
 """Values that client-go uses for zero."""
 _POD = "the operator's Pod"
 _VARIABLE = "$"
@@ -68,13 +63,13 @@ def _may_hide_flag(args: tuple[str, ...], name: str) -> bool:
     return has_variable_flag or has_script or _VARIABLE in (get_argument(args, name) or "")
 
 
-def _flag_setting(name: str, flag: str, value: float) -> Setting:
+def _flag_setting(name: SettingName, flag: str, value: float) -> Setting:
     if value == 0:
         return Setting(_CLIENT_GO_DEFAULTS[name], SettingSource.ARGUMENT, f"{flag}=0, which is client-go's default")
     return Setting(value, SettingSource.ARGUMENT, flag)
 
 
-def _client_setting(name: str, setup: Setup, version: KubeRayVersion | None) -> Setting:
+def _client_setting(name: SettingName, setup: Setup, version: KubeRayVersion | None) -> Setting:
     """Return KubeRay's QPS or Burst."""
     has_flags = version is None or version.has_qps_flags
     given = _number(_get_effective_argument(setup.args, name))
@@ -83,15 +78,16 @@ def _client_setting(name: str, setup: Setup, version: KubeRayVersion | None) -> 
         if setup.configuration is None:
             missing = "the operator reads a configuration file that is not in the input"
             return Setting(None, SettingSource.UNKNOWN, missing)
-        given = setup.configuration.get(CONFIGURATION_FIELDS[name])
+        field = SETTINGS[name].configuration_field
+        given = setup.configuration.get(field)
         if given:
-            return Setting(given, SettingSource.ARGUMENT, f"{CONFIGURATION_FIELDS[name]} in the configuration file")
+            return Setting(given, SettingSource.ARGUMENT, f"{field} in the configuration file")
     if has_flags and given is not None:
         return _flag_setting(name, f"--{name}", given)
     if has_flags and _may_hide_flag(setup.args, name):
         return Setting(None, SettingSource.UNKNOWN, f"--{name} may be set by a variable or a script")
     if version is not None and (setup.args or not has_flags):
-        default = version.default_qps if name == "qps" else float(version.default_burst)
+        default = version.default_qps if name == SettingName.QPS else float(version.default_burst)
         is_ignored = get_argument(setup.args, name) != _get_effective_argument(setup.args, name)
         ignored = f"; --{name} is ignored after an argument that is empty or no flag" if is_ignored else ""
         return Setting(default, SettingSource.VERSION_DEFAULT, f"default of KubeRay {version.series}{ignored}")
@@ -99,7 +95,7 @@ def _client_setting(name: str, setup: Setup, version: KubeRayVersion | None) -> 
     return Setting(None, SettingSource.UNKNOWN, f"--{name} is in no metric and {lack} not known")
 
 
-def _profile_setting(name: str, setup: Setup, profile: Profile) -> Setting:
+def _profile_setting(name: SettingName, setup: Setup, profile: Profile) -> Setting:
     """Return another operator's QPS or Burst: the default only if known arguments do not set the flag."""
     knob: Knob = profile.knob(name)
     flag, default = knob.flag, knob.default
@@ -120,7 +116,7 @@ def get_flag_concurrency(setup: Setup, profile: Profile = KUBERAY, controller: s
     if flag is None:
         return None
     if get_argument(setup.args, "config") is not None:
-        return (setup.configuration or {}).get(CONFIGURATION_FIELDS["concurrency"])
+        return (setup.configuration or {}).get(SETTINGS[SettingName.CONCURRENCY].configuration_field)
     return _number(get_argument(setup.args, flag.removeprefix("--")))
 
 
@@ -155,7 +151,7 @@ def resolve_settings(
         concurrency = Setting(None, SettingSource.UNKNOWN, "neither a series nor an argument shows it")
     qps, burst = (
         _client_setting(name, setup, version) if profile.is_kuberay else _profile_setting(name, setup, profile)
-        for name in ("qps", "burst")
+        for name in LIMITER_SETTINGS
     )
     if not qps.known and limiter_silent and version is not None and version.has_client_histograms:
         qps = Setting(-1.0, SettingSource.METRIC, "request durations without any limiter sample: the limiter is off")
@@ -196,29 +192,22 @@ def apply_arguments(stated: Settings, setup: Setup, profile: Profile) -> Setting
 def get_pod_values(setup: Setup, limits: Mapping[str, float]) -> dict[str, float]:
     """Return the settings that a Pod of KubeRay shows, by the names that advice has for them."""
     settings = resolve_settings(setup, workers=None, cpu_limit=limits.get("cpu"), memory_limit=limits.get("memory"))
-    values, flag = get_known_values(settings), FLAGS["concurrency"].removeprefix("--")
+    values, flag = settings.values, SETTINGS[SettingName.CONCURRENCY].flag.removeprefix("--")
     is_set_elsewhere = get_argument(setup.args, "config") is not None or _may_hide_flag(setup.args, flag)
     if setup.args and not is_set_elsewhere:
-        values.setdefault("concurrency", float(DEFAULT_CONCURRENCY))
+        values.setdefault(SettingName.CONCURRENCY, float(DEFAULT_CONCURRENCY))
     return values
 
 
 def apply_pod_values(settings: Settings, values: Mapping[str, float]) -> Settings:
     """Return settings with those of the operator's Pod, which win over all but its own count of workers."""
-
-    def choose(name: str, other: Setting) -> Setting:
-        value = values.get(name, other.value)
-        return other if value == other.value else Setting(value, SettingSource.METRIC, _POD)
-
-    has_counted_workers = settings.concurrency.source is SettingSource.METRIC
-    return msgspec.structs.replace(
-        settings,
-        concurrency=settings.concurrency if has_counted_workers else choose("concurrency", settings.concurrency),
-        qps=choose("qps", settings.qps),
-        burst=choose("burst", settings.burst),
-        cpu_limit_cores=choose("cpu_cores", settings.cpu_limit_cores),
-        memory_limit_bytes=choose("memory_bytes", settings.memory_limit_bytes),
-    )
+    shown = {}
+    for name, row in SETTINGS.items():
+        setting = settings.get(name)
+        is_counted = name == SettingName.CONCURRENCY and setting.source is SettingSource.METRIC
+        if name in values and values[name] != setting.value and not is_counted:
+            shown[row.settings_field] = Setting(values[name], SettingSource.METRIC, _POD)
+    return msgspec.structs.replace(settings, **shown)
 
 
 def fill_cpu_limit(settings: Settings, limit: Setting | None) -> Settings:
@@ -241,8 +230,9 @@ def list_conflicts(stated: Setup, pod: PodValues) -> list[ReadNote]:
     conflicts = []
     if stated.version and pod.version and is_other_release(stated.version, pod.version):
         conflicts.append(f"release {pod.version}, not {stated.version}")
-    for name, flag in FLAGS.items():
-        given, seen = _number(get_argument(stated.args, flag.removeprefix("--"))), pod.values.get(name)
+    for name in FLAG_SETTINGS:
+        given = _number(get_argument(stated.args, SETTINGS[name].flag.removeprefix("--")))
+        seen = pod.values.get(name)
         # Zero stands for client-go's default.
         if given is not None and seen is not None and (given or _CLIENT_GO_DEFAULTS.get(name)) != seen:
             conflicts.append(
@@ -254,26 +244,9 @@ def list_conflicts(stated: Setup, pod: PodValues) -> list[ReadNote]:
     return [ReadNote(where="stated settings", message=message)]
 
 
-def get_known_values(settings: Settings) -> dict[str, float]:
-    """Return the known settings by the names that advice has for them."""
-    return {name: setting.value for name, setting in _name_settings(settings).items() if setting.value is not None}
-
-
 def get_measured_values(settings: Settings) -> dict[str, float]:
     """Return those known settings that are measured; stated arguments do not say since when they hold."""
-    named = _name_settings(settings)
-    values = get_known_values(settings)
-    return {name: value for name, value in values.items() if named[name].source is SettingSource.METRIC}
-
-
-def _name_settings(settings: Settings) -> dict[str, Setting]:
-    return {
-        "concurrency": settings.concurrency,
-        "qps": settings.qps,
-        "burst": settings.burst,
-        "cpu_cores": settings.cpu_limit_cores,
-        "memory_bytes": settings.memory_limit_bytes,
-    }
+    return {name: value for name, value in settings.values.items() if settings.get(name).source is SettingSource.METRIC}
 
 
 def _limit(value: float | None) -> Setting:

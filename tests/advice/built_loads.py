@@ -8,11 +8,11 @@ from advisor.advice.loads.load import Load
 from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect, Ruling, Rulings
 from advisor.advice.patches import Target
-from advisor.advice.search import SETTINGS
 from advisor.advice.values import keep_settings
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Advice, Capacity, Direction, KnobAdvice, Writes
 from advisor.model.finding import FindingCode
+from advisor.model.setting_table import SIZING_SETTINGS
 from advisor.model.signal import Window
 from tests.advice import trials
 from tests.diagnosis.builders import settings
@@ -30,7 +30,7 @@ def build_queue(controller="raycluster", *, workers=2.0, qps=0.0, cpu_cores=0.0,
 
 def build_load(*queues, rulings=None, **fields):
     """Return a load of 100 s that lacked workers, unless some ``rulings`` say otherwise."""
-    ruled = dict.fromkeys(SETTINGS, POSSIBLE) | {"concurrency": NEEDED} | (rulings or {})
+    ruled = dict.fromkeys(SIZING_SETTINGS, POSSIBLE) | {"concurrency": NEEDED} | (rulings or {})
     defaults = {"window": Window(0.0, 100.0), "cause": FindingCode.WORKERS_SATURATED, "settings": settings(**PRESENT)}
     return Load(queues=queues, rulings=Rulings(**ruled), **defaults | fields)
 

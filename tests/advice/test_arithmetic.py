@@ -6,8 +6,8 @@ import pytest
 
 from advisor.advice.load_model import LoadModel
 from advisor.advice.results.arithmetic import explain_step_back, explain_value
-from advisor.advice.search import Sizing
 from advisor.model.advice import LoadKind, Prediction
+from advisor.model.setting_values import Sizing
 from tests.advice.built_loads import build_capacity, build_inputs, build_kept, build_load, build_queue, list_figures
 
 CURRENT = Sizing(2.0, 100.0, 0.5)

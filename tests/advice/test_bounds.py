@@ -11,10 +11,12 @@ from advisor.advice.changes import Ceiling
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
-from advisor.advice.search import SETTINGS, Outcome, Sizing
+from advisor.advice.search import Outcome
 from advisor.knowledge.profiles import FLUX, KUBERAY
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SIZING_SETTINGS
+from advisor.model.setting_values import Sizing
 from tests.advice.trials import (
     make_inputs,
     make_kept,
@@ -105,15 +107,15 @@ def test_raising_lowers_nothing_but_sets_an_unknown_cpu_limit(cores, then_cores)
 
 def search(known, *, ceilings=None, standing=None, **given):
     models, inputs = make_models([known], **given)
-    chosen = bounds.search_within(models, ceilings or {}, standing or inputs.current, inputs)
-    return tuple(map(chosen.get, SETTINGS))
+    chosen = bounds.search_within(models, ceilings or {}, standing or inputs.present.sizing, inputs)
+    return tuple(map(chosen.get, SIZING_SETTINGS))
 
 
 def find_highest(known, **given):
     """Return the settings beside a planned load that gains from every higher value."""
 
     def gain_always(sizing):
-        return Outcome(1e12 / math.prod(value for value in map(sizing.get, SETTINGS) if value < INF) ** 2, 2.0)
+        return Outcome(1e12 / math.prod(value for value in map(sizing.get, SIZING_SETTINGS) if value < INF) ** 2, 2.0)
 
     return search(known, planned=gain_always, **given)
 

@@ -6,9 +6,9 @@ import pytest
 
 from advisor.advice.loads.calculated_predictions import CalculatedLoad
 from advisor.advice.loads.queues import Queue, Rates
-from advisor.advice.search import Sizing
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_values import Sizing
 from tests.advice.built_loads import build_queue
 
 POLICY = Policy(qps_headroom=2.0, cpu_headroom=0.25)

@@ -55,7 +55,9 @@ def choose(*loads, sized=None, ceilings=None, method=SizingMethod.SEARCH, given=
     inputs = build_inputs(*loads, **given or {})
     models = [LoadModel(known.model, inputs, known) for known in loads]
     sized = [model for model in models if sized is None or model.kept in sized]
-    return make_choice(models, sized, dataclasses.replace(inputs.current, **values), ceilings or {}, inputs, method)
+    return make_choice(
+        models, sized, dataclasses.replace(inputs.present.sizing, **values), ceilings or {}, inputs, method
+    )
 
 
 @pytest.mark.parametrize(

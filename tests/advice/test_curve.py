@@ -7,8 +7,8 @@ from msgspec.structs import replace
 
 from advisor.advice.load_model import LoadModel
 from advisor.advice.results.curve import add_measured, make_curve
-from advisor.advice.search import Sizing
 from advisor.model.advice import Contribution, DelayForecast
+from advisor.model.setting_values import Sizing
 from tests.advice.built_loads import (
     NEEDED,
     POSSIBLE,

@@ -7,9 +7,10 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.results import explanation
-from advisor.advice.search import SETTINGS, Sizing
 from advisor.model.advice import Direction, Prediction
 from advisor.model.formatting import describe_quantity
+from advisor.model.setting_table import SIZING_SETTINGS
+from advisor.model.setting_values import Sizing
 from tests.advice.built_loads import (
     NEEDED,
     POSSIBLE,
@@ -30,7 +31,7 @@ NO_QPS = {"qps": None}
 
 def make_knob(name, rulings, queues=(SHORT,), present=None, **values):
     load, target = build_load(*queues, rulings=rulings), build_target(**present or {})
-    chosen = dataclasses.replace(Sizing.from_settings(target.settings), **values)
+    chosen = dataclasses.replace(target.settings.values.sizing, **values)
     return explanation.make_knob(name, load.rulings.get(name), load, chosen, target)
 
 
@@ -141,7 +142,8 @@ def test_workers_without_a_new_value(rulings, queues, present, direction, fact):
 def test_contribution_is_the_delay_without_one_change(current, seconds_without, parts):
     chosen = Sizing(8, 200, 2)
     delays = {
-        chosen.with_value(name, current.get(name)): delay for name, delay in zip(SETTINGS, seconds_without, strict=True)
+        chosen.with_value(name, current.get(name)): delay
+        for name, delay in zip(SIZING_SETTINGS, seconds_without, strict=True)
     }
     found = explanation.list_contributions(current, chosen, (delays | {chosen: 10.0}).__getitem__)
     assert [(part.setting, part.without_seconds) for part in found] == list(parts.items())

@@ -9,11 +9,11 @@ from advisor.advice.load_model import DELAY, QUEUE_WAIT, LoadModel
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
-from advisor.advice.search import Sizing
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import LoadKind
 from advisor.model.incident import Category, Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_values import Sizing
 from tests.advice.server_rows import learn
 from tests.advice.trials import (
     make_inputs,

@@ -8,7 +8,6 @@ import yaml
 
 from advisor.advice.patches import render_patches
 from advisor.knowledge.command_line import effective_flags, flag_values
-from advisor.knowledge.defaults import FLAGS
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch
 from advisor.model.inputs.placement import Placement
 from tests.support import Golden
@@ -230,7 +229,7 @@ def test_patched_deployment_has_each_advised_flag_once(shared: Path, name: str) 
     by_kind = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
     apply(document, json.loads(by_kind["deployment-args"].text))
     args = container(document)["args"]
-    for flag in FLAGS.values():
+    for flag in ("--reconcile-concurrency", "--qps", "--burst"):
         assert sum(arg == flag or arg.startswith(f"{flag}=") for arg in args) == 1
     wanted = {"reconcile-concurrency": "4", "qps": "100", "burst": "200"}
     assert parse_go_flags(args) == before | wanted

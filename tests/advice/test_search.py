@@ -7,9 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.advice.search import (
-    SETTINGS,
     Outcome,
-    Sizing,
     get_highest,
     is_noticed_gain,
     list_values,
@@ -19,11 +17,13 @@ from advisor.advice.search import (
     size_burst,
 )
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SIZING_SETTINGS
+from advisor.model.setting_values import Sizing
 
 POLICY = Policy()
 CHART = Sizing(1.0, 100.0, 0.1)
 GENEROUS = Sizing(32.0, 300.0, 2.0)
-VALUES = {name: list_values(name, CHART.get(name), GENEROUS.get(name)) for name in SETTINGS}
+VALUES = {name: list_values(name, CHART.get(name), GENEROUS.get(name)) for name in SIZING_SETTINGS}
 
 
 def burst(worker_seconds, requests=0.0, cpu_seconds=0.0, own_seconds=1.0):
@@ -150,11 +150,6 @@ def test_workers_are_rounded_to_coarse_values(value, down, up):
     assert (round_down("concurrency", value), round_up("concurrency", value)) == (down, up)
 
 
-def test_zero_and_less_are_no_limit():
-    assert Sizing.from_values(None, -1.0, 0.0) == Sizing(math.inf, math.inf, math.inf)
-    assert Sizing.from_values(1.0, 0.5, 0.1) == Sizing(1.0, 0.5, 0.1)
-
-
 @pytest.mark.parametrize(
     ("before", "after", "is_noticed"),
     [
@@ -176,7 +171,7 @@ def test_gain_is_noticed_by_its_time_its_share_or_the_objective(before, after, i
 
 def is_lower_chosen(name, lower, higher, values=(4.0, 8.0)):
     """Whether the lower of two values of a setting is chosen, if a load has these outcomes with them."""
-    allowed = dict.fromkeys(SETTINGS, (1.0,)) | {name: values}
+    allowed = dict.fromkeys(SIZING_SETTINGS, (1.0,)) | {name: values}
     chosen = search_settings(
         [lambda sizing: Outcome(*lower if sizing.get(name) == values[0] else higher)], allowed, POLICY
     )
@@ -233,7 +228,7 @@ def test_choice_is_close_to_the_generous_settings(worker_seconds, requests, cpu_
     assert chosen.strain <= 1.0 or best.strain > 1.0
 
 
-@given(st.sampled_from(SETTINGS), st.floats(4.0, 1e6))
+@given(st.sampled_from(SIZING_SETTINGS), st.floats(4.0, 1e6))
 def test_rounding_up_is_coarse_and_idempotent(name, value):
     rounded = round_up(name, value)
     assert value * (1 - 1e-6) <= rounded <= 2.5 * value < math.inf

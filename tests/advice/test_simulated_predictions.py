@@ -5,9 +5,11 @@ import random
 from dataclasses import replace
 
 from advisor.advice.loads.simulated_predictions import SimulatedLoad, rate_run, reproduce_load
-from advisor.advice.search import SETTINGS, Sizing, list_values, search_settings
+from advisor.advice.search import list_values, search_settings
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SIZING_SETTINGS
+from advisor.model.setting_values import Sizing
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
 from tests.simulator.points import TRUTH, point, simulate_point
@@ -27,7 +29,7 @@ def predict(at, **values):
 
 
 def search(at, highest, current=NOW):
-    values = {name: list_values(name, current.get(name), highest.get(name)) for name in SETTINGS}
+    values = {name: list_values(name, current.get(name), highest.get(name)) for name in SIZING_SETTINGS}
     return search_settings([load_at(at).get_outcome], values, Policy(), [current])
 
 

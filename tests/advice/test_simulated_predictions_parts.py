@@ -9,9 +9,9 @@ from statistics import fmean
 import pytest
 
 from advisor.advice.loads.simulated_predictions import Reproduction, SimulatedLoad, rate_run, reproduce_load
-from advisor.advice.search import Sizing
 from advisor.model.incident import Objective, Request, RequestKind
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_values import Sizing
 from advisor.simulator.fitting.operating_point import PollingFigures
 from advisor.simulator.forecast import QUANTITIES, Estimate, Forecast, ForecastTask, forecast
 from advisor.simulator.parameters import OperatorSettings

@@ -8,10 +8,10 @@ from msgspec.structs import replace
 from advisor.advice import capacity_step, slow_writes, step
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect
-from advisor.advice.search import Sizing
 from advisor.advice.server.capacity import find_capacity
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_values import Sizing
 from tests.advice.server_rows import tabulate_bursts
 from tests.advice.trials import keep, make_kept, make_models, make_queue, make_rulings, occur
 

@@ -1,16 +1,10 @@
 """How values of settings compare, and which of them the inputs of the advice start from."""
 
-import math
-
 import pytest
 from msgspec.structs import replace
 
 from advisor.advice import values
-from advisor.advice.inputs import AdviceInputs
-from advisor.advice.search import Outcome, Sizing
 from advisor.model.advice import DAY_SECONDS, Direction, Knob
-from advisor.model.incident import Objective
-from advisor.model.inputs.policy import Policy
 from tests.advice.trials import make_change, make_inputs, make_kept, occur
 
 
@@ -28,13 +22,7 @@ def test_value_is_reached_at_it_or_beyond_it(direction, reaching):
 
 
 def test_advice_starts_from_the_known_values():
-    assert values.get_present_values(values.keep_settings({"qps": 50.0}, "")) == {"qps": 50}
-
-
-def test_planned_load_has_no_setting_for_an_infinite_value():
-    current = Sizing(4.0, 50.0, math.inf)
-    inputs = AdviceInputs.for_planned_load(lambda _: Outcome(1.0, 0.1), current, {}, Objective(), Policy())
-    assert (inputs.present, inputs.current) == ({"concurrency": 4, "qps": 50}, current)
+    assert values.keep_settings({"qps": 50.0}, "").present_values == {"qps": 50}
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,6 @@ from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect, Ruling, Rulings
 from advisor.advice.loads.simulated_predictions import reproduce_load
 from advisor.advice.patches import Target
-from advisor.advice.search import SETTINGS
 from advisor.advice.server.capacity import find_capacity
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import Sighting
@@ -28,6 +27,7 @@ from advisor.model.incident import Objective
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.inputs.policy import Policy
 from advisor.model.results.comparison import Outcome
+from advisor.model.setting_table import SIZING_SETTINGS
 from advisor.model.signal import Window
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
@@ -88,7 +88,7 @@ def make_queue(workers=1.0, wait_seconds=20.0, *, qps=0.0, cores=0.0, **fields):
 
 def make_rulings(**effects):
     """Return rulings by which each setting may help, apart from the given effects or whole rulings."""
-    effects = dict.fromkeys(SETTINGS, Effect.POSSIBLE) | effects
+    effects = dict.fromkeys(SIZING_SETTINGS, Effect.POSSIBLE) | effects
     return Rulings(**{name: Ruling(of, name) if isinstance(of, Effect) else of for name, of in effects.items()})
 
 
@@ -107,7 +107,7 @@ def make_kept(seen, *later, needs="concurrency", load=None, **fields):
     usual = {
         "window": Window(seen.since, seen.until),
         "cause": FindingCode.HEALTHY,
-        "settings": make_settings(*map(seen.settings.get, SETTINGS)),
+        "settings": make_settings(*map(seen.settings.get, SIZING_SETTINGS)),
         "rulings": make_rulings(**{needs: Effect.NEEDED} if needs else {}),
         "queues": (make_queue(workers, (seen.delay_seconds or 0.0) / 2.0, is_short=bool(needs)),),
         "queued_seconds": 100.0,

@@ -169,11 +169,10 @@ def check_headline(report):
     rule = rule_for(first.code)
     if not (is_cause(first) and rule.is_bottleneck) or first.is_stated:
         return
-    name = {"limiter": "qps", "cpu": "cpu_cores"}.get(rule.fixed_by, rule.fixed_by)
-    reason = getattr(report.advice, name).reason
+    reason = getattr(report.advice, rule.fixed_by).reason
     for finding in (finding for episode in report.episodes for finding in episode.findings):
         is_foreign = all(finding.code is not own.code or own.until != first.until for own in report.findings)
         if is_foreign and reason in (finding.summary, rule_for(finding.code).keep_workers):
             yield f"the headline is {first.code}, but the advice is about {finding.code}"
-    if name != "concurrency" and "is not the limit" in reason:
+    if rule.fixed_by != "concurrency" and "is not the limit" in reason:
         yield f"the headline is {first.code}, but: {reason}"

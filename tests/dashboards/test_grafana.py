@@ -8,7 +8,7 @@ import textwrap
 import jsonschema
 import pytest
 
-from advisor.model.advice import KNOBS
+from advisor.model.setting_table import SettingName
 from scripts.dashboards.panels import DASHBOARDS, panels
 
 NUMBER, FLAG, TEXT = {"type": "number"}, {"type": "boolean"}, {"type": "string"}
@@ -154,7 +154,7 @@ def test_text_for_missing_data_fits_into_its_stat(panel):
 def test_recommendation_has_room_for_all_settings():
     (panel,) = (panel for panel in panels() if panel.title == "Recommendation")
     _, height = measure_content(panel)
-    assert height / len(KNOBS) >= LINE_HEIGHT_RATIO * panel.json["options"]["text"]["valueSize"]
+    assert height / len(SettingName) >= LINE_HEIGHT_RATIO * panel.json["options"]["text"]["valueSize"]
 
 
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))

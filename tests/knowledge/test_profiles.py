@@ -7,12 +7,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.knowledge.defaults import CONFIGURATION_FIELDS, FLAGS
 from advisor.knowledge.profile import ControllerProfile, Default, Knob, Profile, Recognition, matches_pattern
 from advisor.knowledge.profiles import GENERIC, KUBERAY, PROFILES, get_profile
 from advisor.knowledge.recognition import SeenOperator, list_matches, recognise_profile
 from advisor.knowledge.reconcile_programs import EXTERNAL_CALLERS, FIXED_WORKERS, PROGRAMS
 from advisor.knowledge.versions import VERSIONS, latest
+from advisor.model.setting_table import SETTINGS
 
 NAMES = [profile.name for profile in PROFILES]
 KNOWN = sorted({name for profile in PROFILES for name in profile.recognised_by.controllers})
@@ -52,7 +52,11 @@ class TestKubeRay:
     def test_profile_matches_the_release_facts(self) -> None:
         values = dict(latest().helm_value_paths)
         for name, knob in KUBERAY.knobs():
-            assert (knob.flag, knob.field, knob.helm_value) == (FLAGS[name], CONFIGURATION_FIELDS[name], values[name])
+            assert (knob.flag, knob.field, knob.helm_value) == (
+                SETTINGS[name].flag,
+                SETTINGS[name].configuration_field,
+                values[name],
+            )
         newest = [KUBERAY.qps.defaults[-1].value, KUBERAY.burst.defaults[-1].value]
         assert newest == [latest().default_qps, latest().default_burst]
         assert KUBERAY.fixed_workers == FIXED_WORKERS

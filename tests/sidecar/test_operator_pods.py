@@ -17,7 +17,6 @@ from advisor.sidecar.embedded.operator_pods import OperatorPods
 from advisor.sidecar.export.server import HeldData, ServedData, Server
 from advisor.sidecar.scraper import Scraper
 from advisor.signals.samples.series_names import SELECTION
-from advisor.signals.settings import get_known_values
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import OPERATOR_PODS
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
@@ -220,7 +219,7 @@ def test_watcher_follows_metrics_log_and_settings_through_a_change_of_leader(tmp
         "new": 50,
     }
     signals = loaded.observed.signals(loaded.info.window)
-    assert get_known_values(signals.settings) == {"concurrency": 1, "qps": 50, "burst": 200} | LIMITS
+    assert signals.settings.values == {"concurrency": 1, "qps": 50, "burst": 200} | LIMITS
     assert (signals.settings.version, signals.process.restarts.value, signals.process.leader.value) == ("1.8.0", 0, 1)
     assert "--qps=50" in loaded.args
     assert [note.where for note in loaded.info.notes] == ["stated settings"]

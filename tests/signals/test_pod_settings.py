@@ -6,7 +6,7 @@ from advisor.model.inputs.source_data import Series, Setup
 from advisor.model.signal import Window
 from advisor.signals.metrics.pod_settings import PodSettings, PodValues
 from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_SETTING
-from advisor.signals.settings import get_known_values, list_conflicts, select_gap_fillers
+from advisor.signals.settings import list_conflicts, select_gap_fillers
 from advisor.sources.recordings.pseudonyms import Pseudonyms
 from tests.messages import Mentions
 from tests.signals.builders import observations, series, store
@@ -50,7 +50,7 @@ def test_all_settings_change_together_with_the_leader(
     observed, window = observations(ROLLOUT, setup=stated), Window(0.0, end)
     settings = observed.settings(window)
     assert settings.version == version
-    assert get_known_values(settings) == {"concurrency": workers, "qps": qps, "burst": 200, "cpu_cores": cores}
+    assert settings.values == {"concurrency": workers, "qps": qps, "burst": 200, "cpu_cores": cores}
     assert observed.signals(window).controllers[0].configured_concurrency.value == workers
 
 

@@ -21,10 +21,12 @@ from dataclasses import dataclass
 from typing import Final
 
 from advisor.advice.loads.queues import LONGEST_WAIT_FACTOR, Queue, Rates
-from advisor.advice.search import Outcome, Sizing
+from advisor.advice.search import Outcome
 from advisor.model.advice import Prediction
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import Sizing
 from advisor.model.signal import Unit
 
 _WORKERS_METHOD: Final = "the tightest of concurrency, QPS and CPU, if the API server keeps up; the far end is no gain"
@@ -55,14 +57,14 @@ class CalculatedLoad:
         The result is 1 if the controller's workers, QPS and the CPU limit stay as they were, and if the concurrency of
         ``sizing`` is unknown. It is below 1 if the settings allow less work.
         """
-        measured = self.measured.with_value("concurrency", queue.workers)
+        measured = self.measured.with_value(SettingName.CONCURRENCY, queue.workers)
         # A controller that had more workers than the general setting has a flag of its own. It keeps these workers as
         # long as the general setting is not lowered.
         if sizing.concurrency >= self.measured.concurrency:
-            sizing = sizing.with_value("concurrency", max(sizing.concurrency, queue.workers))
+            sizing = sizing.with_value(SettingName.CONCURRENCY, max(sizing.concurrency, queue.workers))
         # A raised QPS or CPU limit should keep some room for peaks, so only a share of it counts: by default 1 / 1.3 of
         # the QPS and 80% of the CPU limit. It never counts for less than the measured value.
-        usable_shares = {"qps": 1.0 / self.policy.qps_headroom, "cpu_cores": self.policy.cpu_headroom}
+        usable_shares = {SettingName.QPS: 1.0 / self.policy.qps_headroom, SettingName.CPU: self.policy.cpu_headroom}
         for name, usable_share in usable_shares.items():
             if sizing.get(name) > measured.get(name):
                 sizing = sizing.with_value(name, max(measured.get(name), usable_share * sizing.get(name)))

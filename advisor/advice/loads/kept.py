@@ -18,10 +18,9 @@ from typing import Final
 import msgspec
 
 from advisor.advice.loads.load import Load
-from advisor.advice.search import SETTINGS
 from advisor.advice.values import is_at_least, is_same, rank_value
 from advisor.model.advice import HardLoad, LoadKind, Occurrence
-from advisor.signals.settings import get_known_values
+from advisor.model.setting_table import SIZING_SETTINGS
 
 _MINOR_FACTOR: Final = 2.0
 """A load is minor if another load with the same settings lost more than this many times as much time. The lost time is
@@ -119,7 +118,7 @@ def list_serving(loads: Sequence[HardLoad]) -> list[dict[str, float]]:
         return all(is_served_with(load, values) and not is_doubtful_with(load, values) for load in loads)
 
     def rank_settings(values: Mapping[str, float]) -> list[float]:
-        return [rank_value(values.get(name, 0.0)) for name in SETTINGS]
+        return [rank_value(values.get(name, 0.0)) for name in SIZING_SETTINGS]
 
     tried_settings = [trial.settings for load in loads for trial in load.trials]
     serving_settings = [values for values in tried_settings if can_serve_all(values)]
@@ -133,11 +132,11 @@ def keep_episode(load: Load) -> tuple[KeptLoad, ...]:
     is empty if the load's ``queued_seconds`` are 0, or if none of the rulings on concurrency, QPS and CPU limit is
     `NEEDED` or `POSSIBLE`.
     """
-    may_setting_help = any(load.rulings.get(name).may_help for name in SETTINGS)
+    may_setting_help = any(load.rulings.get(name).may_help for name in SIZING_SETTINGS)
     if not load.queued_seconds or not may_setting_help:
         return ()
     occurrence = Occurrence(
-        since=load.window.start, until=load.window.end, settings=get_known_values(load.settings), is_late=False
+        since=load.window.start, until=load.window.end, settings=load.settings.values, is_late=False
     )
     steady_load = HardLoad(kind=LoadKind.STEADY, size=0.0, occurrences=(occurrence,))
     return (KeptLoad(load=steady_load, modelled=occurrence, model=load),)

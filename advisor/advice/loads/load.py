@@ -33,7 +33,6 @@ from advisor.advice.loads.rulings import (
     read_rulings,
     set_resync_aside,
 )
-from advisor.advice.search import SETTINGS
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis
@@ -41,6 +40,7 @@ from advisor.model.finding import FindingCode
 from advisor.model.incident import Category, Request
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.model.setting_table import SIZING_SETTINGS
 from advisor.model.signal import Window
 
 if TYPE_CHECKING:
@@ -123,7 +123,7 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         has_short_queue = any(queue.is_short for queue in self.queues)
         if has_short_queue and self.rulings.concurrency.may_help:
             return True
-        return any(self.rulings.get(name).effect is Effect.NEEDED for name in SETTINGS)
+        return any(self.rulings.get(name).effect is Effect.NEEDED for name in SIZING_SETTINGS)
 
     @property
     def is_calculable(self) -> bool:

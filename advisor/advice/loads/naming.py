@@ -11,6 +11,7 @@ from typing import Final
 from advisor.model.advice import HardLoad, LoadKind, Occurrence
 from advisor.model.formatting import format_setting, format_value, get_setting_name
 from advisor.model.incident import Category
+from advisor.model.setting_table import SIZING_SETTINGS
 from advisor.model.signal import Unit
 
 _BURST_OBJECTS: Final = {
@@ -24,7 +25,6 @@ _OTHER_LOAD_NAMES: Final = {
     LoadKind.SLOW_API_SERVER: "the usual work with a slow API server",
     LoadKind.STEADY: "the usual work",
 }
-_SHOWN_SETTINGS: Final = ("concurrency", "qps", "cpu_cores")
 
 
 def name_load(load: HardLoad) -> str:
@@ -55,7 +55,7 @@ def format_values(values: Mapping[str, float]) -> str:
 
     Other settings are not shown, and neither is a setting that ``values`` lack.
     """
-    shown_names = [name for name in _SHOWN_SETTINGS if name in values]
+    shown_names = [name for name in SIZING_SETTINGS if name in values]
     return ", ".join(f"{get_setting_name(name)} {format_setting(name, values[name])}" for name in shown_names)
 
 

@@ -16,7 +16,6 @@ from advisor.advice.loads.usage import (
     measure_used_cores,
     measure_used_qps,
 )
-from advisor.advice.search import Sizing
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.knowledge.profile import Profile
@@ -24,6 +23,8 @@ from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Writes
 from advisor.model.finding import Severity
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import Sizing
 from advisor.model.signals import ControllerSignals
 from advisor.signals.operator_signals import OperatorSignals
 
@@ -155,7 +156,7 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         """
         speedups = {}
         for name, used in self.usage.items():
-            if name == "concurrency":
+            if name == SettingName.CONCURRENCY:
                 usable_workers = min(sizing.concurrency, self.keys or math.inf)
                 speedups[name] = _divide_by_use(usable_workers, used)
                 continue
@@ -175,7 +176,7 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
         If 8 workers spend a quarter of their time in the client limiter, the result is 6.
         """
-        return self.usage["concurrency"] or self.workers
+        return self.usage[SettingName.CONCURRENCY] or self.workers
 
     @property
     def mostly_reads(self) -> bool:
@@ -273,7 +274,7 @@ def refine_writes(writes: Writes, case: Case, *, is_burst: bool) -> Writes:
     parallel = working_workers if are_all_writing else min(working_workers, writes.parallel)
     is_blurred = writes.is_blurred and parallel < working_workers
 
-    qps = Sizing.from_settings(signals.settings).qps
+    qps = signals.settings.values.get_limit(SettingName.QPS)
     may_have_waited_in_limiter = causes.is_limiter_bound(case) or parallel / writes.seconds >= qps
     # Before KubeRay 1.7, no metric separates the time at the API server from the wait in the client limiter.
     may_include_limiter_wait = may_have_waited_in_limiter and not signals.client.write_api_seconds_mean.known
@@ -353,9 +354,9 @@ def _measure_queue(case: Case, controller: ControllerSignals, workers: float, po
         utilisation=controller.utilisation.value,
         keys=max(workers, object_count) if object_count else None,
         usage={
-            "concurrency": workers / stretch,
-            "qps": measure_used_qps(case, policy),
-            "cpu_cores": measure_used_cores(case),
+            SettingName.CONCURRENCY: workers / stretch,
+            SettingName.QPS: measure_used_qps(case, policy),
+            SettingName.CPU: measure_used_cores(case),
         },
         max_rate_factor=max_rate_factor,
         max_server_speedup=estimate_max_server_speedup(case),

@@ -19,11 +19,12 @@ import msgspec
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, rule_for
-from advisor.diagnosis.rule import Resource, Role, Rule
+from advisor.diagnosis.rule import Role, Rule
 from advisor.knowledge.versions import lookup
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.inputs.policy import MIN_FULL_WRITES_PER_SECOND, Policy
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.signals import EpisodeKind
 
 _MIN_TOTAL_WAIT_SECONDS: Final = 30.0
@@ -106,10 +107,10 @@ def read_rulings(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool) ->
     """
     if _has_no_cause(diagnosis) and not lacks_capacity(diagnosis):
         return Rulings(
-            concurrency=_rule_without_cause(diagnosis, "concurrency"),
-            qps=_rule_without_cause(diagnosis, "limiter"),
-            cpu_cores=_rule_without_cause(diagnosis, "cpu"),
-            memory_bytes=_rule_without_cause(diagnosis, "memory"),
+            concurrency=_rule_without_cause(diagnosis, SettingName.CONCURRENCY),
+            qps=_rule_without_cause(diagnosis, SettingName.QPS),
+            cpu_cores=_rule_without_cause(diagnosis, SettingName.CPU),
+            memory_bytes=_rule_without_cause(diagnosis, SettingName.MEMORY),
         )
     rulings = Rulings(
         concurrency=_rule_on_workers(diagnosis, policy, is_simulated=is_simulated),
@@ -128,9 +129,7 @@ def read_rulings(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool) ->
 def _replace_needed(rulings: Rulings, reason: str) -> Rulings:
     """Return the rulings with every `NEEDED` replaced by `USELESS` with this reason. Other rulings stay as they are."""
     useless_rulings = {
-        name: Ruling(Effect.USELESS, reason)
-        for name in ("concurrency", "qps", "cpu_cores")
-        if rulings.get(name).effect is Effect.NEEDED
+        name: Ruling(Effect.USELESS, reason) for name in SIZING_SETTINGS if rulings.get(name).effect is Effect.NEEDED
     }
     return msgspec.structs.replace(rulings, **useless_rulings)
 
@@ -323,19 +322,19 @@ def _can_be_overcome(rule: Rule, case: Case) -> bool:
     the cause is the client limiter, more workers help only together with more QPS. That can be recommended only if the
     present QPS is known, so the result is false otherwise.
     """
-    if rule.fixed_by == "limiter":
+    if rule.fixed_by == SettingName.QPS:
         return case.signals.settings.qps.known
     return rule.is_bottleneck or rule.is_latency(case)
 
 
-def _rule_without_cause(diagnosis: Diagnosis, resource: Resource) -> Ruling:
+def _rule_without_cause(diagnosis: Diagnosis, name: SettingName) -> Ruling:
     """Return the ruling on one setting for a diagnosis that names no cause.
 
     If the data fits several causes and this setting fixes none of them, a higher value is `USELESS`. In every other
     case the effect is `UNKNOWN`.
     """
     if diagnosis.is_undecided:
-        may_fix_cause = any(rule_for(cause.code).fixed_by == resource for cause in diagnosis.open_causes)
+        may_fix_cause = any(rule_for(cause.code).fixed_by == name for cause in diagnosis.open_causes)
         if not may_fix_cause:
             return Ruling(Effect.USELESS, "another value would fix none of the possible causes")
     return Ruling(Effect.UNKNOWN, diagnosis.primary.summary)
@@ -387,7 +386,7 @@ def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool
         effect = Effect.HARMFUL if _writes_enough_to_fill_server(case) else Effect.USELESS
         reason = "API requests already queue at the API server; more reconcile workers would queue there as well"
         return Ruling(effect, reason)
-    if rule.fixed_by in ("limiter", "cpu"):
+    if rule.fixed_by in (SettingName.QPS, SettingName.CPU):
         return Ruling(Effect.POSSIBLE, rule.keep_workers)
     return Ruling(Effect.NEEDED, "all reconcile workers are busy")
 
@@ -430,7 +429,7 @@ def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
         return Ruling(
             Effect.USELESS if is_only_slow else Effect.HARMFUL,
             rule.keep_workers or finding.summary,
-            is_for_memory=rule.fixed_by == "memory",
+            is_for_memory=rule.fixed_by == SettingName.MEMORY,
             is_untried=is_first_finding and case.backlogged and _is_worth_trying_workers(diagnosis),
         )
     return None
@@ -485,7 +484,7 @@ def _explain_futility(diagnosis: Diagnosis) -> str | None:
             return f"by the measured points {controller.controller} gets no more done with more reconcile workers"
     # The finding that workers are saturated is never made while retries or a single object cause the work. But the
     # findings about the client limiter and the CPU limit are, so for these two it has to be checked here.
-    if rule_for(diagnosis.primary.code).fixed_by in ("limiter", "cpu"):
+    if rule_for(diagnosis.primary.code).fixed_by in (SettingName.QPS, SettingName.CPU):
         if causes.retries_dominate(case):
             return "much of the work is retries; more reconcile workers would only fail faster"
         if causes.one_key_decides(case):
@@ -528,7 +527,7 @@ def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
 def _has_limiter_warning(diagnosis: Diagnosis) -> bool:
     """Whether any finding, not only the first, is a warning or worse that a higher QPS would fix."""
     problems = (finding for finding in diagnosis.findings if finding.severity is not Severity.INFO)
-    return any(rule_for(finding.code).fixed_by == "limiter" for finding in problems)
+    return any(rule_for(finding.code).fixed_by == SettingName.QPS for finding in problems)
 
 
 def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:

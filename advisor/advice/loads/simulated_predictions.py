@@ -23,10 +23,12 @@ from typing import Final
 import msgspec
 
 from advisor.advice.loads.simulator_check import get_leading_polls, get_ready_seconds, reproduces_delay, reproduces_work
-from advisor.advice.search import Outcome, Sizing
+from advisor.advice.search import Outcome
 from advisor.model.advice import Prediction
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import Sizing
 from advisor.simulator.fitting.calibration import RandomSource
 from advisor.simulator.fitting.calibration_result import Calibration
 from advisor.simulator.fitting.operating_point import OperatingPoint
@@ -439,7 +441,7 @@ class SimulatedLoad:
         """
         for earlier_sizing, result in self._runs.items():
             has_only_lower_qps = (
-                earlier_sizing.qps < sizing.qps and earlier_sizing.with_value("qps", sizing.qps) == sizing
+                earlier_sizing.qps < sizing.qps and earlier_sizing.with_value(SettingName.QPS, sizing.qps) == sizing
             )
             if has_only_lower_qps and result.limiter_wait_seconds_mean == 0.0:
                 return result

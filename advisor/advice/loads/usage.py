@@ -13,10 +13,10 @@ much.
 import math
 from typing import Final
 
-from advisor.advice.search import Sizing
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SettingName
 
 _MIN_LIMITER_SHARE: Final = 0.5
 """If the client limiter is proven to be the bottleneck but its waits are not measured, the workers are taken to spend
@@ -73,7 +73,7 @@ def _estimate_limiter_share(case: Case, workers: float) -> float:
     # Behind a full limiter, each worker sends QPS / workers API requests a second, and waits for the rest of the time.
     # With QPS 100, 8 workers and 25 ms for a write, a worker is served for 12.5 x 25 ms, or 31% of each second.
     write_seconds = signals.client.write_api_seconds_mean.or_else(case.thresholds.usual_write_seconds)
-    served_share = write_seconds * Sizing.from_settings(signals.settings).qps / workers
+    served_share = write_seconds * signals.settings.values.get_limit(SettingName.QPS) / workers
     return max(_MIN_LIMITER_SHARE, 1.0 - served_share)
 
 
@@ -89,7 +89,7 @@ def measure_used_qps(case: Case, policy: Policy) -> float | None:
     or above QPS.
     """
     signals = case.signals
-    qps = Sizing.from_settings(signals.settings).qps
+    qps = signals.settings.values.get_limit(SettingName.QPS)
     pods_per_second = signals.demand.sustained_pods_per_second.or_else(0.0)
     is_bucket_full = causes.is_limiter_bound(case) or pods_per_second >= policy.bucket_full_ratio * qps
     if is_bucket_full:

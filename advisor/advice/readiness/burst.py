@@ -17,11 +17,13 @@ from collections.abc import Mapping
 from statistics import fmean
 from typing import Final, NamedTuple
 
-from advisor.advice.search import SETTINGS, Outcome, Sizing
+from advisor.advice.search import Outcome
 from advisor.knowledge.defaults import CALLS_PER_POLL, RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import MAX_PLANNED_BURST, Policy
 from advisor.model.readiness import Capability, Costs
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import SettingValues
 
 _PLACES: Final = tuple((index + 0.5) / 10.0 for index in range(10))
 """The places in a burst, from 0 for its first object to 1 for its last, over which the mean delay is taken."""
@@ -52,13 +54,13 @@ def forecast_burst(costs: Costs, count: int, settings: Mapping[str, float], obje
     accepting, creating, reporting = (max(_time_limits(work, costs, count, settings).values()) for work in rounds)
     alone_seconds = sum(max(_time_limits(work, costs, 1, settings).values()) for work in rounds)
     # The workers serve their objects side by side, so these finish together.
-    batch_share = min(1.0, settings["concurrency"] / count)
+    batch_share = min(1.0, settings[SettingName.CONCURRENCY] / count)
 
     def predict_delay(place: float) -> float:
         served_share = min(1.0, place + batch_share / 2.0)
         until_pods = served_share * creating
         until_status = creating + served_share * reporting - costs.pod_start_seconds
-        behind_polls = _wait_behind_polls(costs, place * count, settings["concurrency"])
+        behind_polls = _wait_behind_polls(costs, place * count, settings[SettingName.CONCURRENCY])
         return max(alone_seconds, accepting + max(until_pods, until_status)) + behind_polls
 
     strain = predict_delay(objective.ratio) / objective.get_allowed_seconds(costs.pod_count)
@@ -97,7 +99,7 @@ def _list_rounds(costs: Costs) -> _Rounds:
 
 def _time_limits(work: _Work, costs: Costs, count: int, settings: Mapping[str, float]) -> dict[str, float]:
     """Return for each limit the seconds that it alone would need for the work of ``count`` objects."""
-    sizing = Sizing.from_values(*map(settings.get, SETTINGS))
+    sizing = SettingValues(settings).sizing
     polls_per_second = costs.running_count / (_get_pause_seconds(costs) + costs.poll_seconds)
     polling_workers = polls_per_second * costs.poll_seconds if costs.polled_kind == costs.kind else 0.0
     owner_workers = _subtract_polls(sizing.concurrency, polling_workers)
@@ -109,9 +111,9 @@ def _time_limits(work: _Work, costs: Costs, count: int, settings: Mapping[str, f
     # Each kind has its own bucket in the client limiter.
     bucket_requests = count * max(work.pods, work.cluster_writes, work.owner_writes)
     return {
-        "concurrency": count * seconds_each,
-        "cpu_cores": count * sum(work) * costs.cpu_seconds / cores,
-        "qps": max(0.0, bucket_requests - settings.get("burst", 0.0)) / sizing.qps,
+        SettingName.CONCURRENCY: count * seconds_each,
+        SettingName.CPU: count * sum(work) * costs.cpu_seconds / cores,
+        SettingName.QPS: max(0.0, bucket_requests - settings.get(SettingName.BURST, 0.0)) / sizing.qps,
         "api_server": count * work.pods / (costs.max_pods_per_second or math.inf),
     }
 
@@ -147,7 +149,7 @@ def _time_steady_start(costs: Costs, settings: Mapping[str, float]) -> float:
 
 def _count_pollable(costs: Costs, settings: Mapping[str, float]) -> float:
     """Return the running objects whose polls fill the workers or the CPU quota."""
-    sizing = Sizing.from_values(*map(settings.get, SETTINGS))
+    sizing = SettingValues(settings).sizing
     per_second = min(sizing.concurrency / costs.poll_seconds, sizing.cpu_cores / _get_poll_cpu_seconds(costs))
     return per_second * (_get_pause_seconds(costs) + costs.poll_seconds)
 

@@ -6,7 +6,6 @@ therefore hold once the costs are measured, and only a bound that falls lowers t
 decide every further step.
 """
 
-import math
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
@@ -24,9 +23,7 @@ from advisor.advice.results.knobs import make_memory_knob
 from advisor.advice.results.resources import advise_burst
 from advisor.advice.results.upgrade import find_qps_release
 from advisor.advice.search import (
-    SETTINGS,
     Outcome,
-    Sizing,
     get_highest,
     is_noticed_gain,
     list_values,
@@ -40,6 +37,8 @@ from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.knowledge.versions import latest
 from advisor.model.advice import Advice, Recommendation, RecommendationState, raise_setting
 from advisor.model.readiness import REFERENCE_BURST, Costs, Readiness
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import Sizing
 
 _WORKERS: Final = (1.0, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0, 10.0, 12.0, 16.0, 24.0, 32.0, 48.0, 64.0, 96.0, 128.0)
 """A bound is rounded down to one of these, so that it seldom falls by chance."""
@@ -57,7 +56,7 @@ class Prepared(NamedTuple):
 def prepare(state: RecommendationState, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> Prepared:
     """Return the readiness and the preparation, given the ``state`` and the ``advice`` for the real loads."""
     earlier = None if last is None else last.readiness
-    if inputs.costs is None or inputs.current.concurrency == math.inf:
+    if inputs.costs is None or not inputs.present.has_limit(SettingName.CONCURRENCY):
         return Prepared(None if earlier is None else replace(earlier, prepared=None, bound=""))
     readiness = _assess(follow_costs(None if earlier is None else earlier.costs, inputs.costs), inputs)
     if inputs.policy.planned_burst == 0:
@@ -72,7 +71,7 @@ def prepare(state: RecommendationState, advice: Advice, last: Recommendation | N
     is_measured = readiness.costs.measured_pods >= MIN_MEASURED_PODS
     readiness = replace(readiness, values=values, is_final=readiness.is_final or (is_measured and bool(values)))
     raised = _select_raised(values, inputs)
-    workers = raised.get("concurrency", inputs.current.concurrency)
+    workers = raised.get(SettingName.CONCURRENCY, inputs.present.workers)
     if _needs_preparation(readiness, inputs) and workers >= _round_down(safe.value):
         readiness = replace(readiness, bound=safe.reason)
     if not raised or _is_forbidden(raised, inputs):
@@ -127,8 +126,8 @@ def _round_down(workers: float) -> float:
 
 
 def _limit_workers(values: Mapping[str, float], safe_workers: float) -> dict[str, float]:
-    if values.get("concurrency", 0.0) > safe_workers:
-        return {**values, "concurrency": _round_down(safe_workers)}
+    if values.get(SettingName.CONCURRENCY, 0.0) > safe_workers:
+        return {**values, SettingName.CONCURRENCY: _round_down(safe_workers)}
     return dict(values)
 
 
@@ -136,22 +135,23 @@ def _needs_preparation(readiness: Readiness, inputs: AdviceInputs) -> bool:
     """Whether the burst would be late. After a first step, only a stated burst or a low QPS is worth a restart."""
     if readiness.present.meets_objective:
         return False
-    has_workers = inputs.current.concurrency >= inputs.policy.first_step_workers
-    has_taken_step = has_workers and inputs.current.cpu_cores > CHART_CPU_LIMIT_CORES
-    has_low_qps = readiness.present.limit == "qps" and inputs.current.qps < latest().default_qps
+    current = inputs.present.sizing
+    has_workers = current.concurrency >= inputs.policy.first_step_workers
+    has_taken_step = has_workers and current.cpu_cores > CHART_CPU_LIMIT_CORES
+    has_low_qps = readiness.present.limit == SettingName.QPS and current.qps < latest().default_qps
     return readiness.is_stated or has_low_qps or not has_taken_step
 
 
 def _search(readiness: Readiness, safe_workers: float, inputs: AdviceInputs) -> dict[str, float]:
     """Return the lowest values with which the burst is in time, or else comes nearest; none without a clear gain."""
-    current, policy = inputs.current, inputs.policy
+    current, policy = inputs.present.sizing, inputs.policy
     if not _needs_preparation(readiness, inputs):
         return {}
 
     def predict(sizing: Sizing) -> Outcome:
-        settings = inputs.present | {name: sizing.get(name) for name in SETTINGS}
+        settings = inputs.present | {name: sizing.get(name) for name in SIZING_SETTINGS}
         if sizing.qps != current.qps:
-            settings["burst"] = max(settings.get("burst", 0.0), size_burst(sizing.qps, 0.0, policy))
+            settings[SettingName.BURST] = max(settings.get(SettingName.BURST, 0.0), size_burst(sizing.qps, 0.0, policy))
         outcome = forecast_burst(readiness.costs, readiness.burst_count, settings, inputs.objective)
         # A burst that may never come only has to be in time.
         return Outcome(0.0, outcome.strain)
@@ -159,14 +159,16 @@ def _search(readiness: Readiness, safe_workers: float, inputs: AdviceInputs) -> 
     chosen = search_settings([predict], list_candidates(readiness.burst_count, safe_workers, inputs), policy)
     if not is_noticed_gain(predict(current), predict(chosen), policy):
         return {}
-    return {name: chosen.get(name) for name in SETTINGS if chosen.get(name) != current.get(name)}
+    return chosen.select_changed(current)
 
 
-def list_candidates(burst_count: int, safe_workers: float, inputs: AdviceInputs) -> dict[str, tuple[float, ...]]:
+def list_candidates(
+    burst_count: int, safe_workers: float, inputs: AdviceInputs
+) -> dict[SettingName, tuple[float, ...]]:
     """Return the values to try. As in a first step, they begin above what the burst may need."""
-    current, policy = inputs.current, inputs.policy
-    highest = {name: get_highest(name, current.get(name), policy, is_late=False) for name in SETTINGS}
-    most_workers = min(highest["concurrency"], _round_down(safe_workers))
+    current, policy = inputs.present.sizing, inputs.policy
+    highest = {name: get_highest(name, current.get(name), policy, is_late=False) for name in SIZING_SETTINGS}
+    most_workers = min(highest[SettingName.CONCURRENCY], _round_down(safe_workers))
     if burst_count <= REFERENCE_BURST:
         most_workers = min(most_workers, _MAX_WORKERS)
     least_workers = min(policy.first_step_workers, most_workers)
@@ -177,21 +179,25 @@ def list_candidates(burst_count: int, safe_workers: float, inputs: AdviceInputs)
 
     # The client limiter may be all that keeps too many workers from a webhook.
     if current.concurrency > safe_workers or find_qps_release(inputs.target.settings) is not None:
-        highest["qps"] = current.qps
-    least_cores = min(round_up("cpu_cores", CHART_CPU_LIMIT_CORES), highest["cpu_cores"])
-    if current.cpu_cores == math.inf:
-        cores = list_values("cpu_cores", least_cores, policy.max_cpu_cores)
+        highest[SettingName.QPS] = current.qps
+    least_cores = min(round_up(SettingName.CPU, CHART_CPU_LIMIT_CORES), highest[SettingName.CPU])
+    if not inputs.present.has_limit(SettingName.CPU):
+        cores = list_values(SettingName.CPU, least_cores, policy.max_cpu_cores)
     else:
-        cores = list_values("cpu_cores", max(least_cores, current.cpu_cores), highest["cpu_cores"])
-    return {"concurrency": tuple(workers), "qps": list_values("qps", current.qps, highest["qps"]), "cpu_cores": cores}
+        cores = list_values(SettingName.CPU, max(least_cores, current.cpu_cores), highest[SettingName.CPU])
+    return {
+        SettingName.CONCURRENCY: tuple(workers),
+        SettingName.QPS: list_values(SettingName.QPS, current.qps, highest[SettingName.QPS]),
+        SettingName.CPU: cores,
+    }
 
 
 def _select_raised(values: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:
     """Return the values that are still worth a restart. A CPU limit that cannot be seen goes with the others."""
-    raised = {name: value for name, value in values.items() if value > inputs.current.get(name)}
-    if not any(value >= CLEAR_FACTOR * inputs.current.get(name) for name, value in raised.items()):
+    raised = {name: value for name, value in values.items() if value > inputs.present.get_limit(name)}
+    if not any(value >= CLEAR_FACTOR * inputs.present.get_limit(name) for name, value in raised.items()):
         return {}
-    return raised | {name: value for name, value in values.items() if name not in inputs.present}
+    return raised | {name: value for name, value in values.items() if not inputs.present.is_known(name)}
 
 
 def _is_forbidden(raised: Mapping[str, float], inputs: AdviceInputs) -> bool:
@@ -209,8 +215,8 @@ def _make_advice(raised: Mapping[str, float], readiness: Readiness, inputs: Advi
     advice = replace(keep_settings(present, "the preparation needs no other value"), **knobs)
     advice = replace(
         advice,
-        burst=advise_burst(present.get("burst"), advice.qps, readiness.costs.pod_count, inputs.policy),
+        burst=advise_burst(present.get(SettingName.BURST), advice.qps, readiness.costs.pod_count, inputs.policy),
         memory_bytes=make_memory_knob(advice, inputs),
-        min_cpu_cores=None if "cpu_cores" in present else raised.get("cpu_cores"),
+        min_cpu_cores=None if present.is_known(SettingName.CPU) else raised.get(SettingName.CPU),
     )
     return add_patches(replace(advice, risk=describe_risk(advice, inputs.findings.episode, ())), inputs.target)

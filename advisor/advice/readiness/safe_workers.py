@@ -14,6 +14,7 @@ from advisor.advice.search import get_highest
 from advisor.advice.server.capacity import MIN_SERVED_WRITES
 from advisor.advice.webhook_rates import count_allowed_workers, count_safe_workers
 from advisor.model.readiness import Costs
+from advisor.model.setting_table import SettingName
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook
 
 ASSUMED_WEBHOOK: Final = PodWebhook(name="", is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
@@ -26,7 +27,7 @@ def find_safe_workers(costs: Costs, inputs: AdviceInputs) -> Ceiling:
 
 
 def _list_bounds(costs: Costs, inputs: AdviceInputs) -> Iterator[Ceiling]:
-    most_workers = get_highest("concurrency", inputs.current.concurrency, inputs.policy, is_late=False)
+    most_workers = get_highest(SettingName.CONCURRENCY, inputs.present.workers, inputs.policy, is_late=False)
     yield Ceiling(most_workers, "The advisor's policy allows no more workers.")
     if inputs.capacity is not None:
         yield Ceiling(inputs.capacity.workers, "More workers would exceed the API server's measured capacity.")

@@ -22,16 +22,17 @@ from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.naming import name_load
 from advisor.advice.loads.queues import Queue
 from advisor.advice.results.explanation import format_amount, format_workers
-from advisor.advice.search import Sizing
 from advisor.advice.server.capacity import describe_capacity
 from advisor.model.advice import Capacity, HardLoad, Prediction
 from advisor.model.formatting import capitalise, format_kind, format_setting, format_value
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import Sizing
 from advisor.model.signal import Unit
 
 _WORK_UNITS: Final = {
-    "concurrency": "worker-seconds",
-    "qps": "tokens of the client limiter",
-    "cpu_cores": "CPU-seconds",
+    SettingName.CONCURRENCY: "worker-seconds",
+    SettingName.QPS: "tokens of the client limiter",
+    SettingName.CPU: "CPU-seconds",
 }
 """For each setting, the unit in which the text gives the total work of a burst."""
 
@@ -59,7 +60,7 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing, delay: Pred
     name = _find_tightest_raised_setting(queue, current, chosen)
     if name is None:
         return ""
-    if queue.is_held and name == "concurrency":
+    if queue.is_held and name == SettingName.CONCURRENCY:
         workers = _describe_setting(name, current)
         return f"Long reconciles hold {workers} while other objects wait. Further workers serve those."
     if model.kept is None or not model.kept.load.is_burst or queue.waits_for_calls:
@@ -67,7 +68,7 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing, delay: Pred
 
     # `usage` has the workers that were available, and not the part of them that was busy.
     busy_share = 1.0
-    if name == "concurrency" and queue.utilisation:
+    if name == SettingName.CONCURRENCY and queue.utilisation:
         busy_share = queue.utilisation
     used_per_second = queue.usage[name] or 0.0
     total_work = used_per_second * busy_share * model.load.window.seconds
@@ -77,14 +78,14 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing, delay: Pred
     return f"{text} {_relate_to_forecast(total_work / chosen.get(name), delay)}"
 
 
-def _find_tightest_raised_setting(queue: Queue, current: Sizing, chosen: Sizing) -> str | None:
+def _find_tightest_raised_setting(queue: Queue, current: Sizing, chosen: Sizing) -> SettingName | None:
     """Return the name of the raised setting whose current value left the queue the least room.
 
     A setting's room is the factor by which its current value would let the queue's throughput grow. Only settings that
     the queue's work used count, and only if they are raised to a finite value. The result is None if there is no such
     setting.
     """
-    used_names = [name for name, used in queue.usage.items() if used]
+    used_names = [name for name in SIZING_SETTINGS if queue.usage.get(name)]
     raised_names = [name for name in used_names if current.get(name) < chosen.get(name) < math.inf]
     if not raised_names:
         return None
@@ -92,7 +93,7 @@ def _find_tightest_raised_setting(queue: Queue, current: Sizing, chosen: Sizing)
     return min(raised_names, key=lambda name: speedups[name])
 
 
-def _explain_burst(burst: HardLoad, total_work: float, name: str, current: Sizing, chosen: Sizing) -> str:
+def _explain_burst(burst: HardLoad, total_work: float, name: SettingName, current: Sizing, chosen: Sizing) -> str:
     """Say how much work a burst needs, and how long that work takes with the current and the chosen value of a setting.
 
     `total_work` is in the unit of the setting: worker-seconds, tokens of the client limiter, or CPU-seconds.
@@ -123,7 +124,7 @@ def _relate_to_forecast(work_seconds: float, delay: Prediction) -> str:
     return f"A request is then expected to wait {mean}."
 
 
-def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
+def _explain_rate(queue: Queue, name: SettingName, chosen: Sizing) -> str:
     """Explain the chosen value of a setting for work that keeps arriving; "" if the time of a reconcile is unknown.
 
     For QPS and the CPU limit, the text says how many busy workers the value can serve. For the concurrency, it says how
@@ -131,7 +132,7 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
     """
     if not queue.work_seconds:
         return ""
-    if name != "concurrency":
+    if name != SettingName.CONCURRENCY:
         return _explain_need_of_one_worker(queue, name, chosen)
 
     reconcile_time = _format_seconds(queue.work_seconds)
@@ -142,14 +143,14 @@ def _explain_rate(queue: Queue, name: str, chosen: Sizing) -> str:
 
     measured_per_minute = format_amount(60.0 * queue.workers / queue.work_seconds)
     chosen_per_minute = format_amount(60.0 * chosen.concurrency / queue.work_seconds)
-    measured_workers = format_workers(chosen.with_value("concurrency", queue.workers))
+    measured_workers = format_workers(chosen.with_value(SettingName.CONCURRENCY, queue.workers))
     return (
         f"{polls}A reconcile takes {reconcile_time}: {measured_per_minute} a minute with {measured_workers}, "
         f"{chosen_per_minute} with {chosen.concurrency:g}."
     )
 
 
-def _explain_need_of_one_worker(queue: Queue, name: str, chosen: Sizing) -> str:
+def _explain_need_of_one_worker(queue: Queue, name: SettingName, chosen: Sizing) -> str:
     """Say how much QPS or CPU one busy worker needs, and how many such workers the chosen value can serve.
 
     If 2 workers used QPS 100, the text is "A busy reconcile worker needs QPS 50, so QPS 400 can serve 8." Workers count
@@ -158,7 +159,7 @@ def _explain_need_of_one_worker(queue: Queue, name: str, chosen: Sizing) -> str:
     """
     used_by_all_workers = queue.usage[name] or 0.0
     used_by_one_worker = used_by_all_workers / queue.working_workers
-    if name == "qps":
+    if name == SettingName.QPS:
         need = f"QPS {format_amount(used_by_one_worker)}"
     else:
         need = format_setting(name, round(used_by_one_worker, 2))
@@ -185,12 +186,12 @@ def explain_step_back(capacity: Capacity) -> str:
     )
 
 
-def _describe_setting(name: str, sizing: Sizing) -> str:
+def _describe_setting(name: SettingName, sizing: Sizing) -> str:
     """Return the value of one setting with its unit, as in "4 reconcile workers", "QPS 100" or "2 cores"."""
     value = sizing.get(name)
-    if name == "concurrency":
+    if name == SettingName.CONCURRENCY:
         return format_workers(sizing)
-    if name == "qps":
+    if name == SettingName.QPS:
         return f"QPS {value:g}"
     return format_setting(name, value)
 

@@ -17,8 +17,9 @@ from typing import Final
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.backlog import Backlog, Demand
 from advisor.advice.results.explanation import format_amount
-from advisor.advice.search import Sizing
 from advisor.model.formatting import format_age, format_clock, format_instant, format_kind
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import Sizing
 
 _RESTART_SECONDS: Final = 30.0
 """How long the operator serves nothing during a restart. The new Pod starts, waits up to 17 s for the old Pod's lease,
@@ -118,7 +119,7 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     priority queue, and the work that keeps arriving would occupy all of the chosen workers.
     """
     backlog = inputs.backlog
-    current = inputs.current
+    current = inputs.present.sizing
     if backlog is None or not backlog.is_late or chosen == current:
         return ""
     demand = backlog.find_largest_demand(inputs.policy)
@@ -130,7 +131,7 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     # After a restart, a priority queue serves new objects first. The objects that wait now get only the spare workers.
     would_starve_waiting_objects = backlog.has_priorities and spare_workers <= 0.0
     warning = _STARVATION_WARNING if would_starve_waiting_objects else ""
-    lowers_workers_or_qps = not chosen.is_at_least(current.with_value("cpu_cores", 0.0))
+    lowers_workers_or_qps = not chosen.is_at_least(current.with_value(SettingName.CPU, 0.0))
     if lowers_workers_or_qps:
         is_only_queueing = inputs.capacity is not None and not inputs.capacity.has_failures
         if is_only_queueing and backlog.clearing_seconds is not None:

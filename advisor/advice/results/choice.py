@@ -41,9 +41,10 @@ from advisor.advice.results.explanation import (
 from advisor.advice.results.knobs import lower_excess_workers, make_knobs, make_memory_knob
 from advisor.advice.results.upgrade import upgrade_for_qps
 from advisor.advice.results.webhook_wording import add_webhook_limit, add_webhook_risk
-from advisor.advice.search import SETTINGS, Sizing
 from advisor.advice.values import list_moves, lowers_workers
 from advisor.model.advice import Advice, DelayCurve, DelayForecast, Direction, Prediction, keep_setting
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import Sizing
 
 _VALUE_HAS_SERVED: Final = "such a load has been in time with this value"
 
@@ -149,7 +150,7 @@ def make_choice(
     advice = make_knobs(leading.load, chosen, ceilings, inputs)
     if method is SizingMethod.MEASURED:
         advice = _give_trial_as_reason(advice)
-    chosen = Sizing.after(advice)
+    chosen = advice.sizing
     predicted = _predict(models, leading, advice, inputs)
 
     advice = _add_goal(advice, predicted.predictions, leading, inputs.target)
@@ -159,7 +160,7 @@ def make_choice(
     advice = replace(advice, arithmetic=_explain_values(advice, predicted.predictions, leading, inputs))
     advice = upgrade_for_qps(advice, inputs.target)
     # If the leading load ran with other settings than the current ones, its calculation is about an earlier time.
-    is_for_backlog = method is SizingMethod.FIRST_STEP or leading.measured != inputs.current
+    is_for_backlog = method is SizingMethod.FIRST_STEP or leading.measured != inputs.present.sizing
     if inputs.backlog is not None and is_for_backlog and advice.concurrency.direction is Direction.RAISE:
         advice = replace(advice, arithmetic=explain_needed_workers(inputs.backlog, chosen, inputs))
 
@@ -213,7 +214,7 @@ def _give_trial_as_reason(advice: Advice) -> Advice:
     """
     knobs = {}
     for name, knob in advice.knobs():
-        if name in SETTINGS and knob.moves and knob.current:
+        if name in SIZING_SETTINGS and knob.moves and knob.current:
             knobs[name] = replace(knob, reason=_VALUE_HAS_SERVED)
     return replace(advice, **knobs)
 
@@ -226,8 +227,8 @@ def _predict(models: Sequence[LoadModel], leading: LoadModel, advice: Advice, in
     errors of earlier predictions for this operator correct the predictions and the forecast of the leading load, but
     not the forecasts of the other loads. A load whose model can make no forecast is always left out.
     """
-    current = inputs.current
-    chosen = Sizing.after(advice)
+    current = inputs.present.sizing
+    chosen = advice.sizing
     effects = {model: model.predict(current, chosen) for model in models}
     forecasts = {model: effect.forecast for model, effect in effects.items() if effect.forecast is not None}
     if chosen == current or lowers_workers(advice):
@@ -276,8 +277,8 @@ def _add_goal(advice: Advice, predictions: Sequence[Prediction], leading: LoadMo
     goal = by_quantity.get(DELAY) or by_quantity.get(QUEUE_WAIT)
     if goal is None:
         return advice
-    current = Sizing.from_settings(target.settings)
-    chosen = Sizing.after(advice)
+    current = target.settings.values.sizing
+    chosen = advice.sizing
 
     def predict_goal_seconds(sizing: Sizing) -> float:
         """Return the goal's figure with other settings. With the chosen settings, it is the published prediction."""
@@ -306,7 +307,7 @@ def _add_next_limit(advice: Advice, leading: LoadModel, target: Target) -> Advic
     queue = _find_waiting_queue(leading)
     if queue is None:
         return advice
-    chosen = Sizing.after(advice)
+    chosen = advice.sizing
     lacks_a_value = any(knob.should_change and knob.value is None for _, knob in advice.knobs())
     if lacks_a_value or chosen.concurrency == math.inf:
         return advice
@@ -314,7 +315,7 @@ def _add_next_limit(advice: Advice, leading: LoadModel, target: Target) -> Advic
         return advice
 
     writes_per_second = None if leading.simulated is None else leading.simulated.get_capacity_if_reached(chosen)
-    was_measured_with_current = Sizing.from_settings(target.settings) == leading.measured
+    was_measured_with_current = target.settings.values.sizing == leading.measured
     return replace(
         advice,
         next_limit=describe_next_limit(queue, leading.load, chosen, target, writes_per_second),
@@ -346,7 +347,7 @@ def _add_capacity_limit(advice: Advice, leading: LoadModel, inputs: AdviceInputs
     capacity = inputs.capacity
     if capacity is None:
         return advice
-    is_near_capacity = 2.0 * Sizing.after(advice).concurrency > capacity.workers
+    is_near_capacity = 2.0 * advice.sizing.concurrency > capacity.workers
     if is_near_capacity and not leading.only_polls:
         return replace(advice, next_limit=describe_full_server(capacity))
     return advice
@@ -361,7 +362,7 @@ def _explain_values(advice: Advice, predictions: Sequence[Prediction], leading: 
     if inputs.capacity is not None and lowers_workers(advice):
         return explain_step_back(inputs.capacity)
     delay = next((prediction for prediction in predictions if prediction.quantity == DELAY), None)
-    return explain_value(leading, inputs.current, Sizing.after(advice), delay)
+    return explain_value(leading, inputs.present.sizing, advice.sizing, delay)
 
 
 def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
@@ -382,12 +383,12 @@ def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
         # finding about something else, such as failing writes, the load's reasons would answer another question.
         are_findings_about_waits = episode.can_size or bool(episode.queued_seconds)
         if not (choice.has_reasons and are_findings_about_waits):
-            advice = make_knobs(episode, inputs.current, _pin_settings_without_load(inputs), inputs)
+            advice = make_knobs(episode, inputs.present.sizing, _pin_settings_without_load(inputs), inputs)
             advice = replace(advice, next_limit=choice.advice.next_limit)
             subject = episode.subject
         advice = _review_unchanged_workers(advice, inputs)
 
-    advice = replace(advice, timing=advise_timing(Sizing.after(advice), inputs))
+    advice = replace(advice, timing=advise_timing(advice.sizing, inputs))
     advice = _drop_unknown_current_values(advice, inputs)
     advice = _add_memory(advice, inputs)
     advice = replace(advice, actions=(*inputs.findings.actions, *advice.actions))
@@ -410,8 +411,8 @@ def _pin_settings_without_load(inputs: AdviceInputs) -> dict[str, Ceiling]:
     episode = inputs.findings.episode
     if not episode.can_size:
         return {}
-    names = [name for name in SETTINGS if episode.rulings.get(name).may_help]
-    return {name: Ceiling(inputs.current.get(name), "no load calls for another value") for name in names}
+    names = [name for name in SIZING_SETTINGS if episode.rulings.get(name).may_help]
+    return {name: Ceiling(inputs.present.get_limit(name), "no load calls for another value") for name in names}
 
 
 def _review_unchanged_workers(advice: Advice, inputs: AdviceInputs) -> Advice:
@@ -448,5 +449,5 @@ def _add_memory(advice: Advice, inputs: AdviceInputs) -> Advice:
     advice = replace(advice, memory_bytes=memory)
     if advice.risk is None or not memory.moves or memory.current is None:
         return advice
-    rollback = advice.risk.rollback | {"memory_bytes": memory.current}
+    rollback = advice.risk.rollback | {SettingName.MEMORY: memory.current}
     return replace(advice, risk=replace(advice.risk, rollback=rollback))

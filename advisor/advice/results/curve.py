@@ -19,7 +19,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.results.explanation import list_changed_settings
-from advisor.advice.search import SETTINGS, Sizing, list_values, round_up
+from advisor.advice.search import list_values, round_up
 from advisor.model.advice import (
     Advice,
     CurvePoint,
@@ -28,6 +28,8 @@ from advisor.model.advice import (
     HardLoad,
     MeasuredDelay,
 )
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import Sizing
 
 _MAX_LOWER_VALUES: Final = 2
 """How many of the search's values directly below the recommended one get a point, such as 4 and 8 below 16 workers.
@@ -50,21 +52,21 @@ def make_curve(
     - Nothing says how the delay depends on settings: the load was not simulated, no queue of it lacked workers, and it
       has not met the API server's capacity.
     """
-    name = _select_setting(model, chosen, advice, inputs.current)
+    name = _select_setting(model, chosen, advice, inputs.present.sizing)
     has_model = bool(model.simulated or model.main_queue)
-    if model.kept is None or inputs.current.get(name) == math.inf:
+    if model.kept is None or not inputs.present.has_limit(name):
         return None
     if not has_model and model.kept.load.capacity is None:
         return None
 
-    if chosen == inputs.current:
+    if chosen == inputs.present.sizing:
         forecast = _move_to_present_delay(forecast)
-    other_names = [other for other in SETTINGS if other != name]
+    other_names = [other for other in SIZING_SETTINGS if other != name]
     values = _list_charted_values(model, chosen, name, inputs)
     return DelayCurve(
         setting=name,
         load=inputs.loads.index(model.kept),
-        current=inputs.current.get(name),
+        current=inputs.present.get_limit(name),
         recommended=chosen.get(name),
         others={other: chosen.get(other) for other in other_names if chosen.get(other) < math.inf},
         points=tuple(_make_point(model, forecast, chosen, name, value) for value in values),
@@ -86,7 +88,7 @@ def _move_to_present_delay(forecast: DelayForecast) -> DelayForecast:
     )
 
 
-def _select_setting(model: LoadModel, chosen: Sizing, advice: Advice, current: Sizing) -> str:
+def _select_setting(model: LoadModel, chosen: Sizing, advice: Advice, current: Sizing) -> SettingName:
     """Return the name of the setting for the chart's horizontal axis.
 
     If settings change, it is the one that contributes most to the gain, or else the first that changes. If none change,
@@ -95,16 +97,16 @@ def _select_setting(model: LoadModel, chosen: Sizing, advice: Advice, current: S
     as changing.
     """
     if advice.contributions:
-        return advice.contributions[0].setting
+        return SettingName(advice.contributions[0].setting)
     if changed_names := list_changed_settings(current, chosen):
         return changed_names[0]
-    for name in SETTINGS:
+    for name in SIZING_SETTINGS:
         if model.load.rulings.get(name).effect is Effect.NEEDED:
             return name
-    return "concurrency"
+    return SettingName.CONCURRENCY
 
 
-def _list_charted_values(model: LoadModel, chosen: Sizing, name: str, inputs: AdviceInputs) -> list[float]:
+def _list_charted_values(model: LoadModel, chosen: Sizing, name: SettingName, inputs: AdviceInputs) -> list[float]:
     """Return the values of a setting that get a point on the curve, in rising order.
 
     They are the current value, the chosen value, the value with which the load was measured if that is lower than both,
@@ -114,7 +116,7 @@ def _list_charted_values(model: LoadModel, chosen: Sizing, name: str, inputs: Ad
     If these values are fewer than three, the first round value that is at least twice the highest is added, unless the
     API server's capacity is known. Only one value is added, even if there are then only two.
     """
-    current_value = inputs.current.get(name)
+    current_value = inputs.present.get_limit(name)
     chosen_value = chosen.get(name)
     lowest_value = min(current_value, chosen_value, model.measured.get(name))
     values_up_to_chosen = list_values(name, lowest_value, chosen_value)
@@ -124,7 +126,9 @@ def _list_charted_values(model: LoadModel, chosen: Sizing, name: str, inputs: Ad
     return sorted(values)
 
 
-def _make_point(model: LoadModel, forecast: DelayForecast, chosen: Sizing, name: str, value: float) -> CurvePoint:
+def _make_point(
+    model: LoadModel, forecast: DelayForecast, chosen: Sizing, name: SettingName, value: float
+) -> CurvePoint:
     """Return the predicted delay with one setting at `value`, and all other settings as chosen.
 
     The point is the `forecast`, moved by what the model says about the two settings. If the model is 7 s slower with

@@ -20,7 +20,6 @@ from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
-from advisor.advice.search import SETTINGS, Sizing
 from advisor.diagnosis import causes
 from advisor.model.advice import (
     Advice,
@@ -34,69 +33,67 @@ from advisor.model.advice import (
     raise_setting,
 )
 from advisor.model.formatting import describe_quantity, format_kind, format_value
+from advisor.model.setting_table import RESOURCE_LIMITS, SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import UNLIMITED, Sizing
 
 API_SERVER_IS_LIMIT: Final = "The API server is the limit: API requests take longer the more of them are in flight."
 _MORE_WORKERS_GAIN_LITTLE: Final = "more reconcile workers would hardly shorten the wait"
-_NO_LIMIT: Final = -1.0
-"""The value that turns a limit off, as in KubeRay's `--qps=-1`. The search chooses it only if the user has listed it
-among the values to try."""
 _MIN_QPS_ROOM_FACTOR: Final = 1.5
 """A QPS that cannot be raised is named as the next bottleneck if it allows less than 1.5 times the throughput that the
 chosen workers allow. QPS cannot be raised if the release cannot set it, or if the load's findings do not say that more
 may help. A fully used API server is named instead, if there is one (see `describe_next_limit`)."""
 _MIN_LOSS_FACTOR: Final = 1.05
 """A changed setting is listed as a contribution only if the wait would be more than 5% longer without that change."""
-_SETTINGS_FIELDS: Final = {"cpu_cores": "cpu_limit_cores", "memory_bytes": "memory_limit_bytes"}
-"""The field of `Settings` for each field of `Advice` that has another name there."""
 
 
-def make_knob(name: str, ruling: Ruling, load: Load, chosen: Sizing, target: Target) -> KnobAdvice:
+def make_knob(name: SettingName, ruling: Ruling, load: Load, chosen: Sizing, target: Target) -> KnobAdvice:
     """Return what to do with the setting `name`, and why. `ruling` is what the load's findings say of a higher value.
 
     If the chosen value differs from the one that `target` runs with, the result is to raise the setting to that value.
     That holds for a lower value too; the caller corrects direction and reason if the setting has a ceiling (a highest
-    allowed value). An infinite value becomes -1, which turns the limit off. The memory limit never gets a new value
+    allowed value). An infinite value becomes `UNLIMITED`, as in `--qps=-1`. The memory limit never gets a new value
     here. Without a new value, the result is usually to keep the setting. There are two exceptions, both without a
     value: the direction is `NO_NUMBER` if the data allows no recommendation, and `RAISE` if a finding shows that the
     setting is too low while its current value is unknown.
     """
-    current: float | None = getattr(target.settings, _SETTINGS_FIELDS.get(name, name)).value
-    has_new_value = name in SETTINGS and chosen.get(name) != Sizing.from_settings(target.settings).get(name)
+    present = target.settings.values
+    current = present.get(name)
+    has_new_value = name in SIZING_SETTINGS and chosen.get(name) != present.get_limit(name)
     if has_new_value:
-        value = chosen.get(name) if chosen.get(name) < math.inf else _NO_LIMIT
+        value = chosen.get(name) if chosen.get(name) < math.inf else UNLIMITED
         return raise_setting(current, value, _explain_increase(name, ruling, load, chosen, current))
 
     if ruling.effect is Effect.UNKNOWN:
         return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=ruling.reason)
-    if name == "concurrency" and ruling.may_help and load.can_size:
+    if name == SettingName.CONCURRENCY and ruling.may_help and load.can_size:
         return _explain_unchanged_workers(ruling, load, target)
     if ruling.effect is not Effect.NEEDED:
         return keep_setting(current, ruling.reason)
 
     # A finding shows that the setting is too low, and yet no higher value was chosen.
-    if current is None and name == "cpu_cores":
+    if current is None and name == SettingName.CPU:
         return raise_setting(None, None, f"{ruling.reason}, but the data does not show the present limit")
     if current is None:
         remedy = "add the operator's arguments (--args)" if target.profile.qps.flag else "state it as a fact"
         return raise_setting(None, None, f"{ruling.reason}, but QPS is in no metric; {remedy}")
-    if name == "concurrency":
+    if name == SettingName.CONCURRENCY:
         return keep_setting(current, _MORE_WORKERS_GAIN_LITTLE)
     return keep_setting(current, f"a higher value would gain little with {format_workers(chosen)}")
 
 
-def _explain_increase(name: str, ruling: Ruling, load: Load, chosen: Sizing, current: float | None) -> str:
+def _explain_increase(name: SettingName, ruling: Ruling, load: Load, chosen: Sizing, current: float | None) -> str:
     """Return the reason for a higher concurrency, QPS or CPU limit.
 
     QPS and the CPU limit are raised either because a finding shows that they are too low already, or because the chosen
     workers will need more. The reason says which: "API requests wait in the client limiter at 20" in the first case,
     and "8 reconcile workers would wait in the client limiter at 20" in the second.
     """
-    if name == "concurrency":
+    if name == SettingName.CONCURRENCY:
         return _explain_more_workers(ruling, load)
 
     workers = format_workers(chosen)
     is_too_low_already = ruling.effect is Effect.NEEDED
-    if name == "qps":
+    if name == SettingName.QPS:
         who_waits = "API requests" if is_too_low_already else f"{workers} would"
         at_current_value = "" if current is None else f" at {current:g}"
         return f"{who_waits} wait in the client limiter{at_current_value}"
@@ -174,12 +171,12 @@ def format_amount(number: float) -> str:
     return f"{number:,.0f}" if number >= 10.0 else f"{number:.2g}"
 
 
-def list_changed_settings(current: Sizing, chosen: Sizing) -> list[str]:
+def list_changed_settings(current: Sizing, chosen: Sizing) -> list[SettingName]:
     """Return the names of the settings whose chosen value differs from the current value.
 
     A setting whose current value is infinite is left out. Such a setting has no limit now, or its limit is unknown.
     """
-    limited_names = [name for name in SETTINGS if current.get(name) != math.inf]
+    limited_names = [name for name in SIZING_SETTINGS if current.get(name) != math.inf]
     return [name for name in limited_names if chosen.get(name) != current.get(name)]
 
 
@@ -226,7 +223,7 @@ def describe_next_limit(
     qps_release = find_qps_release(target.settings)
     can_raise_qps = qps_release is None and load.rulings.qps.may_help
     is_qps_stuck = chosen.qps == target.settings.qps.value and not can_raise_qps
-    if is_qps_stuck and speedups["qps"] < _MIN_QPS_ROOM_FACTOR * speedups["concurrency"]:
+    if is_qps_stuck and speedups[SettingName.QPS] < _MIN_QPS_ROOM_FACTOR * speedups[SettingName.CONCURRENCY]:
         qps_stays = f"The next bottleneck is QPS, which stays at {chosen.qps:g}"
         if qps_release is None:
             return f"{qps_stays}: {load.rulings.qps.reason}."
@@ -259,16 +256,16 @@ def describe_risk(
     """
     moving_knobs = {name: knob for name, knob in advice.knobs() if knob.moves}
     raised_names = {name for name, knob in moving_knobs.items() if knob.direction is Direction.RAISE}
-    if raised_names.isdisjoint(SETTINGS):
+    if raised_names.isdisjoint(SIZING_SETTINGS):
         return None
 
     dangers = ["the API server or an admission webhook is close to its capacity"]
-    if "concurrency" in raised_names and any(queue.waits_for_calls for queue in load.queues):
+    if SettingName.CONCURRENCY in raised_names and any(queue.waits_for_calls for queue in load.queues):
         dangers.append("the services that reconciles call cannot answer several calls at the same time")
     summary = f"Delays may grow if {', or if '.join(dangers)}."
-    if "cpu_cores" in raised_names and advice.cpu_cores.current is None:
+    if SettingName.CPU in raised_names and advice.cpu_cores.current is None:
         summary += " The present CPU limit is not known: leave it if it is higher."
-    raises_a_limit = not raised_names.isdisjoint(("cpu_cores", "memory_bytes"))
+    raises_a_limit = not raised_names.isdisjoint(RESOURCE_LIMITS)
     if raises_a_limit and is_kuberay:
         # The chart sets no requests, so Kubernetes copies the limits. Its strategy is Recreate.
         summary += (

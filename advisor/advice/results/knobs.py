@@ -24,8 +24,9 @@ from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.results.explanation import make_knob
 from advisor.advice.results.resources import advise_burst, advise_memory, advise_memory_after_kill
-from advisor.advice.search import SETTINGS, Sizing
 from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import Sizing
 
 
 def make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Advice:
@@ -36,15 +37,15 @@ def make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inpu
     most Pods that one reconcile creates) of all kept loads, and not for that of `load`. The memory limit is only a
     placeholder in the result; `make_memory_knob` decides it later.
     """
-    knobs = {name: _make_sized_knob(name, load, chosen, ceilings.get(name), inputs) for name in SETTINGS}
+    knobs = {name: _make_sized_knob(name, load, chosen, ceilings.get(name), inputs) for name in SIZING_SETTINGS}
     fanout_pods = max((kept.model.largest_fanout_pods for kept in inputs.loads), default=0.0)
-    cpu = knobs["cpu_cores"]
+    cpu = knobs[SettingName.CPU]
     # The unknown CPU limit may be higher than the recommended one already. The user must not lower it to that value.
     is_cpu_a_minimum = cpu.moves and cpu.current is None
     return Advice(
-        concurrency=knobs["concurrency"],
-        qps=knobs["qps"],
-        burst=advise_burst(inputs.present.get("burst"), knobs["qps"], fanout_pods, inputs.policy),
+        concurrency=knobs[SettingName.CONCURRENCY],
+        qps=knobs[SettingName.QPS],
+        burst=advise_burst(inputs.present.get(SettingName.BURST), knobs[SettingName.QPS], fanout_pods, inputs.policy),
         cpu_cores=cpu,
         memory_bytes=keep_setting(None, ""),
         min_cpu_cores=cpu.value if is_cpu_a_minimum else None,
@@ -52,7 +53,7 @@ def make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inpu
 
 
 def _make_sized_knob(
-    name: str, load: Load, chosen: Sizing, ceiling: Ceiling | None, inputs: AdviceInputs
+    name: SettingName, load: Load, chosen: Sizing, ceiling: Ceiling | None, inputs: AdviceInputs
 ) -> KnobAdvice:
     """Return the direction, the value and the reason for the concurrency, QPS or the CPU limit.
 
@@ -62,17 +63,17 @@ def _make_sized_knob(
     setting without a ceiling stays, was too low for the load, and has been raised since the load came, the reason says
     so.
     """
-    current_value = inputs.current.get(name)
+    current_value = inputs.present.get_limit(name)
     ruling = load.rulings.get(name)
     knob = make_knob(name, ruling, load, chosen, inputs.target)
-    if ceiling is not None and chosen.get(name) < current_value < math.inf:
+    if ceiling is not None and inputs.present.has_limit(name) and chosen.get(name) < current_value:
         return replace(knob, direction=Direction.LOWER, reason=ceiling.reason)
     if knob.moves:
         return knob
     if ceiling is not None and ceiling.reason:
         return keep_setting(knob.current, ceiling.reason)
 
-    value_during_load = Sizing.from_settings(load.settings).get(name)
+    value_during_load = load.settings.values.get_limit(name)
     was_raised_since = ruling.effect is Effect.NEEDED and value_during_load < current_value
     if was_raised_since and knob.current:
         return keep_setting(knob.current, f"it has been raised from {value_during_load:g} since that load")
@@ -88,7 +89,7 @@ def make_memory_knob(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
     `advice` raises the concurrency.
     """
     episode = inputs.findings.episode
-    limit_bytes = inputs.present.get("memory_bytes")
+    limit_bytes = inputs.present.get(SettingName.MEMORY)
     if inputs.findings.is_killed_for_memory:
         limit_at_kill_bytes = episode.settings.memory_limit_bytes.value
         if limit_bytes and limit_at_kill_bytes and limit_bytes > limit_at_kill_bytes:
@@ -97,7 +98,7 @@ def make_memory_knob(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
 
     ruling = episode.rulings.memory_bytes
     if not ruling.may_help:
-        return make_knob("memory_bytes", ruling, episode, inputs.current, inputs.target)
+        return make_knob(SettingName.MEMORY, ruling, episode, inputs.present.sizing, inputs.target)
     has_more_workers = advice.concurrency.moves and advice.concurrency.direction is Direction.RAISE
     return advise_memory(limit_bytes, [episode], inputs.policy, has_more_workers=has_more_workers)
 
@@ -134,8 +135,8 @@ def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
             if current_workers <= policy.max_workers and not policy.cautious:
                 unchanged = keep_setting(knob.current, "idle reconcile workers cost nothing, and a burst needs them")
                 continue
-        worse_changes = find_ceilings(inputs.present, {"concurrency": lower_workers}, inputs.changes)
+        worse_changes = find_ceilings(inputs.present, {SettingName.CONCURRENCY: lower_workers}, inputs.changes)
         if worse_changes:
-            return keep_setting(knob.current, worse_changes["concurrency"].reason)
+            return keep_setting(knob.current, worse_changes[SettingName.CONCURRENCY].reason)
         return KnobAdvice(direction=Direction.LOWER, current=knob.current, value=lower_workers, reason=ruling.reason)
     return unchanged

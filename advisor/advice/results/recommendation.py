@@ -43,6 +43,7 @@ from advisor.model.advice import (
     Status,
 )
 from advisor.model.inputs.change import format_changed
+from advisor.model.setting_table import SettingName
 
 _WOULD_MISS: Final = "A forecast showed that a load which has come before would miss the objective."
 _NEVER_MISSED: Final = "No load has missed the objective."
@@ -258,7 +259,7 @@ def _find_condition(loads: Sequence[HardLoad], choice: Choice, inputs: AdviceInp
 
 def _list_assumed_settings(advice: Advice) -> tuple[str, ...]:
     """Return which of "qps" and "cpu_cores" are unknown and get no value. Forecasts take these for no limit."""
-    limits = [(name, knob) for name, knob in advice.knobs() if name in ("qps", "cpu_cores")]
+    limits = [(name, knob) for name, knob in advice.knobs() if name in (SettingName.QPS, SettingName.CPU)]
     return tuple(name for name, knob in limits if knob.current is None and not knob.moves)
 
 

@@ -7,9 +7,9 @@ from msgspec.structs import replace
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.results.explanation import format_amount
-from advisor.advice.search import Sizing
 from advisor.advice.webhook_bound import WebhookBound, find_webhook_bound, list_failing_open
 from advisor.model.advice import Advice, Direction, keep_setting
+from advisor.model.setting_table import SettingName
 
 _LOOK_UP: Final = "First look for Pod webhooks with failurePolicy Ignore: a timeout lets Pods skip them."
 
@@ -17,7 +17,7 @@ _LOOK_UP: Final = "First look for Pod webhooks with failurePolicy Ignore: a time
 def add_webhook_limit(advice: Advice, inputs: AdviceInputs) -> Advice:
     """Name a webhook as the limit, if the advice ends at its bound although the work needs more workers."""
     bound = find_webhook_bound(inputs)
-    if bound is None or Sizing.after(advice).concurrency != bound.workers or inputs.is_measuring_rollout:
+    if bound is None or advice.sizing.concurrency != bound.workers or inputs.is_measuring_rollout:
         return advice
     if not _needs_more_than(bound.workers, inputs):
         return advice
@@ -43,12 +43,12 @@ def _describe_webhook(bound: WebhookBound) -> str:
 
 def _needs_more_than(workers: float, inputs: AdviceInputs) -> bool:
     """Whether the present backlog, or else the polls or the delay of a kept load, call for more workers."""
-    if "concurrency" not in inputs.present:
+    if not inputs.present.is_known(SettingName.CONCURRENCY):
         return False
     if inputs.backlog is not None:
         needed_workers = inputs.backlog.find_largest_demand(inputs.policy).count_needed_workers(inputs.policy)
         # A backlog that lacks any workers would get a whole step.
-        return needed_workers > inputs.current.concurrency
+        return needed_workers > inputs.present.workers
     for kept in inputs.loads:
         model = LoadModel(kept.model, inputs, kept)
         ruling = model.load.rulings.concurrency

@@ -1,13 +1,13 @@
 """Finds the problem that began with a change."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from advisor.advice.changes import advise_going_back
 from advisor.advice.patches import Target
-from advisor.advice.values import get_present_values, list_numbers, rank_value
+from advisor.advice.values import list_numbers, rank_value
 from advisor.diagnosis.engine import is_cause
 from advisor.diagnosis.phases import BACKLOG_CAUSES, LASTING_SECONDS
 from advisor.knowledge.profile import Profile
@@ -21,18 +21,19 @@ from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, 
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.reason import State
 from advisor.model.report import Report
+from advisor.model.setting_table import FLAG_SETTINGS, SettingName
 
 _CRASHES: Final = frozenset({Code.MEMORY_LIMITED, Code.OPERATOR_FAILS})
-_AFTER_LOWERING: Final = {
-    "concurrency": {Code.WORKERS_SATURATED, Code.PRIORITY_STARVATION, Code.EXTERNAL_CALL_SLOW, Code.HOT_KEY},
-    "qps": {Code.CLIENT_THROTTLED},
-    "burst": {Code.CLIENT_THROTTLED},
-    "cpu_cores": {Code.CPU_LIMITED, Code.WORKERS_SATURATED, Code.NOT_LEADER},
-    "memory_bytes": _CRASHES,
+_AFTER_LOWERING: Final[Mapping[str, Collection[Code]]] = {
+    SettingName.CONCURRENCY: {Code.WORKERS_SATURATED, Code.PRIORITY_STARVATION, Code.EXTERNAL_CALL_SLOW, Code.HOT_KEY},
+    SettingName.QPS: {Code.CLIENT_THROTTLED},
+    SettingName.BURST: {Code.CLIENT_THROTTLED},
+    SettingName.CPU: {Code.CPU_LIMITED, Code.WORKERS_SATURATED, Code.NOT_LEADER},
+    SettingName.MEMORY: _CRASHES,
 }
 """The findings that lowering a setting can cause. Other findings after a change are no reason to undo it."""
-_AFTER_RAISING: Final = dict.fromkeys(
-    ("concurrency", "qps", "burst"),
+_AFTER_RAISING: Final[Mapping[str, Collection[Code]]] = dict.fromkeys(
+    FLAG_SETTINGS,
     frozenset({Code.API_SERVER_SLOW, Code.CONTENTION, Code.WRITE_CONFLICTS, Code.CPU_LIMITED, Code.MEMORY_LIMITED}),
 )
 """The findings that raising a setting can cause, because the operator then does more at the same time."""
@@ -173,6 +174,4 @@ def list_patches_back(
     target = Target(report.settings, profile, installation.args, installation.placement)
     subject = report.findings[0].subject
     is_controller = any(name.startswith(f"controllers.{subject}.") for name in report.figures)
-    return advise_going_back(
-        get_present_values(report.advice), settings, target, subject if is_controller else ""
-    ).patches
+    return advise_going_back(report.advice.present_values, settings, target, subject if is_controller else "").patches

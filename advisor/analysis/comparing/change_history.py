@@ -8,7 +8,6 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.advice.changes import HarmfulChange, MeasuredChange, get_old_values
-from advisor.advice.values import get_present_values
 from advisor.analysis.comparing.blame import find_caused, get_own_severity, lead_with_change
 from advisor.analysis.comparing.setting_changes import ChangeRules, judge_change, remember_loads
 from advisor.knowledge.versions import is_other_release
@@ -80,7 +79,7 @@ def _find_last_change(report: Report, history: ChangeHistory, rollout: float | N
     last, newest = history.last, history.newest
     if last is None or (_shows_settings(last) and not _shows_settings(report)):
         return None
-    changed = list_changed_values(get_present_values(last.advice), get_present_values(report.advice))
+    changed = list_changed_values(last.advice.present_values, report.advice.present_values)
     old, new = last.settings.version, report.settings.version
     if old and new and is_other_release(old, new):
         changed = (ChangedSetting(RELEASE, old, new), *changed)

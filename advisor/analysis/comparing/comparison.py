@@ -24,9 +24,9 @@ from advisor.model.advice import Capacity, RolloutTrial
 from advisor.model.incident import LoadDelay, RequestKind
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, DelayChange, Outcome, Quantity, SettingChange, Side, Trend
+from advisor.model.setting_table import SETTINGS
 from advisor.model.signal import Unit, divide
 from advisor.report.documents.comparison_wording import describe_delay_change, format_figure, name_load
-from advisor.signals.settings import get_known_values
 
 SUMMARIES: Final = {
     Outcome.BETTER: "It got better",
@@ -85,7 +85,7 @@ def _overlooks_incident(deciding: DelayChange | None, after: Report) -> bool:
 
 def list_own_loads(report: Report) -> list[LoadDelay]:
     """Return the loads that ran with a report's settings; its data may reach back before a rollout."""
-    settings = get_known_values(report.settings)
+    settings = report.settings.values
     return [load for load in report.load_delays if load.ran_with(settings)]
 
 
@@ -259,8 +259,7 @@ def _make_side(view: ReportFigures) -> Side:
 
 def _list_settings(before: Report, after: Report) -> Iterator[SettingChange]:
     first, second = before.settings, after.settings
-    names = ("concurrency", "qps", "burst", "cpu_limit_cores", "memory_limit_bytes")
-    values = ((name, getattr(first, name).value, getattr(second, name).value) for name in names)
+    values = ((row.settings_field, first.get(name).value, second.get(name).value) for name, row in SETTINGS.items())
     for name, old, new in (("version", first.version, second.version), *values):
         changed = None if old is None or new is None else old != new
         yield SettingChange(name=name, before=old, after=new, changed=changed)

@@ -1,7 +1,6 @@
 """The figures of a comparison in words, and notes that help to read its verdict."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
 
 from advisor.analysis.comparing.report_pair import LoadComparison, ReportPair
 from advisor.analysis.options import ComparisonRules
@@ -10,10 +9,8 @@ from advisor.diagnosis.rule import Role
 from advisor.model.finding import Severity
 from advisor.model.formatting import format_change, format_value
 from advisor.model.results.comparison import LoadMeasure, Quantity, SettingChange, Trend
+from advisor.model.setting_table import LIMITER_SETTINGS, SettingName
 from advisor.model.signal import divide
-
-_LIMITER_SETTINGS: Final = {"qps", "burst"}
-"""The two settings of a limiter, which usually change together."""
 
 
 def describe_quantity(quantity: Quantity) -> str:
@@ -59,7 +56,7 @@ def list_notes(
     changed = [setting.name for setting in settings if setting.changed]
     if not changed:
         yield "no known setting changed between the two"
-    elif len(changed) > 1 and set(changed) != _LIMITER_SETTINGS:
+    elif len(changed) > 1 and set(changed) != set(LIMITER_SETTINGS):
         yield f"several settings changed at the same time ({', '.join(changed)}): the effect of each is unknown"
     if comparable:
         yield from _note_new_limit(pair)
@@ -83,7 +80,7 @@ def _note_worker_gain(
     load: LoadComparison, settings: Sequence[SettingChange], quantities: Mapping[str, Quantity], rules: ComparisonRules
 ) -> Iterator[str]:
     """Note if added workers raised the throughput little; with paced work the arrivals set it."""
-    workers = next(setting for setting in settings if setting.name == "concurrency")
+    workers = next(setting for setting in settings if setting.name == SettingName.CONCURRENCY)
     throughput = quantities["pods_created_per_second"]
     if load.paced or throughput.ratio is None or isinstance(workers.before, str) or isinstance(workers.after, str):
         return

@@ -9,7 +9,6 @@ from advisor.model.advice import Advice, KnobAdvice, Prediction
 from advisor.model.formatting import get_setting_name
 from advisor.model.inputs.settings import Settings
 from advisor.model.results.comparison import DelayChange, PredictionCheck, PredictionResult
-from advisor.signals.settings import get_known_values
 
 _FIGURES: Final = {
     "queue_wait_seconds_mean": "controllers.{controller}.queue_wait_seconds_mean",
@@ -99,7 +98,7 @@ def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = Fals
     Without ``is_exact``, a value between the old and the advised one counts as advised.
     """
     advice = advice.after_upgrade()
-    after = get_known_values(settings)
+    after = settings.values
     advised = [(knob, after.get(name)) for name, knob in advice.knobs() if knob.should_change]
     if advised and all(value is not None and value == knob.current for knob, value in advised):
         yield "none of the advised values was set"

@@ -21,7 +21,6 @@ from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.samples.curves import LONGEST_PAUSE
-from advisor.signals.settings import get_known_values
 
 _MAX_DISTANCE_SECONDS: Final = 900.0
 """How far a process start may lie from the report that shows its settings: users update arguments separately."""
@@ -59,9 +58,7 @@ def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRule
     ]
     if not earlier or time >= whole.end or not time - slack_seconds <= since <= time + _MAX_DISTANCE_SECONDS:
         return report
-    old, new = (
-        get_known_values(observed.settings(window)) for window in (Window(whole.start, time), Window(time, whole.end))
-    )
+    old, new = (observed.settings(window).values for window in (Window(whole.start, time), Window(time, whole.end)))
     severity = get_own_severity(msgspec.structs.replace(report, findings=earlier[-1].findings))
     if severity is None:
         return report
@@ -110,7 +107,7 @@ def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scr
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
     settings = observed.settings(whole)
-    has_changed = bool(list_changed_values(history.values, get_known_values(settings)))
+    has_changed = bool(list_changed_values(history.values, settings.values))
     has_changed |= bool(history.version and settings.version and is_other_release(history.version, settings.version))
     rollouts = set(observed.rollouts)
     for seen in filter(None, (history.changed_at, whole.end if has_changed else None)):

@@ -20,6 +20,7 @@ from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES, DEFAULT_CONCURRENC
 from advisor.manifests.inject.options import SIDECAR_NAME
 from advisor.model.formatting import format_age, format_setting
 from advisor.model.results.checks import Check, Link, Outcome
+from advisor.model.setting_table import SettingName
 from advisor.signals.settings import get_pod_values
 from advisor.sources.kubernetes.deployment import Container, Deployment
 from advisor.sources.kubernetes.installation.objects import LEASES, Lease
@@ -51,10 +52,10 @@ def check_settings(operator: InstalledOperator) -> Iterator[Check]:
     """Warn of the chart's defaults that make a burst wait. Only an analysis knows which values are safe."""
     values = get_pod_values(operator.setup, operator.limits)
     defaults = []
-    if values.get("concurrency") == DEFAULT_CONCURRENCY:
+    if values.get(SettingName.CONCURRENCY) == DEFAULT_CONCURRENCY:
         defaults.append("one reconcile worker")
-    if values.get("cpu_cores") == CHART_CPU_LIMIT_CORES:
-        defaults.append(f"a CPU limit of {format_setting('cpu_cores', CHART_CPU_LIMIT_CORES)}")
+    if values.get(SettingName.CPU) == CHART_CPU_LIMIT_CORES:
+        defaults.append(f"a CPU limit of {format_setting(SettingName.CPU, CHART_CPU_LIMIT_CORES)}")
     if not defaults:
         return
     text = (

@@ -36,8 +36,9 @@ from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.advice import Knob
 from advisor.model.incident import Objective
 from advisor.model.inputs.settings import Settings
+from advisor.model.setting_table import SettingName
 from advisor.signals.observations import Observations
-from advisor.signals.settings import get_known_values, get_measured_values
+from advisor.signals.settings import get_measured_values
 
 if TYPE_CHECKING:
     from advisor.analysis.comparing.change_history import LastChange
@@ -94,7 +95,7 @@ def _make_row_reader(standing: Standing, loaded: LoadedInput, options: Options) 
     """Return a reader for which an unknown CPU limit may be the chart's, or the one that was recommended."""
     assert isinstance(loaded.observed, Observations)
     likely_cores = [CHART_CPU_LIMIT_CORES]
-    if (advised := standing.needed.get("cpu_cores")) is not None and advised.value:
+    if (advised := standing.needed.get(SettingName.CPU)) is not None and advised.value:
         likely_cores.append(advised.value)
     return RowReader(loaded.observed, options, likely_cores)
 
@@ -124,7 +125,7 @@ def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, o
         picks = hardest.restore_counts(hardest.pick_hardest(kept_loads, sightings, standing.server), picks)
 
     if finder.is_last:
-        loads = _simulate_only_deciding(picks, get_known_values(observed.settings(whole)))
+        loads = _simulate_only_deciding(picks, observed.settings(whole).values)
     else:
         # Any of these loads may decide the recommendation after the settings have changed. By then its samples are
         # gone, and the simulator could no longer be fitted to it.
@@ -209,7 +210,7 @@ def _follow_stated_settings(
     for the first time is no change by itself, and one that has become unknown keeps its stored value.
     """
     measured_values = get_measured_values(settings)
-    stated_values = {name: value for name, value in get_known_values(settings).items() if name not in measured_values}
+    stated_values = {name: value for name, value in settings.values.items() if name not in measured_values}
     recorded_values = {} if change is None else get_new_values(change.settings)
 
     earlier_values = (*standing.stated.items(), *recorded_values.items())

@@ -33,6 +33,7 @@ from advisor.analysis.standing.sightings import Sighting
 from advisor.delay.measure import CALM_SECONDS
 from advisor.model.advice import KEPT_SECONDS, Capacity, HardLoad, LoadKind, Occurrence
 from advisor.model.incident import Category, Objective
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Window
 
 MAX_LOADS: Final = 4
@@ -151,7 +152,7 @@ def _has_overloaded(sighting: Sighting, capacity: Capacity | None) -> bool:
 def add_capacity(kept: KeptLoad, capacity: Capacity | None) -> KeptLoad:
     """Return a load with the API server's capacity if it is a burst that has had the workers to meet it."""
     load = kept.load
-    most_workers = max(occurrence.settings.get("concurrency", 0.0) for occurrence in load.occurrences)
+    most_workers = max(occurrence.settings.get(SettingName.CONCURRENCY, 0.0) for occurrence in load.occurrences)
     has_met_it = capacity is not None and load.is_burst and most_workers >= capacity.workers
     return replace(kept, load=replace(load, capacity=capacity if has_met_it else None))
 
@@ -168,7 +169,8 @@ def _outdate(pick: Pick, refutation: Row | None) -> Pick:
     valid_occurrences = tuple(
         occurrence
         for occurrence in load.occurrences
-        if occurrence.until > refutation.since or occurrence.settings.get("concurrency", 0.0) <= refutation.workers
+        if occurrence.until > refutation.since
+        or occurrence.settings.get(SettingName.CONCURRENCY, 0.0) <= refutation.workers
     )
     load = replace(load, capacity_rose_at=refutation.since)
     shortened = replace(load, occurrences=valid_occurrences)

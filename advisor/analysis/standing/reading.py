@@ -38,7 +38,6 @@ from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.requests.loads import get_slow_seconds, is_late_load
 from advisor.signals.samples.curves import select_scrapes
-from advisor.signals.settings import get_known_values
 
 _MIN_QUEUE_PASSES: Final = 2
 """A new cluster waits in a controller's queue at least twice: once to get its Pods, and again to get its status."""
@@ -119,7 +118,7 @@ class LoadReader:
         return Occurrence(
             since=window.start,
             until=window.end,
-            settings=get_known_values(self._observed.settings(window)),
+            settings=self._observed.settings(window).values,
             is_late=is_late,
             delay_seconds=delay_seconds,
             slow_seconds=get_slow_seconds(delays, objective),

@@ -21,6 +21,7 @@ from advisor.model.results.whatif import (
     SettingsCell,
     WhatIf,
 )
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.simulator.forecast import (
     AXES,
@@ -161,10 +162,10 @@ def _apply_advice(scenario: Scenario) -> OperatorSettings:
     now, values = scenario.settings, {} if scenario.advised is None else scenario.advised.values
     return replace(
         now,
-        concurrency=int(values.get("concurrency", now.concurrency)),
-        qps=values.get("qps", now.qps),
-        burst=int(values.get("burst", now.burst)),
-        cpu_limit_cores=now.cpu_limit_cores and values.get("cpu_cores", now.cpu_limit_cores),
+        concurrency=int(values.get(SettingName.CONCURRENCY, now.concurrency)),
+        qps=values.get(SettingName.QPS, now.qps),
+        burst=int(values.get(SettingName.BURST, now.burst)),
+        cpu_limit_cores=now.cpu_limit_cores and values.get(SettingName.CPU, now.cpu_limit_cores),
     )
 
 

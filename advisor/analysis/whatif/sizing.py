@@ -16,18 +16,18 @@ import msgspec
 
 from advisor.advice import search
 from advisor.advice.decision import advise
-from advisor.advice.inputs import AdviceInputs
-from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.simulated_predictions import rate_run
-from advisor.advice.planning import CHART_DEFAULTS
+from advisor.advice.planning import CHART_DEFAULTS, make_planned_inputs
 from advisor.advice.readiness.preparation import list_candidates
 from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.knowledge import defaults
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
+from advisor.model import setting_values
 from advisor.model.advice import Patch
 from advisor.model.formatting import format_value
 from advisor.model.incident import Category, Objective
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SettingName
 from advisor.simulator.fitting.process_fit import scale_cpu, spread_cpu
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
@@ -124,27 +124,24 @@ def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Si
     """Find the settings for a load, with the search and the limits of every other advice."""
 
     @cache
-    def run(sizing: search.Sizing) -> tuple[SizedSettings, float]:
+    def run(sizing: setting_values.Sizing) -> tuple[SizedSettings, float]:
         burst = search.size_burst(sizing.qps, 0.0, _POLICY)
         return _run(load, OperatorSettings(int(sizing.concurrency), sizing.qps, burst, sizing.cpu_cores), progress)
 
-    inputs = AdviceInputs(
-        target=CHART_DEFAULTS,
-        findings=Findings.for_planned_load(CHART_DEFAULTS.settings),
-        objective=_OBJECTIVE,
-        policy=_POLICY,
-        planned=lambda sizing: search.Outcome(seconds=0.0, strain=run(sizing)[1]),
-    )
+    def predict(sizing: setting_values.Sizing) -> search.Outcome:
+        return search.Outcome(seconds=0.0, strain=run(sizing)[1])
+
+    inputs = make_planned_inputs(CHART_DEFAULTS, _OBJECTIVE, _POLICY)
     candidates = list_candidates(load.clusters, safe_workers=math.inf, inputs=inputs)
-    candidates["concurrency"] = _fit_workers(candidates["concurrency"], load, progress)
-    advice = advise(replace(inputs, candidates=candidates)).advice
-    best = run(search.Sizing.after(advice))[0]
+    candidates[SettingName.CONCURRENCY] = _fit_workers(candidates[SettingName.CONCURRENCY], load, progress)
+    advice = advise(replace(inputs, planned=predict, candidates=candidates)).advice
+    best = run(advice.sizing)[0]
     cpu, memory = estimate_cpu(best), estimate_memory(load)
     return Sizing(
         clusters=load.clusters,
         workers=load.workers,
         per_second=load.per_second,
-        defaults=run(inputs.current)[0],
+        defaults=run(inputs.present.sizing)[0],
         advised=best,
         cpu_cores=cpu,
         memory_bytes=memory,
@@ -158,8 +155,8 @@ def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Si
 def _fit_workers(workers: tuple[float, ...], load: PlannedLoad, progress: Progress) -> tuple[float, ...]:
     """Return the workers to try: also as many as lasting polls need, but never more than there are objects."""
     if load.is_steady:
-        polling_workers = search.round_up("concurrency", _count_polling_workers(load, progress))
-        workers += search.list_values("concurrency", workers[-1], polling_workers)
+        polling_workers = search.round_up(SettingName.CONCURRENCY, _count_polling_workers(load, progress))
+        workers += search.list_values(SettingName.CONCURRENCY, workers[-1], polling_workers)
     return tuple(sorted({min(count, load.clusters) for count in workers}))
 
 

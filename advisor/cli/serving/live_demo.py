@@ -12,6 +12,7 @@ from advisor.cli.serving.demo_sidecar import DemoSidecar
 from advisor.errors import AdvisorError
 from advisor.model.inputs.policy import Policy
 from advisor.model.report import Report
+from advisor.model.setting_table import FLAG_SETTINGS
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.configuration.settings import Config, load_config
 from advisor.service.demo.demo_operator import (
@@ -163,7 +164,7 @@ def get_advised_settings(store: Store, operator: str) -> OperatorSettings | None
         return None
     if last is None:
         return None
-    knobs = [getattr(last.verdict, name) for name in ("concurrency", "qps", "burst")]
+    knobs = [getattr(last.verdict, name) for name in FLAG_SETTINGS]
     values = [knob.current if knob.value is None else knob.value for knob in knobs]
     if None in values or values == [knob.current for knob in knobs]:
         return None

@@ -25,6 +25,7 @@ from advisor.knowledge.versions import find_qps_upgrade
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import UNKNOWN_SIGNAL, format_setting, format_value
 from advisor.model.instructions import AdvisedInstruction
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 
 _PAGE = Page(
@@ -210,8 +211,8 @@ def _list_evidence(case: Case) -> tuple[Evidence, ...]:
         ]
 
     qps = signals.settings.qps
-    qps_text = format_setting("qps", qps.value, UNKNOWN_SIGNAL)
-    burst_text = format_setting("burst", signals.settings.burst.value, UNKNOWN_SIGNAL)
+    qps_text = format_setting(SettingName.QPS, qps.value, UNKNOWN_SIGNAL)
+    burst_text = format_setting(SettingName.BURST, signals.settings.burst.value, UNKNOWN_SIGNAL)
     text = f"QPS {qps_text}, Burst {burst_text}"
     figures.append(Evidence(text=text, value=qps.value, unit=Unit.PER_SECOND.value, origin=qps.detail))
     return tuple(figures)
@@ -365,7 +366,7 @@ RULE = Rule(
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,
     causal_order=40,
-    fixed_by="limiter",
+    fixed_by=SettingName.QPS,
     is_bottleneck=True,
     keep_workers="the client limiter delays reconciles; more reconcile workers would wait in it as well",
     as_new_limit="the operator's own client limiter is now the limit",

@@ -18,6 +18,7 @@ from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import Evidence, Finding, FindingCode
 from advisor.model.formatting import format_value
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SettingName
 from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
@@ -124,7 +125,7 @@ RULE = Rule(
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,
     causal_order=60,
-    fixed_by="concurrency",
+    fixed_by=SettingName.CONCURRENCY,
     forbids_more_workers=True,
     lower_workers=_lower_workers,
     is_about_waits=True,

@@ -26,6 +26,7 @@ from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, findin
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.instructions import AdvisedInstruction
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 
 _PAGE = Page(
@@ -201,7 +202,7 @@ RULE = Rule(
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.API_SERVER_SLOW, FindingCode.HEALTHY),
     suspect=_suspect,
     causal_order=30,
-    fixed_by="cpu",
+    fixed_by=SettingName.CPU,
     is_bottleneck=True,
     keep_workers="the CPU quota stops all reconciles; raise it first and measure again",
     as_new_limit="the CPU quota is now the limit",

@@ -29,6 +29,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, Titles, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_age
+from advisor.model.setting_table import SettingName
 from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
@@ -214,7 +215,7 @@ RULE = Rule(
     special_titles=_HANG,
     suspect=_suspect,
     causal_order=130,
-    fixed_by="concurrency",
+    fixed_by=SettingName.CONCURRENCY,
     is_bottleneck=True,
     is_about_capacity=True,
     as_new_limit="slow external calls are now the limit",

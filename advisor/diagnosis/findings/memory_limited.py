@@ -18,6 +18,7 @@ from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.inputs.policy import Policy
 from advisor.model.instructions import AdvisedInstruction
+from advisor.model.setting_table import SettingName
 
 _PAGE = Page(
     code=FindingCode.MEMORY_LIMITED,
@@ -185,7 +186,7 @@ RULE = Rule(
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=20,
-    fixed_by="memory",
+    fixed_by=SettingName.MEMORY,
     forbids_more_workers=True,
     keep_workers=_KEEP_WORKERS,
     lower_workers=_lower_workers,

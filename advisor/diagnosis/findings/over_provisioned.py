@@ -22,6 +22,7 @@ from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.inputs.policy import Policy
+from advisor.model.setting_table import SettingName
 from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
@@ -171,7 +172,7 @@ RULE = Rule(
     _examine,
     role=Role.ALL_CLEAR,
     refines=FindingCode.HEALTHY,
-    fixed_by="concurrency",
+    fixed_by=SettingName.CONCURRENCY,
     yields_to_bottleneck=True,
     lower_workers=_lower_workers,
     as_new_limit="nothing holds the operator back any more, and it has far more reconcile workers than it uses",

@@ -15,6 +15,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.knowledge.defaults import PRIORITY_EVENT, PRIORITY_INITIAL_LIST
 from advisor.model.finding import Finding, FindingCode
+from advisor.model.setting_table import SettingName
 from advisor.model.signals import EpisodeKind
 
 _PAGE = Page(
@@ -86,6 +87,6 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="objects at low priority were not reconciled",
-    fixed_by="concurrency",
+    fixed_by=SettingName.CONCURRENCY,
     keep_workers="no metric has the wait of low-priority objects, so no number follows from it",
 )

@@ -19,6 +19,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding
 from advisor.model.finding import Check, Evidence, Finding, FindingCode, Severity
 from advisor.model.instructions import AdvisedInstruction
+from advisor.model.setting_table import SettingName
 from advisor.model.signals import ClientSignals, ControllerSignals
 
 _PAGE = Page(
@@ -357,7 +358,7 @@ RULE = Rule(
     past_title="all reconcile workers were busy",
     suspect=_suspect,
     causal_order=140,
-    fixed_by="concurrency",
+    fixed_by=SettingName.CONCURRENCY,
     is_bottleneck=True,
     is_about_capacity=True,
     as_new_limit="the number of reconcile workers is now the limit",

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, DEFAULT_CONCURRENCY, FLAGS, LEASE_NAME
+from advisor.knowledge.defaults import CONTAINER_NAME, DEFAULT_CONCURRENCY, LEASE_NAME
 from advisor.knowledge.profile import KUBERAY_NAME, ControllerProfile, Default, Knob, Profile, Recognition
 from advisor.knowledge.profiles.other_operators import (
     ARGO_CD,
@@ -15,26 +15,27 @@ from advisor.knowledge.profiles.other_operators import (
 )
 from advisor.knowledge.reconcile_programs import FIXED_WORKERS, PROGRAMS
 from advisor.knowledge.versions import VERSIONS
+from advisor.model.setting_table import SETTINGS, SettingName
 
 __all__ = ["GENERIC", "KUBERAY", "PROFILES", "get_profile"]
 
 _MAIN: Final = "ray-project/kuberay, ray-operator/main.go"
 _LIMITS: Final = "ray-project/kuberay, ray-operator/apis/config/v1alpha1/defaults.go and ray-operator/go.mod"
-_HELM: Final = dict(VERSIONS[-1].helm_value_paths)
 
 
-def _limit_defaults(name: str) -> tuple[Default, ...]:
+def _limit_defaults(name: SettingName) -> tuple[Default, ...]:
     """Return the default QPS or Burst of each release that changed it."""
     defaults: list[Default] = []
     for release in VERSIONS:
-        value = release.default_qps if name == "qps" else float(release.default_burst)
+        value = release.default_qps if name == SettingName.QPS else float(release.default_burst)
         if not defaults or defaults[-1].value != value:
             defaults.append(Default(value=value, since=release.series, source=_LIMITS))
     return tuple(defaults)
 
 
-def _knob(name: str, *defaults: Default) -> Knob:
-    return Knob(flag=FLAGS[name], field=CONFIGURATION_FIELDS[name], helm_value=_HELM[name], defaults=defaults)
+def _knob(name: SettingName, *defaults: Default) -> Knob:
+    row = SETTINGS[name]
+    return Knob(flag=row.flag, field=row.configuration_field, helm_value=row.chart_value, defaults=defaults)
 
 
 _LABELS: Final = {label: None for release in VERSIONS for _, label in release.controller_labels}
@@ -49,9 +50,9 @@ KUBERAY: Final = Profile(
         series=("kuberay_*", "ray_operator_clusters_*"),
         labels={"container": (CONTAINER_NAME,)},
     ),
-    concurrency=_knob("concurrency", Default(value=float(DEFAULT_CONCURRENCY), source=_MAIN)),
-    qps=_knob("qps", *_limit_defaults("qps")),
-    burst=_knob("burst", *_limit_defaults("burst")),
+    concurrency=_knob(SettingName.CONCURRENCY, Default(value=float(DEFAULT_CONCURRENCY), source=_MAIN)),
+    qps=_knob(SettingName.QPS, *_limit_defaults(SettingName.QPS)),
+    burst=_knob(SettingName.BURST, *_limit_defaults(SettingName.BURST)),
     controllers=tuple(
         ControllerProfile(
             name=program.controller,

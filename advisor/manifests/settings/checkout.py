@@ -34,6 +34,7 @@ from advisor.manifests.settings.request import PatchRequest
 from advisor.manifests.settings.slots import Slot
 from advisor.model.advice import Advice, Direction, KnobAdvice
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
+from advisor.model.setting_table import SettingName
 
 _FindSlot = Callable[[str], Slot]
 """Returns the slot of a setting in the files as they are now."""
@@ -85,7 +86,7 @@ class Checkout:
         A whole Deployment without a limit has an infinite one, and a whole release has that of the chart.
         """
         try:
-            slot = _recognise(self._files, self._name, PatchRequest({}, version_text, args, placement))("cpu_cores")
+            slot = _recognise(self._files, self._name, PatchRequest({}, version_text, args, placement))(SettingName.CPU)
         except AdvisorError:
             return None  # `apply` reports it, if the limit has to change
         limit = slot.present or slot.default
@@ -97,7 +98,7 @@ class Checkout:
         """Change the texts; ``args`` is the running operator's command line, empty if unknown."""
         values, edits = format_advised_values(advice), []
         if advice.cpu_cores.current is None and self.read_cpu_limit(version_text, args, placement) in (None, math.inf):
-            values.pop("cpu_cores", None)  # the limit in effect may be higher
+            values.pop(SettingName.CPU, None)  # the limit in effect may be higher
         request = PatchRequest(values, version_text, args, placement)
         for setting, text in request.values.items():
             slot = _recognise(self._files, self._name, request)(setting)

@@ -10,9 +10,9 @@ from typing import Final
 from advisor.errors import NothingToAnalyseError, SettingsError
 from advisor.knowledge.charts import has_kustomize_arguments
 from advisor.knowledge.command_line import flag_values
-from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES, CONTAINER_NAME, FLAGS
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES, CONTAINER_NAME
 from advisor.manifests.settings.files import Files
-from advisor.manifests.settings.helm.chart import VALUE_NAMES, Chart, check_image, identify_chart
+from advisor.manifests.settings.helm.chart import Chart, check_image, identify_chart
 from advisor.manifests.settings.helm.refusal import (
     describe_pinned_image,
     make_unread_value_error,
@@ -23,11 +23,12 @@ from advisor.manifests.settings.helm.values import reject_unseen_wrapper
 from advisor.manifests.settings.kustomize_build import BuiltOperator
 from advisor.manifests.settings.manifests import make_ignored_flags_error
 from advisor.manifests.settings.request import PatchRequest, check_operator, reject_indirect_start
-from advisor.manifests.settings.slots import LIMITS, RESTART, Slot, find_flag_slot, make_field_slot, read_words
+from advisor.manifests.settings.slots import RESTART, Slot, find_flag_slot, make_field_slot, read_words
 from advisor.manifests.settings.yaml_file import Place, YamlFile
 from advisor.manifests.text_editor import block_lines
 from advisor.manifests.yaml_tree import Value
 from advisor.model.inputs.placement import Placement
+from advisor.model.setting_table import FLAG_SETTINGS, RESOURCE_LIMITS, SETTINGS, SettingName
 
 _UNSEEN: Final = "The operator's Deployment is not in the checkout: check the result with kustomize build."
 
@@ -50,10 +51,10 @@ def find_kustomization_slot(file: YamlFile, files: Files, setting: str, request:
     def add_patch(text: str) -> None:
         if not (operator.deployment or operator.release or operator.base_version or _is_observed(request)):
             raise make_unseen_base_error(str(operator.remote_base), request)
-        if setting in LIMITS:
+        if setting in RESOURCE_LIMITS:
             patch = _set_limit(operator, setting, text)
         else:
-            patch = _add_flag(operator, chart, f"{FLAGS[setting]}={text}", request)
+            patch = _add_flag(operator, chart, f"{SETTINGS[setting].flag}={text}", request)
         target: Value = {"kind": "Deployment", "name": target_name}
         patches.add({"target": target, "patch": "\n".join(block_lines(patch, 2, 2))})
 
@@ -72,11 +73,11 @@ def find_release_slot(release: Release, files: Files, setting: str, request: Pat
     if slot := _find_existing_slot(operator, chart, setting, request):
         return slot.with_notes(note)
     if setting in operator.limits:
-        message = f"a patch of the release removes the {LIMITS[setting]} limit"
+        message = f"a patch of the release removes the {SETTINGS[setting].resource} limit"
         raise SettingsError(message, where=release.where, hint="set the limit in that patch instead")
     if _ignores_flags(operator, setting, request):
         raise SettingsError(
-            f"with configuration.enabled, {chart.title} leaves {VALUE_NAMES[setting]} without effect",
+            f"with configuration.enabled, {chart.title} leaves {SETTINGS[setting].chart_value} without effect",
             where=chart.where,
             hint="name the operator's configuration file, or upgrade the chart to 1.6 or later."
             + describe_pinned_image(release),
@@ -88,11 +89,11 @@ def find_release_slot(release: Release, files: Files, setting: str, request: Pat
             hint="remove featureGates from the values, or upgrade the chart to 1.6 or later."
             + describe_pinned_image(release),
         )
-    if renderer is None or setting in LIMITS:
+    if renderer is None or setting in RESOURCE_LIMITS:
         raise make_unread_value_error(release, chart, setting, request, note)
 
     def add_patch(text: str) -> None:
-        renderer.add(operator.names[0], _add_flag(operator, chart, f"{FLAGS[setting]}={text}", request))
+        renderer.add(operator.names[0], _add_flag(operator, chart, f"{SETTINGS[setting].flag}={text}", request))
 
     return Slot(renderer.place, None, add_patch).with_notes(_explain_patch(chart, setting), renderer.note, note)
 
@@ -117,13 +118,13 @@ def _find_existing_slot(
         limit = operator.limits[setting]
         return None if limit is None else make_field_slot(limit)
     arguments = [*operator.command, *operator.args]
-    if setting in FLAGS and not ignores_flags and (slot := find_flag_slot(arguments, FLAGS[setting])):
+    if setting in FLAG_SETTINGS and not ignores_flags and (slot := find_flag_slot(arguments, SETTINGS[setting].flag)):
         return slot
     if operator.release is None or chart is None or setting not in chart.value_names:
         return None
-    if setting in LIMITS:
+    if setting in RESOURCE_LIMITS:
         slot = operator.release.find_slot(chart.value_names[setting])
-        is_default = setting == "cpu_cores" and operator.release.has_default_cpu_limit
+        is_default = setting == SettingName.CPU and operator.release.has_default_cpu_limit
         return replace(slot, default=str(CHART_CPU_LIMIT_CORES)) if is_default else slot
     if chart.configures_settings if ignores_flags else not (operator.args_list or chart.starts_with_empty_argument):
         slot = operator.release.find_slot(chart.value_names[setting])
@@ -134,12 +135,12 @@ def _find_existing_slot(
 def _explain_patch(chart: Chart | None, setting: str) -> str:
     if chart is None or setting in chart.value_names:
         return ""
-    return f"A patch sets {FLAGS.get(setting, 'the limit')}, because {chart.title} has no value for it."
+    return f"A patch sets {SETTINGS[setting].flag or 'the limit'}, because {chart.title} has no value for it."
 
 
 def _ignores_flags(operator: BuiltOperator, setting: str, request: PatchRequest) -> bool:
     is_configured = operator.release is not None and operator.release.is_configured
-    return setting in FLAGS and (is_configured or "config" in flag_values(_list_words(operator, request)))
+    return setting in FLAG_SETTINGS and (is_configured or "config" in flag_values(_list_words(operator, request)))
 
 
 def _list_words(operator: BuiltOperator, request: PatchRequest) -> tuple[str, ...]:
@@ -182,7 +183,7 @@ def _add_flag(operator: BuiltOperator, chart: Chart | None, argument: str, reque
         in_command = len(operator.command) if is_in_checkout else (request.placement.command_length or 1) - 1
         empty = f"{args}/{words.index('') - in_command}"
         return [*checks, {"op": "test", "path": empty, "value": ""}, {"op": "add", "path": empty, "value": argument}]
-    has_gates_last = chart is not None and "concurrency" in chart.value_names and operator.args_list is None
+    has_gates_last = chart is not None and SettingName.CONCURRENCY in chart.value_names and operator.args_list is None
     if has_gates_last and operator.release is not None and operator.release.lacks_feature_gates:
         raise SettingsError(
             "without feature gates the chart's last argument is empty, and a flag after it would be ignored",
@@ -213,7 +214,7 @@ def _set_limit(operator: BuiltOperator, setting: str, text: str) -> Value:
     """Return a strategic merge patch. It lists the containers before the operator's, to keep the order."""
     before = operator.containers[: operator.containers.index(operator.container)]
     containers: list[Value] = [{"name": name} for name in before]
-    containers.append({"name": operator.container, "resources": {"limits": {LIMITS[setting]: text}}})
+    containers.append({"name": operator.container, "resources": {"limits": {SETTINGS[setting].resource: text}}})
     return {
         "apiVersion": "apps/v1",
         "kind": "Deployment",

@@ -21,8 +21,8 @@ from advisor.manifests.settings.manifests import (
     list_objects,
 )
 from advisor.manifests.settings.request import Pin, make_image_pin, make_pin
-from advisor.manifests.settings.slots import LIMITS
 from advisor.manifests.settings.yaml_file import Place, YamlFile
+from advisor.model.setting_table import RESOURCE_LIMITS, SETTINGS
 
 KUSTOMIZATION_NAMES: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _POINTER: Final = "/" + "/".join(CONTAINERS)
@@ -244,8 +244,8 @@ class BuiltOperator:
 
         if args := find("args"):
             self.args_list, self.args = args, args.list_items()
-        for setting, key in LIMITS.items():
-            if limit := find("resources", "limits", key):
+        for setting in RESOURCE_LIMITS:
+            if limit := find("resources", "limits", SETTINGS[setting].resource):
                 self.limits[setting] = None if limit.value is None else limit
 
 

@@ -5,11 +5,12 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.errors import SettingsError
-from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS, OPERATOR_IMAGE
+from advisor.knowledge.defaults import CONTAINER_NAME, OPERATOR_IMAGE
 from advisor.knowledge.managers import describe_precondition, find_manager
 from advisor.manifests.settings.request import PatchRequest, check_operator, make_image_pin, reject_indirect_start
-from advisor.manifests.settings.slots import LIMITS, RESTART, Slot, find_flag_slot, make_field_slot, read_words
+from advisor.manifests.settings.slots import RESTART, Slot, find_flag_slot, make_field_slot, read_words
 from advisor.manifests.settings.yaml_file import Place, YamlFile
+from advisor.model.setting_table import FLAG_SETTINGS, RESOURCE_LIMITS, SETTINGS, SettingName
 
 CONTAINERS: Final = ("spec", "template", "spec", "containers")
 _CONFIGURATION_GROUP: Final = "config.ray.io/"
@@ -47,13 +48,13 @@ def find_configurations(objects: Sequence[Place]) -> list[Place]:
 
 def find_configuration_slot(configuration: Place, setting: str) -> Slot:
     """Return a setting's slot in the configuration file."""
-    if setting in LIMITS:
+    if setting in RESOURCE_LIMITS:
         raise SettingsError(
-            f"the {LIMITS[setting]} limit is not set in the operator's configuration file",
+            f"the {SETTINGS[setting].resource} limit is not set in the operator's configuration file",
             where=str(configuration),
             hint="name the file with the operator's Deployment",
         )
-    return make_field_slot(configuration.at(CONFIGURATION_FIELDS[setting]), RESTART)
+    return make_field_slot(configuration.at(SETTINGS[setting].configuration_field), RESTART)
 
 
 def find_deployment_slot(deployment: Place, objects: Sequence[Place], setting: str, request: PatchRequest) -> Slot:
@@ -71,18 +72,19 @@ def _check_manager(deployment: Place, setting: str) -> str:
     controllers = [str(owner.get("apiVersion")) for owner in owners.list_items() if owner.get("controller")]
     annotations = deployment.get("metadata", "annotations")
     manager = find_manager(controllers, annotations if isinstance(annotations, dict) else {})
-    precondition = describe_precondition(manager, changes_flags=setting in FLAGS)
+    precondition = describe_precondition(manager, changes_flags=setting in FLAG_SETTINGS)
     if precondition and manager == "openshift-ai":
-        message = f"the Deployment's owner would undo {FLAGS[setting]}, so nothing was written"
+        message = f"the Deployment's owner would undo {SETTINGS[setting].flag}, so nothing was written"
         raise SettingsError(message, where=str(owners), hint=precondition)
     return precondition
 
 
 def _find_container_slot(deployment: Place, container: Place, objects: Sequence[Place], setting: str) -> Slot:
-    if setting in LIMITS:
+    if setting in RESOURCE_LIMITS:
         is_patch = not deployment.get("spec", "selector")
-        slot = replace(make_field_slot(container.at("resources", "limits", LIMITS[setting])), has_default=is_patch)
-        if setting == "cpu_cores" and _SIDECAR_FLAG in str(deployment.get(*CONTAINERS)):
+        limit = container.at("resources", "limits", SETTINGS[setting].resource)
+        slot = replace(make_field_slot(limit), has_default=is_patch)
+        if setting == SettingName.CPU and _SIDECAR_FLAG in str(deployment.get(*CONTAINERS)):
             return replace(slot, note=f"The watcher's {_SIDECAR_FLAG} still has the old limit: run inject again.")
         return slot
     arguments, args = [*list_command_flags(container), *container.list_items("args")], container.at("args")
@@ -99,7 +101,7 @@ def _find_container_slot(deployment: Place, container: Place, objects: Sequence[
             hint="name the kustomization that uses it",
         )
     # In front: the chart's arguments can end with an empty one, after which Go reads no flags.
-    flag = FLAGS[setting]
+    flag = SETTINGS[setting].flag
     return find_flag_slot(arguments, flag) or Slot(args, None, lambda text: args.add(f"{flag}={text}", front=True))
 
 

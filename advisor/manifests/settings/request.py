@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from advisor.errors import SettingsError
 from advisor.knowledge.charts import list_chart_versions
 from advisor.knowledge.command_line import is_started_indirectly, without_program
-from advisor.knowledge.defaults import FLAGS
 from advisor.knowledge.versions import KubeRayVersion, find_qps_upgrade, lookup_or_oldest
 from advisor.model.inputs.placement import Placement
+from advisor.model.setting_table import LIMITER_SETTINGS, SETTINGS
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,10 +78,9 @@ def check_operator(pin: Pin | None, setting: str, request: PatchRequest) -> str:
     if pin is None or pin.version is None:
         return ""
     is_overridden = pin.is_default and running is not None
-    is_limiter = setting in FLAGS and setting != "concurrency"
-    if is_limiter and not is_overridden and (target := find_qps_upgrade(pin.version.series)):
+    if setting in LIMITER_SETTINGS and not is_overridden and (target := find_qps_upgrade(pin.version.series)):
         raise SettingsError(
-            f"KubeRay {pin.text} has no {FLAGS[setting]}, and would not start with it",
+            f"KubeRay {pin.text} has no {SETTINGS[setting].flag}, and would not start with it",
             where=pin.where,
             hint=f"upgrade to {target.series} or later, or name the files of the operator that was analysed",
         )

@@ -7,8 +7,6 @@ from typing import Any, Final
 from advisor.knowledge.command_line import effective_flags
 from advisor.manifests.settings.yaml_file import Place
 
-LIMITS: Final = {"cpu_cores": "cpu", "memory_bytes": "memory"}
-"""Settings that are limits of the container, with their keys in ``resources.limits``."""
 RESTART: Final = "The operator reads its configuration file only when it starts: restart it after the rollout."
 
 

@@ -7,7 +7,7 @@ from typing import Final
 import msgspec
 
 from advisor.model.finding import Severity
-from advisor.model.formatting import format_setting, format_setting_change, get_setting_name
+from advisor.model.formatting import format_setting, format_setting_change, mention_setting
 
 RELEASE: Final = "version"
 """The name under which a change of the release is listed among the settings."""
@@ -30,8 +30,7 @@ class ChangedSetting(msgspec.Struct, frozen=True):
         if isinstance(self.before, str) or isinstance(self.after, str):
             return f"the release changed from {self.before} to {self.after}"
         before, after = (format_setting(self.setting, value) for value in (self.before, self.after))
-        name = get_setting_name(self.setting)
-        return f"{'the ' if name.endswith('limit') else ''}{name} changed from {before} to {after}"
+        return f"{mention_setting(self.setting)} changed from {before} to {after}"
 
 
 def list_changed_values(before: Mapping[str, float], after: Mapping[str, float]) -> tuple[ChangedSetting, ...]:

@@ -1,8 +1,13 @@
 """The operator's effective settings, each with its source."""
 
 import enum
+from collections.abc import Mapping
+from typing import Any
 
 import msgspec
+
+from advisor.model.setting_table import SETTINGS, SettingName
+from advisor.model.setting_values import SettingValues
 
 
 class SettingSource(enum.StrEnum):
@@ -46,6 +51,25 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     burst: Setting
     cpu_limit_cores: Setting
     memory_limit_bytes: Setting
+
+    @classmethod
+    def from_values(cls, values: Mapping[str, float], source: SettingSource) -> "Settings":
+        """Return the settings of an unknown release of KubeRay. Those without a value are unknown too."""
+        fields: dict[str, Any] = {
+            row.settings_field: Setting(values.get(name), source if name in values else SettingSource.UNKNOWN)
+            for name, row in SETTINGS.items()
+        }
+        return cls(version=None, **fields)
+
+    def get(self, name: str) -> Setting:
+        """Return the setting that has this `SettingName`."""
+        setting: Setting = getattr(self, SETTINGS[name].settings_field)
+        return setting
+
+    @property
+    def values(self) -> SettingValues:
+        """The values without their sources."""
+        return SettingValues({name: value for name in SettingName if (value := self.get(name).value) is not None})
 
     @property
     def limiter_off(self) -> bool:

@@ -4,11 +4,12 @@ from typing import Final, Literal
 
 import msgspec
 
-from advisor.model.advice import KNOBS, Knob
+from advisor.model.advice import Knob
 from advisor.model.finding import Confidence, FindingCode, Severity
 from advisor.model.incident import Delay, Incident
 from advisor.model.inputs.change import CausingChange
 from advisor.model.reason import Owner, ReasonKind, State
+from advisor.model.setting_table import SettingName
 
 SCHEMA: Final = "kuberay-advisor/fleet-result/v1"
 
@@ -133,7 +134,7 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
 
     def knobs(self) -> tuple[tuple[str, FleetKnob], ...]:
         """Return names and advice in display order, without missing limits."""
-        return tuple((name, knob) for name in KNOBS if (knob := getattr(self, name)) is not None)
+        return tuple((name, knob) for name in SettingName if (knob := getattr(self, name)) is not None)
 
 
 class FleetFailure(msgspec.Struct, frozen=True, kw_only=True):

@@ -11,6 +11,7 @@ from advisor.errors import AdvisorError
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, format_age, format_names, format_setting, format_value
 from advisor.model.results.fleet import Fleet, FleetFailure, FleetKnob, FleetOperator, FleetVerdict
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.report.document_model import Bullets, Document, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.report_wording import format_utc
@@ -64,9 +65,9 @@ def make_cells(operator: FleetOperator, verdict: FleetVerdict, now: float) -> tu
         verdict.severity.value,
         verdict.finding.value,
         format_value(verdict.lost_seconds, Unit.SECONDS) if verdict.lost_seconds else UNKNOWN,
-        _knob("concurrency", verdict.concurrency),
-        _knob("qps", verdict.qps) + (f" (upgrade to {verdict.upgrade})" if verdict.upgrade else ""),
-        _knob("burst", verdict.burst),
+        _knob(SettingName.CONCURRENCY, verdict.concurrency),
+        _knob(SettingName.QPS, verdict.qps) + (f" (upgrade to {verdict.upgrade})" if verdict.upgrade else ""),
+        _knob(SettingName.BURST, verdict.burst),
         UNKNOWN if wait is None else format_value(wait, Unit.SECONDS),
         UNKNOWN if until is None else format_age(now - until),
     )

@@ -9,6 +9,7 @@ from advisor.model.formatting import format_setting, get_setting_name
 from advisor.model.instructions import list_instructions
 from advisor.model.readiness import REFERENCE_BURST
 from advisor.model.report import Report
+from advisor.model.setting_table import SettingName
 from advisor.report import report_wording as wording
 from advisor.report.rendering.markdown_text import code, escape_markdown, fence_code, markdown_table
 from advisor.report.summary import readiness_wording
@@ -93,8 +94,8 @@ def _warn_of_cpu_limit(report: Report) -> str:
         return ""
     return (
         f"KubeRay's chart and manifests set a CPU limit of {1000 * CHART_CPU_LIMIT_CORES:.0f}m by default, but the "
-        f"operator may need {format_setting('cpu_cores', round(needed_cores, 2))}. Neither these files nor the data "
-        f"show its limit, so none was written. Check {code('resources.limits.cpu')}, and raise it if it is lower."
+        f"operator may need {format_setting(SettingName.CPU, round(needed_cores, 2))}. Neither these files nor the "
+        f"data show its limit, so none was written. Check {code('resources.limits.cpu')}, and raise it if it is lower."
     )
 
 

@@ -23,7 +23,6 @@ from typing import Final, NamedTuple
 
 from advisor.advice.action import decide_action
 from advisor.advice.loads.naming import format_time, name_load
-from advisor.knowledge.defaults import FLAGS
 from advisor.model.action import Action, Holding, OtherSettings, Situation
 from advisor.model.advice import Advice, Direction, KnobAdvice
 from advisor.model.finding import Question, Severity
@@ -32,15 +31,9 @@ from advisor.model.incident import Incident
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.reason import KnownBug
 from advisor.model.report import Report
+from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, SETTINGS, SettingName
 from advisor.report.summary.incident_wording import name_holders
 
-_SETTING_NAMES: Final = {
-    "concurrency": "reconcile workers",
-    "qps": "QPS",
-    "burst": "burst",
-    "cpu_cores": "the operator's CPU limit",
-    "memory_bytes": "the operator's memory limit",
-}
 _FIXED_TEXTS: Final = {
     Situation.RECOVERING: "Change nothing. The incident ends by itself if requests stay in time.",
     Situation.JUST_ROLLED_OUT: "Change nothing for a minute: the new settings are being measured.",
@@ -51,10 +44,10 @@ _FIND_OUT_RECONCILES: Final = (
     "Find out whether reconciles have become slower or more frequent: compare "
     "controller_runtime_reconcile_time_seconds with the time before the incident."
 )
-_FIND_OUT_BY_SETTING: Final = {
-    "qps": "Find out whether the QPS limit is still reached: watch the rate of rest_client_requests_total.",
-    "cpu_cores": "Find out whether the throttling goes on: watch container_cpu_cfs_throttled_periods_total.",
-    "memory_bytes": "Find out how much memory the operator needs: watch container_memory_working_set_bytes.",
+_FIND_OUT_BY_SETTING: Final[Mapping[str, str]] = {
+    SettingName.QPS: "Find out whether the QPS limit is still reached: watch the rate of rest_client_requests_total.",
+    SettingName.CPU: "Find out whether the throttling goes on: watch container_cpu_cfs_throttled_periods_total.",
+    SettingName.MEMORY: "Find out how much memory the operator needs: watch container_memory_working_set_bytes.",
 }
 """The action when the cause of an ongoing incident points to a setting, but no new value can be recommended for it.
 
@@ -311,9 +304,9 @@ def name_setting(report: Report, name: str) -> str:
 
 
 def _name_setting(name: str, *, is_kuberay: bool) -> str:
-    if is_kuberay and name in FLAGS:
-        return FLAGS[name]
-    return _SETTING_NAMES.get(name, name)
+    if is_kuberay and name in FLAG_SETTINGS:
+        return SETTINGS[name].flag
+    return SETTINGS[name].phrase if name in SETTINGS else name
 
 
 def describe_changes(report: Report) -> str:
@@ -343,7 +336,7 @@ def describe_setting_changes(advice: Advice, *, is_kuberay: bool) -> str:
     new_values = []
     changes_without_value = []
     for name, knob in advice.after_upgrade().knobs():
-        if advice.upgrade is not None and name in ("qps", "burst"):
+        if advice.upgrade is not None and name in LIMITER_SETTINGS:
             continue  # The newer release has the recommended QPS and burst by default, so nobody has to set them.
         title = _name_setting(name, is_kuberay=is_kuberay)
         if knob.moves:
@@ -356,8 +349,8 @@ def describe_setting_changes(advice: Advice, *, is_kuberay: bool) -> str:
     # A report that an earlier release has stored may have the needed CPU limit only in `min_cpu_cores`, and not as
     # the new value of `cpu_cores`. The loop above has then not mentioned that limit.
     if advice.min_cpu_cores and not advice.cpu_cores.moves:
-        limit = format_setting("cpu_cores", advice.min_cpu_cores)
-        changes_without_value.append(f"make sure that {_SETTING_NAMES['cpu_cores']} is at least {limit}")
+        limit = format_setting(SettingName.CPU, advice.min_cpu_cores)
+        changes_without_value.append(f"make sure that {SETTINGS[SettingName.CPU].phrase} is at least {limit}")
     return join_with_and([f"set {join_with_and(new_values)}", *changes_without_value])
 
 
@@ -368,7 +361,7 @@ def _describe_new_value(advice: Advice, name: str, knob: KnobAdvice) -> str:
     reader does not lower the limit.
     """
     from_present = "" if knob.current is None else f"from {format_setting(name, knob.current)} "
-    is_minimum = name == "cpu_cores" and bool(advice.min_cpu_cores)
+    is_minimum = name == SettingName.CPU and bool(advice.min_cpu_cores)
     at_least = "at least " if is_minimum else ""
     return f"{from_present}to {at_least}{format_setting(name, knob.value)}"
 

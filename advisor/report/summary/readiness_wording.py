@@ -9,15 +9,14 @@ from advisor.advice.readiness.burst import round_count
 from advisor.advice.readiness.safe_workers import ASSUMED_WEBHOOK
 from advisor.advice.server.rows import CLEAR_FACTOR
 from advisor.model.advice import Recommendation
-from advisor.model.formatting import format_setting, format_value
+from advisor.model.formatting import format_setting, format_value, mention_setting
 from advisor.model.readiness import Costs, Readiness
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.report.summary.action_wording import describe_setting_changes, join_with_and
 
 _LIMITS: Final = {
-    "concurrency": "the number of reconcile workers",
-    "cpu_cores": "the CPU limit",
-    "qps": "QPS",
+    SettingName.CONCURRENCY: "the number of reconcile workers",
     "api_server": "the API server's capacity",
 }
 
@@ -37,7 +36,7 @@ def describe_capability(recommendation: Recommendation) -> str:
     if not present.burst_count:
         return f"Even a single {costs.kind} of {pods} is expected to be late. {subject} can take {steady}."
     burst = f"{format_estimate(present.burst_count, costs)} {costs.kind}s of {pods} at the same time"
-    limit = _LIMITS.get(present.limit, present.limit)
+    limit = _LIMITS.get(present.limit) or mention_setting(present.limit)
     return f"{subject} can take {burst}, {steady}. A burst is first held up by {limit}."
 
 
@@ -83,7 +82,7 @@ def describe_cost(recommendation: Recommendation) -> str:
     cpu = recommendation.preparation.cpu_cores
     if not cpu.moves or cpu.value is None:
         return "The change costs one restart of the operator."
-    cores = format_setting("cpu_cores", round(cpu.value - (cpu.current or 0.0), 3))
+    cores = format_setting(SettingName.CPU, round(cpu.value - (cpu.current or 0.0), 3))
     return f"The change costs one restart of the operator, and up to {cores} more on its node and in its quota."
 
 
@@ -102,7 +101,7 @@ def describe_assumptions(recommendation: Recommendation) -> str:
         "cpu_seconds": f"{_format_seconds(costs.cpu_seconds)} of CPU for an API request",
     }
     assumed = [text for name, text in texts.items() if name in costs.assumed]
-    limits = {"qps": "no QPS limit", "cpu_cores": "no CPU limit"}
+    limits = {SettingName.QPS: "no QPS limit", SettingName.CPU: "no CPU limit"}
     assumed += [text for name, text in limits.items() if name not in readiness.present.settings]
     sentences = [f"Not measured, so assumed: {join_with_and(assumed)}."] if assumed else []
     if recommendation.webhooks is None and (recommendation.preparation is not None or readiness.bound):

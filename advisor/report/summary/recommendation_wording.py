@@ -8,18 +8,14 @@ its requests waited longer than the objective allows. Examples of the text:
     Change nothing: the present settings suffice for the 3 hardest loads.
 """
 
-from typing import Final
-
 from advisor.advice.loads.kept import is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.naming import format_time, format_values
-from advisor.advice.values import get_present_values
 from advisor.model.advice import Recommendation, RecommendationState, Status
-from advisor.model.formatting import capitalise, format_setting, format_value
+from advisor.model.formatting import capitalise, format_setting, format_value, mention_setting
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.report.report_wording import format_setting_changes
 from advisor.report.summary.readiness_wording import describe_capability, describe_preparation
-
-_ASSUMED_SETTING_NAMES: Final = {"qps": "QPS", "cpu_cores": "the CPU limit"}
 
 
 def describe_status(recommendation: Recommendation) -> str:
@@ -42,18 +38,18 @@ def _describe_unseen_cpu_limit(recommendation: Recommendation) -> str:
     them leaves open whether it was late (`is_doubtful_with`), the CPU limit may be the reason. In all other cases,
     return "".
     """
-    needed_cores = recommendation.needed.get("cpu_cores")
-    is_limit_unknown = "cpu_cores" in recommendation.assumes
+    needed_cores = recommendation.needed.get(SettingName.CPU)
+    is_limit_unknown = SettingName.CPU in recommendation.assumes
     if needed_cores is None or not is_limit_unknown:
         return ""
-    present_values = get_present_values(recommendation.advice)
+    present_values = recommendation.advice.present_values
     late_loads = (load for load in recommendation.loads if load.worst.is_late)
     may_still_be_late = any(
         is_late_with(load, present_values) or is_doubtful_with(load, present_values) for load in late_loads
     )
     if not may_still_be_late:
         return ""
-    limit = format_setting("cpu_cores", needed_cores)
+    limit = format_setting(SettingName.CPU, needed_cores)
     return f"Check that the operator's CPU limit is at least {limit}, which the data does not show."
 
 
@@ -112,7 +108,7 @@ def _describe_sufficient_settings(recommendation: Recommendation) -> str:
     proof is missing for some load, the settings "are expected to suffice", and the sentence ends with the conditions of
     the prediction, if it has any.
     """
-    present_values = get_present_values(recommendation.advice)
+    present_values = recommendation.advice.present_values
     loads = _name_loads(recommendation)
     if all(is_served_with(load, present_values) for load in recommendation.loads):
         return f"Change nothing: the present settings suffice for {loads}."
@@ -129,7 +125,7 @@ def _describe_missed_objective(recommendation: Recommendation) -> str:
     disturbed, as by slow writes, does not count as late here.
     """
     advice = recommendation.advice
-    present_values = get_present_values(advice)
+    present_values = advice.present_values
     loads = _name_loads(recommendation)
     was_late = any(is_late_with(load, present_values) for load in recommendation.loads)
     if not was_late and recommendation.met_capacity is None:
@@ -240,7 +236,7 @@ def is_offer(recommendation: Recommendation) -> bool:
         return True
     if not recommendation.loads:
         return False
-    present_values = get_present_values(recommendation.advice)
+    present_values = recommendation.advice.present_values
     return all(is_served_with(load, present_values) for load in recommendation.loads)
 
 
@@ -253,7 +249,7 @@ def describe_assumed(recommendation: Recommendation | None) -> str:
     """
     if recommendation is None:
         return ""
-    names = [name for setting, name in _ASSUMED_SETTING_NAMES.items() if setting in recommendation.assumes]
+    names = [mention_setting(name) for name in SettingName if name in recommendation.assumes]
     if not names:
         return ""
     return f", unless {' or '.join(names)} (unknown) is too low"

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.finding import FindingCode
 from advisor.model.report import Report
+from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, SettingName
 from advisor.simulator.parameters import OperatorSettings
 
 START: Final = OperatorSettings(concurrency=1, qps=100.0, burst=200)
@@ -109,7 +110,7 @@ CHAPTERS: Final = (
         slow_factor=_STREAM_SLOW_FACTOR,
         life_seconds=_STREAM_LIFE_SECONDS,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
-        advised=("concurrency", "qps", "burst"),
+        advised=FLAG_SETTINGS,
         pause_seconds=0.0,
         seconds=_STREAM_AFTER_STEP_SECONDS + _TRIAL_SECONDS,
         calm_seconds=_TRIAL_SECONDS,
@@ -121,7 +122,7 @@ CHAPTERS: Final = (
         expected=FindingCode.CLIENT_THROTTLED,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=5.0, burst=10),
-        kept=("concurrency",),
+        kept=(SettingName.CONCURRENCY,),
     ),
     Chapter(
         name="going back",
@@ -129,8 +130,8 @@ CHAPTERS: Final = (
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
-        advised=("qps", "burst"),
-        kept=("concurrency",),
+        advised=LIMITER_SETTINGS,
+        kept=(SettingName.CONCURRENCY,),
         # Metrics show the size of a load by the number of RayClusters, so the earlier ones have to be gone first.
         pause_seconds=LIFE_SECONDS + 6.0,
         seconds=15.0 + _MEASURED_SECONDS + _CALM_SECONDS,

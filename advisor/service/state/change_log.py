@@ -34,6 +34,7 @@ from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome
 from advisor.model.results.fleet import FleetVerdict
+from advisor.model.setting_table import LIMITER_SETTINGS
 from advisor.service.state.service_state import decode_report, read_recommendation
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ChangeRow, ReportRow
@@ -46,7 +47,7 @@ _MAX_SETTINGS: Final = 6
 _MAX_REMEMBERED: Final = 20
 _MAX_WITHOUT_SETTINGS: Final = 12
 """Reports of a rollout that may lie between the old and the new settings."""
-_STATED_SETTINGS: Final = frozenset({"qps", "burst", RELEASE})
+_STATED_SETTINGS: Final = frozenset({*LIMITER_SETTINGS, RELEASE})
 """No metric of the operator shows these. Without a sidecar users state them, before or after the rollout."""
 _TEXT_PREFIX: Final = "v"
 """Precedes a stored release: SQLite would read "1.10" as a number."""

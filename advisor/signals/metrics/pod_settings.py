@@ -11,12 +11,12 @@ from typing import Final, NamedTuple, TypeVar
 from advisor.knowledge.versions import parse_release
 from advisor.model.inputs.change import Rollout, list_value_changes
 from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.setting_table import RESOURCE_LIMITS
 from advisor.model.signal import Window
 from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_POD_LABEL, OPERATOR_SETTING
 
 _WORKERS: Final = "controller_runtime_max_concurrent_reconciles"
 """A series that only the leader has."""
-_LIMITS: Final = ("cpu_cores", "memory_bytes")
 _T = TypeVar("_T")
 
 
@@ -47,7 +47,7 @@ class PodSettings:
     def list_limit_changes(self) -> Iterator[Rollout]:
         """Yield each change of a limit within one Pod, with the time of the first sample that shows it."""
         for series in self._settings:
-            if (setting := series.labels.get("setting", "")) in _LIMITS:
+            if (setting := series.labels.get("setting", "")) in RESOURCE_LIMITS:
                 yield from list_value_changes(setting, series.times, series.values)
 
     def _find_pods(self, window: Window) -> set[str]:

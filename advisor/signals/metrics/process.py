@@ -5,6 +5,7 @@ from collections.abc import Container, Iterable, Iterator
 from advisor.model.inputs.change import Rollout, list_value_changes
 from advisor.model.inputs.settings import Setting
 from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.setting_table import RESOURCE_LIMITS, SETTINGS
 from advisor.model.signal import Signal, Unit, Window, divide
 from advisor.model.signals import ProcessSignals
 from advisor.signals.samples.curves import Gauge, increase, sum_gauges
@@ -18,7 +19,7 @@ _THROTTLED = "container_cpu_cfs_throttled_periods_total"
 _THROTTLED_SECONDS = "container_cpu_cfs_throttled_seconds_total"
 _PERIOD_SECONDS = 0.1
 """The kubelet's default for `cpuCFSQuotaPeriod`."""
-_LIMIT_SETTINGS = {"cpu": "cpu_cores", "memory": "memory_bytes"}
+_LIMIT_SETTINGS = {SETTINGS[name].resource: name for name in RESOURCE_LIMITS}
 
 
 def _operator_only(series: tuple[Series, ...]) -> list[Series]:

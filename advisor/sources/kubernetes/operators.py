@@ -13,11 +13,12 @@ import yaml
 
 from advisor.errors import NothingToAnalyseError, UnknownNameError
 from advisor.knowledge.command_line import flag_values
-from advisor.knowledge.defaults import CONFIGURATION_FIELDS, METRICS_PORT, OPERATOR_IMAGE
+from advisor.knowledge.defaults import METRICS_PORT, OPERATOR_IMAGE
 from advisor.knowledge.profile import Profile, matches_pattern
 from advisor.knowledge.profiles import KUBERAY, PROFILES
 from advisor.manifests.inject.operator import Mount, find_mount
 from advisor.model.inputs.source_data import ReadNote, Setup
+from advisor.model.setting_table import FLAG_SETTINGS, SETTINGS
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
@@ -263,11 +264,8 @@ def _find_version(candidate: _Candidate) -> str | None:
 
 
 def _select_numbers(configuration: dict[str, object]) -> dict[str, float]:
-    return {
-        name: float(value)
-        for name in CONFIGURATION_FIELDS.values()
-        if isinstance(value := configuration.get(name), int | float)
-    }
+    fields = [SETTINGS[name].configuration_field for name in FLAG_SETTINGS]
+    return {name: float(value) for name in fields if isinstance(value := configuration.get(name), int | float)}
 
 
 def _read_configuration(reader: KubeClient, candidate: _Candidate, path: str) -> dict[str, object]:

@@ -8,7 +8,8 @@ import pytest
 from advisor.errors import AdvisorError
 from advisor.knowledge.command_line import flag_values
 from advisor.manifests.settings.checkout import Checkout
-from advisor.model.advice import KNOBS, Advice, Direction, KnobAdvice, keep_setting
+from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
+from advisor.model.setting_table import SettingName
 from tests.chart.helm import parsed
 
 ALL = {"concurrency": 16, "qps": 300, "burst": 600, "cpu_cores": 2.5}
@@ -17,7 +18,7 @@ FLAGS = {"reconcile-concurrency": "16", "qps": "300", "burst": "600"}
 
 def advise(direction: Direction = Direction.RAISE, **values: float) -> Advice:
     moved = {name: KnobAdvice(direction=direction, current=1, value=value, reason="") for name, value in values.items()}
-    return Advice(**{name: keep_setting(None, "") for name in KNOBS} | moved)
+    return Advice(**{name: keep_setting(None, "") for name in SettingName} | moved)
 
 
 def patch(text: str, version: str = "1.7.0", **values: Any) -> str:

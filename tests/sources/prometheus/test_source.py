@@ -13,7 +13,6 @@ from advisor.model.inputs.source_data import Series, Setup
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.signals.samples.series_names import SELECTION
-from advisor.signals.settings import get_known_values
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource, _version
@@ -110,7 +109,7 @@ def test_settings_are_those_that_a_watcher_exports_of_this_operators_pod(tool: T
         loaded = load_source(source, overrides=Setup(args=("--qps=20", "--burst=30")))
     settings = loaded.observed.signals(span).settings
     assert settings.version == "1.8.0"
-    assert get_known_values(settings) == {"concurrency": 4, "qps": 50, "burst": 30, "cpu_cores": 0.5}
+    assert settings.values == {"concurrency": 4, "qps": 50, "burst": 30, "cpu_cores": 0.5}
     assert [(found.name, found.is_failing_open) for found in loaded.observed.list_pod_webhooks()] == [("a", True)]
     assert "stated settings" in [note.where for note in loaded.info.notes]
 

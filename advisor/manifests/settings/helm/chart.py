@@ -16,16 +16,11 @@ from advisor.knowledge.charts import (
     has_feature_gates_first,
     list_chart_versions,
 )
-from advisor.knowledge.defaults import FLAGS
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
 from advisor.manifests.settings.helm.release import Release
 from advisor.manifests.settings.request import PatchRequest, Pin, make_image_pin
-from advisor.manifests.settings.slots import LIMITS
+from advisor.model.setting_table import FLAG_SETTINGS, RESOURCE_LIMITS, SETTINGS, SettingName
 
-VALUE_NAMES: Final[Mapping[str, str]] = dict(latest().helm_value_paths) | {
-    setting: f"resources.limits.{key}" for setting, key in LIMITS.items()
-}
-"""The value for each setting in the newest chart."""
 _GATES_BEFORE_FLAGS: Final = re.compile(r"(?s)featureGates.*--enable-leader-election")
 
 
@@ -71,8 +66,8 @@ def check_image(release: Release, chart: Chart, image: Pin | None) -> str:
         return ""
     if not image.version.has_qps_flags and _passes_qps(release, chart):
         raise SettingsError(
-            f"KubeRay {image.text} has no {FLAGS['qps']}, but {chart.title} passes it. The operator would not start, "
-            "so nothing was written",
+            f"KubeRay {image.text} has no {SETTINGS[SettingName.QPS].flag}, but {chart.title} passes it. "
+            "The operator would not start, so nothing was written",
             where=image.where,
             hint="set the image's tag to the chart's release, and run this command again",
         )
@@ -83,9 +78,9 @@ def check_image(release: Release, chart: Chart, image: Pin | None) -> str:
 
 def _passes_qps(release: Release, chart: Chart) -> bool:
     """Whether the chart passes the flag for QPS. KubeRay's own chart has a default for it, but a copy may not."""
-    if "qps" not in chart.value_names or release.is_configured or chart.starts_with_empty_argument:
+    if SettingName.QPS not in chart.value_names or release.is_configured or chart.starts_with_empty_argument:
         return False
-    path = chart.value_names["qps"].split(".")
+    path = chart.value_names[SettingName.QPS].split(".")
     has_value = chart.version is not None or release.get(*path) is not None
     return has_value and not release.may_remove(*path)
 
@@ -103,26 +98,31 @@ def _choose_version(release: Release, image: Pin | None, request: PatchRequest) 
         return _make_chart(allowed[-1], f"chart {pin.text}", pin.where)
     stated = "The files pin no version of the chart" if pin is None else f"{pin.text} is no single version of the chart"
     note = (
-        f"{stated}. Only charts {FIRST_CHART_WITH_VALUES.series} and later read {VALUE_NAMES['concurrency']} and "
-        f"kubeClient; helm list --all-namespaces shows yours."
+        f"{stated}. Only charts {FIRST_CHART_WITH_VALUES.series} and later read "
+        f"{SETTINGS[SettingName.CONCURRENCY].chart_value} and kubeClient; helm list --all-namespaces shows yours."
     )
     return replace(_make_chart(latest(), "the chart", release.where), version=None, note=note)
 
 
 def _make_chart(version: KubeRayVersion, title: str, where: str) -> Chart:
-    names = {setting: VALUE_NAMES[setting] for setting in LIMITS} | dict(version.helm_value_paths)
+    names = {setting: SETTINGS[setting].chart_value for setting in RESOURCE_LIMITS} | dict(version.helm_value_paths)
     return Chart(title, where, version, names, version.configuration_file_carries_settings)
 
 
 def _read_templates(templates: Mapping[str, str]) -> Chart:
     """Find the value that each flag gets, even in a modified copy of the chart."""
     text = "".join(templates.values())
-    names = {setting: VALUE_NAMES[setting] for setting in LIMITS if ".Values.resources" in text}
-    for setting, flag in FLAGS.items():
+    names: dict[str, str] = {
+        setting: SETTINGS[setting].chart_value for setting in RESOURCE_LIMITS if ".Values.resources" in text
+    }
+    for setting in FLAG_SETTINGS:
+        flag, usual_name = SETTINGS[setting].flag, SETTINGS[setting].chart_value
         if match := re.search(rf"{flag}(?:=|\"? *(?:-?}}}})?\r?\n)[^\n]*?\.Values\.([\w.]+)", text):
             names[setting] = match[1]
-        elif f".Values.{VALUE_NAMES[setting]}" in text:
-            names[setting] = VALUE_NAMES[setting]
-    configures = any("config.ray.io" in part and VALUE_NAMES["concurrency"] in part for part in templates.values())
+        elif f".Values.{usual_name}" in text:
+            names[setting] = usual_name
+    configures = any(
+        "config.ray.io" in part and SETTINGS[SettingName.CONCURRENCY].chart_value in part for part in templates.values()
+    )
     where = next((path for path, part in templates.items() if "kind: Deployment" in part), next(iter(templates)))
     return Chart("this copy of the chart", where, None, names, configures)

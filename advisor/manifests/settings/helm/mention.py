@@ -6,11 +6,11 @@ from typing import Final, NoReturn
 
 from advisor.advice.patches import format_helm_values
 from advisor.knowledge.charts import CHART, FIRST_CHART_WITH_VALUES
-from advisor.knowledge.defaults import FLAGS
 from advisor.manifests.settings.helm.refusal import list_advised_values, make_template_error
 from advisor.manifests.settings.helm.release import ChartSource, NamedLayer, Release
 from advisor.manifests.settings.request import PatchRequest, Pin
 from advisor.manifests.settings.slots import Slot
+from advisor.model.setting_table import FLAG_SETTINGS
 
 _NAME: Final = rf"(?<![\w-]){CHART}(?:-v?(\d[\d.]*)\.tgz)?/?(?![\w/:.-])"
 _VALUE: Final = r"[\"']?\s*[:=(]\s*(?:[\w.]+\()?"
@@ -108,7 +108,7 @@ def make_unedited_release(name: str, mention: Mention | None, request: PatchRequ
         values = list_advised_values(request)
         is_command = mention is not None and _COMMAND.search(mention.text)
         options = " ".join(f"--set {path}={text}" for path, text in values.items())
-        has_flags = request.values.keys() & FLAGS.keys()
+        has_flags = any(name in FLAG_SETTINGS for name in request.values)
         condition = f", with chart {FIRST_CHART_WITH_VALUES.series} or later" if has_flags else ""
         raise make_template_error(where, options if is_command else format_helm_values(values), condition)
 

@@ -11,10 +11,10 @@ from advisor.advice.patches import format_helm_values, list_argument_operations
 from advisor.errors import SettingsError
 from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES
 from advisor.knowledge.command_line import is_started_indirectly
-from advisor.knowledge.defaults import FLAGS
-from advisor.manifests.settings.helm.chart import VALUE_NAMES, Chart
+from advisor.manifests.settings.helm.chart import Chart
 from advisor.manifests.settings.helm.release import Release, ValuePath
 from advisor.manifests.settings.request import PatchRequest
+from advisor.model.setting_table import FLAG_SETTINGS, SETTINGS
 
 _NOT_EDITED = "this form is not edited, so nothing was written"
 _ARGUMENT_LIST = "$argList := list"
@@ -22,7 +22,7 @@ _ARGUMENT_LIST = "$argList := list"
 
 def list_advised_values(request: PatchRequest, key: ValuePath = ()) -> dict[str, str]:
     """Return all advised values by their dotted names in the chart."""
-    return {".".join((*key, VALUE_NAMES[setting])): text for setting, text in request.values.items()}
+    return {".".join((*key, SETTINGS[setting].chart_value)): text for setting, text in request.values.items()}
 
 
 def make_unread_value_error(
@@ -31,14 +31,14 @@ def make_unread_value_error(
     """Return the error for a value that the chart does not read."""
     ways = [f"{number}. {way}" for number, way in enumerate(_list_ways(release, chart, request), 1)]
     return SettingsError(
-        f"{chart.title} does not read {VALUE_NAMES[setting]}, so nothing was written",
+        f"{chart.title} does not read {SETTINGS[setting].chart_value}, so nothing was written",
         where=chart.where,
         hint="\n".join(filter(None, ["any one of these takes effect:", *ways, note])),
     )
 
 
 def _list_ways(release: Release, chart: Chart, request: PatchRequest) -> Iterator[str]:
-    flags = [(FLAGS[setting], text) for setting, text in request.values.items() if setting in FLAGS]
+    flags = [(SETTINGS[setting].flag, text) for setting, text in request.values.items() if setting in FLAG_SETTINGS]
     limits = {name: text for name, text in list_advised_values(request, release.chart.key).items() if "limits" in name}
     rest = f"\n   Also set these values:{_format_block(format_helm_values(limits))}" if limits else ""
     if release.installer:
@@ -104,7 +104,10 @@ def refuse_kubectl_install(where: str, request: PatchRequest, _setting: str) -> 
 
 def _format_container_values(request: PatchRequest) -> str:
     items = request.values.items()
-    lines = (f"{FLAGS[name]}={text}" if name in FLAGS else f"{VALUE_NAMES[name]}: {text}" for name, text in items)
+    lines = (
+        f"{SETTINGS[name].flag}={text}" if name in FLAG_SETTINGS else f"{SETTINGS[name].chart_value}: {text}"
+        for name, text in items
+    )
     return _format_block("\n".join(lines))
 
 

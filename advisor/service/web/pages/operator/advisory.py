@@ -6,10 +6,10 @@ from typing import Final
 from flask import url_for
 
 from advisor.advice.loads.kept import get_last_with
-from advisor.advice.values import get_present_values
 from advisor.model.advice import KEPT_SECONDS, Advice, Day, HardLoad, Knob, Recommendation, RecommendationState, Status
 from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_instant, format_setting, get_setting_name
 from advisor.model.incident import LoadDelay
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.documents import recommendation as document
@@ -103,7 +103,7 @@ def _describe_step(advice: Advice) -> str:
 
 def _format_advised(advice: Advice, name: str, knob: Knob) -> str:
     """Format a new value. A CPU limit that is not known may be higher already, and can then stay."""
-    bound = "\N{GREATER-THAN OR EQUAL TO} " if name == "cpu_cores" and advice.min_cpu_cores else ""
+    bound = "\N{GREATER-THAN OR EQUAL TO} " if name == SettingName.CPU and advice.min_cpu_cores else ""
     return bound + format_setting(name, knob.value, knob.direction.value)
 
 
@@ -200,7 +200,7 @@ def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
     curve, load = recommendation.curve, _get_charted_load(recommendation)
     if load is None:
         return UNKNOWN, "no load to judge yet"
-    seen = get_last_with(load, get_present_values(recommendation.advice))
+    seen = get_last_with(load, recommendation.advice.present_values)
     if seen is not None and seen.delay_seconds is not None and recommendation.status is not Status.CHANGE:
         return format_seconds(seen.delay_seconds), "as last measured"
     if load.then_seconds is None:
@@ -223,7 +223,7 @@ def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
 
 def _describe_cost(advice: Advice) -> tuple[str, str]:
     parts = []
-    for name, knob in (("cpu_cores", advice.cpu_cores), ("memory_bytes", advice.memory_bytes)):
+    for name, knob in ((SettingName.CPU, advice.cpu_cores), (SettingName.MEMORY, advice.memory_bytes)):
         if knob.moves and knob.value is not None and knob.value > (knob.current or 0.0):
             added = format_setting(name, knob.value - (knob.current or 0.0))
             parts.append(f"up to {added}" if knob.current is None else f"+{added}")

@@ -13,6 +13,7 @@ from advisor.model.formatting import UNKNOWN, format_age, format_clock, format_i
 from advisor.model.incident import Delay, DelayOrigin, Incident
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.summary.entries import make_action_blocks
@@ -170,7 +171,7 @@ def _describe_settings(status: OperatorStatus) -> str:
     verdict = status.report.verdict
     known = ((name, knob.current) for name, knob in verdict.knobs() if knob.current is not None)
     parts = [
-        f"{get_setting_name(name)} {format_setting(name, value)}" for name, value in known if name != "memory_bytes"
+        f"{get_setting_name(name)} {format_setting(name, value)}" for name, value in known if name != SettingName.MEMORY
     ]
     return " \N{MIDDLE DOT} ".join([f"v{verdict.version}", *parts] if verdict.version else parts)
 

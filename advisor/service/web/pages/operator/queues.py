@@ -10,6 +10,7 @@ from advisor.model.finding import FindingCode
 from advisor.model.formatting import format_age, format_kind
 from advisor.model.report import Report
 from advisor.model.results.load_history import ControllerPriorities, KeyHistory, PriorityHistory
+from advisor.model.setting_table import SettingName
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Html, Paragraph, Section
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.service_state import Service
@@ -128,7 +129,7 @@ def _list_limits(service: Service, name: str, history: PriorityHistory, report: 
     limits = [None if report is None else report.advice.concurrency.current] * (len(history.bounds) - 1)
     for change in list_changes(service.store, name, service.clock(), service.change_rules(), limit=_MAX_CHANGES):
         for changed in change.changed:
-            if changed.setting == "concurrency":
+            if changed.setting == SettingName.CONCURRENCY:
                 ends = zip(limits, history.bounds[1:], strict=True)
                 limits = [float(changed.before) if end <= change.since else limit for limit, end in ends]
     return tuple(limits)

@@ -20,9 +20,10 @@ from advisor.analysis.whatif.wording import (
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Direction
 from advisor.model.finding import Severity
-from advisor.model.formatting import UNKNOWN, capitalise, describe_quantity, format_value
+from advisor.model.formatting import UNKNOWN, capitalise, describe_quantity, format_value, mention_setting
 from advisor.model.report import Report
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
+from advisor.model.setting_table import SETTINGS, SettingName
 from advisor.model.signal import Unit
 from advisor.report.charts import draw_swatch
 from advisor.report.document_model import (
@@ -57,7 +58,7 @@ _MIN_FACTOR: Final = 2
 """From this ratio on, a change is shown as a factor instead of a percentage."""
 _SAME_RATIO: Final = 0.05
 """Smaller relative differences count as no change."""
-_SETTINGS: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst", "cpu_limit_cores": "the CPU limit"}
+_AXIS_NAMES: Final = {row.settings_field: mention_setting(name) for name, row in SETTINGS.items()}
 
 
 def _get_cells(answer: WhatIf) -> tuple[SettingsCell, SettingsCell]:
@@ -162,21 +163,21 @@ def _without_gain(then: SettingsCell, around: WhatIf | None) -> Iterator[str]:
     same = (cell for cell in cells if (cell.concurrency, cell.qps) == (then.concurrency, then.qps))
     axes = dict.fromkeys([*then.no_gain, *(axis for cell in same for axis in cell.no_gain)])
     for axis in axes:
-        yield f"Raising {_SETTINGS[axis]} this far gains less than 5 % over the next smaller value."
+        yield f"Raising {_AXIS_NAMES[axis]} this far gains less than 5 % over the next smaller value."
 
 
 def _advice(report: Report, now: SettingsCell, then: SettingsCell) -> Iterator[str]:
     """Yield the report's objections to the candidate settings."""
     advice = report.advice
     raised = (
-        ("concurrency", then.concurrency > now.concurrency, advice.concurrency),
-        ("QPS", _get_rate(then) > _get_rate(now), advice.qps),
-        ("burst", then.qps >= 0 and now.qps >= 0 and then.burst > now.burst, advice.burst),
+        (SettingName.CONCURRENCY, then.concurrency > now.concurrency, advice.concurrency),
+        (SettingName.QPS, _get_rate(then) > _get_rate(now), advice.qps),
+        (SettingName.BURST, then.qps >= 0 and now.qps >= 0 and then.burst > now.burst, advice.burst),
     )
     against = [(name, knob) for name, is_raised, knob in raised if is_raised and knob.direction is not Direction.RAISE]
     for name, knob in against:
         if knob.reason:
-            yield f"The report does not recommend raising {name}: {knob.reason}."
+            yield f"The report does not recommend raising {mention_setting(name)}: {knob.reason}."
     first = next((finding for finding in report.findings if rule_for(finding.code).needs_attention), None)
     if against and first is not None and first.severity is not Severity.INFO:
         page = rule_for(first.code).page
