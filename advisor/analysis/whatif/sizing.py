@@ -74,7 +74,7 @@ class PlannedLoad:
     @property
     def is_steady(self) -> bool:
         """Whether objects come and go, while the same number of them runs."""
-        return self.kind in _POLLS and not self.is_batch
+        return _is_steady(self)
 
 
 class SizedSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -118,6 +118,15 @@ class Sizing(msgspec.Struct, frozen=True, kw_only=True):
     kind: str = "RayCluster"
     is_batch: bool = False  # as in `PlannedLoad`
     patches: tuple[Patch, ...] = ()  # from the chart's defaults to the advised settings
+
+    @property
+    def is_steady(self) -> bool:
+        """As in `PlannedLoad`."""
+        return _is_steady(self)
+
+
+def _is_steady(load: PlannedLoad | Sizing) -> bool:
+    return load.kind in _POLLS and not load.is_batch
 
 
 def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Sizing:

@@ -33,14 +33,10 @@ def format_range(needed: Range, unit: str) -> str:
     return f"{format_value(needed.low, unit)} to {format_value(needed.high, unit)}"
 
 
-def _is_burst(sizing: Sizing) -> bool:
-    return sizing.kind == "RayCluster" or sizing.is_batch
-
-
 def _describe_load(sizing: Sizing) -> str:
     clusters = f"{sizing.clusters:,} {sizing.kind}{'' if sizing.clusters == 1 else 's'}"
     workers = format_workers(sizing.workers)
-    if _is_burst(sizing):
+    if not sizing.is_steady:
         return f"{clusters} with {workers} each, {sizing.per_second:g} created a second"
     created = f", {86_400.0 * sizing.per_second:,.0f} created a day" if sizing.per_second else ""
     return f"{clusters} running with {workers} each{created}"
@@ -60,7 +56,7 @@ def _describe_settings(sizing: Sizing, settings: SizedSettings) -> dict[str, str
         "CPU limit": "none" if cores is None else format_value(cores, "cores"),
         "mean operator delay": _format_wait(settings.delay_seconds_mean),
     }
-    if _is_burst(sizing):
+    if not sizing.is_steady:
         cells["all ready after"] = format_makespan(settings)
     else:
         cells["workers busy"] = f"{settings.utilisation or 0.0:.0%}"
