@@ -16,7 +16,7 @@ from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
 from advisor.advice.patches import Target
 from advisor.advice.search import Model
 from advisor.advice.server.rows import SAME_FACTOR, Row
-from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
+from advisor.advice.values import list_likely_cpu_limits
 from advisor.model.advice import Capacity, Day, RolloutTrial
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
@@ -132,11 +132,10 @@ class AdviceInputs:
     def may_be_at_unknown_limit(self, used_cores: float) -> bool:
         """Whether the operator's CPU limit is unknown, and a use of some cores is about what a likely limit allows.
 
-        The likely limits are the 0.1 cores of KubeRay's chart, and a limit that was recommended before and counts as
-        applied. The use must be within a factor of 1.25 of such a limit, which is 0.08 to 0.125 cores for the chart. So
-        a use of 0.09 cores may be throttled, whereas nothing suggests that a use of 0.17 cores is.
+        The use must be within `SAME_FACTOR` of one of `list_likely_cpu_limits`. A recommended limit is only likely once
+        it counts as applied.
         """
         if self.present.is_known(SettingName.CPU):
             return False
-        likely_limits = (CHART_CPU_LIMIT_CORES, self.applied.get(SettingName.CPU, CHART_CPU_LIMIT_CORES))
+        likely_limits = list_likely_cpu_limits(self.applied)
         return any(limit / SAME_FACTOR <= used_cores <= SAME_FACTOR * limit for limit in likely_limits)

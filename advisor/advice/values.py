@@ -11,6 +11,7 @@ import math
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.advice import Advice, Direction, Knob, Recommendation, keep_setting
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
@@ -27,6 +28,12 @@ def rank_value(value: float) -> float:
     returned as infinity, and any other value is returned unchanged.
     """
     return value if value >= 0 else math.inf
+
+
+def list_likely_cpu_limits(recommended: Mapping[str, float]) -> list[float]:
+    """Return the cores that an unknown CPU limit probably has: the chart's, or those that were recommended."""
+    recommended_cores = recommended.get(SettingName.CPU)
+    return [CHART_CPU_LIMIT_CORES, recommended_cores] if recommended_cores else [CHART_CPU_LIMIT_CORES]
 
 
 def list_numbers(settings: Iterable[ChangedSetting]) -> Iterator[tuple[str, float, float]]:

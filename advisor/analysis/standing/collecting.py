@@ -25,18 +25,16 @@ from advisor.advice.loads.kept import KeptLoad, is_minor
 from advisor.advice.results.choice import Choice
 from advisor.advice.server.rows import NEAR_SECONDS
 from advisor.advice.server.table import ServerTable, add_rows
-from advisor.advice.values import is_at_least
+from advisor.advice.values import get_values, is_at_least, list_likely_cpu_limits
 from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
 from advisor.analysis.server_rows import RowReader
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import LoadFinder, Seen
-from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.advice import Knob
 from advisor.model.incident import Objective
 from advisor.model.inputs.settings import Settings
-from advisor.model.setting_table import SettingName
 from advisor.signals.observations import Observations
 from advisor.signals.settings import get_measured_values
 
@@ -94,10 +92,7 @@ def observe_server(standing: Standing, loaded: LoadedInput, options: Options) ->
 def _make_row_reader(standing: Standing, loaded: LoadedInput, options: Options) -> RowReader:
     """Return a reader for which an unknown CPU limit may be the chart's, or the one that was recommended."""
     assert isinstance(loaded.observed, Observations)
-    likely_cores = [CHART_CPU_LIMIT_CORES]
-    if (advised := standing.needed.get(SettingName.CPU)) is not None and advised.value:
-        likely_cores.append(advised.value)
-    return RowReader(loaded.observed, options, likely_cores)
+    return RowReader(loaded.observed, options, list_likely_cpu_limits(get_values(standing.needed)))
 
 
 def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options) -> Standing:
