@@ -16,6 +16,8 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Final
 
+from msgspec.structs import replace
+
 from advisor.advice.action import decide_action, get_question, is_step_back
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, get_measured_period, has_own_figures
@@ -272,7 +274,7 @@ def _make_change(report: Report) -> Iterator[Block]:
     yield Entry("Then", _make_further_instruction(report), rank=USEFUL_RANK)
 
 
-def can_show_readiness(report: Report) -> bool:
+def _can_show_readiness(report: Report) -> bool:
     """Whether a diagnosis may also say what the operator can take, and how to prepare it.
 
     Beside a problem or other values, that would distract from the action. Only a stated burst is shown then.
@@ -281,10 +283,19 @@ def can_show_readiness(report: Report) -> bool:
     return is_calm or report.preparation == report.advice
 
 
+def drop_distracting_preparation(report: Report) -> Report:
+    """Return a report without its preparation if a diagnosis must not show that. What the operator can take stays."""
+    recommendation = report.recommendation
+    if recommendation is None or recommendation.readiness is None or _can_show_readiness(report):
+        return report
+    readiness = replace(recommendation.readiness, prepared=None, bound="")
+    return replace(report, recommendation=replace(recommendation, readiness=readiness, preparation=None))
+
+
 def _make_readiness(report: Report) -> Iterator[Block]:
     """Yield what the operator can take, and its preparation."""
     recommendation = report.recommendation
-    if recommendation is None or recommendation.readiness is None or not can_show_readiness(report):
+    if recommendation is None or recommendation.readiness is None or not _can_show_readiness(report):
         return
     preparation = recommendation.preparation
     yield Entry("Ready", [Paragraph(readiness_wording.describe_capability(recommendation))], rank=IMPORTANT_RANK)

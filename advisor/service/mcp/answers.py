@@ -5,8 +5,6 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
-from msgspec.structs import replace
-
 from advisor.advice.loads.naming import format_values
 from advisor.analysis.whatif import wording as whatif_wording
 from advisor.diagnosis.leading import get_leading_incident
@@ -25,7 +23,7 @@ from advisor.model.start import OPERATOR_PHASES, START_PHASES, ClusterStart, Sta
 from advisor.report import reason_wording, report_wording
 from advisor.report.documents import comparison_wording
 from advisor.report.summary import make_summary, readiness_wording
-from advisor.report.summary.entries import can_show_readiness
+from advisor.report.summary.entries import drop_distracting_preparation
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.report.summary.recommendation_wording import describe_headroom, describe_last_change, describe_status
 from advisor.report.summary.server_failures import describe_own_failures
@@ -106,8 +104,8 @@ def _describe_source(latest: LatestReport, mark: Marker) -> Paragraph:
 def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragraph]:
     """Say what holds the operator back, what to set, and what that will do."""
     report, mark = latest.report, Marker(latest.report)
-    if not latest.is_collecting and not can_show_readiness(report):
-        report = _drop_preparation(report)
+    if not latest.is_collecting:
+        report = drop_distracting_preparation(report)
     standing, advice = report.recommendation, report.preparation or report.advice
     if latest.is_collecting:
         yield ["State: collecting its first data. Repeat this call in a minute for a diagnosis."]
@@ -167,14 +165,6 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         (quote(f"{note.where}: {note.message}", MESSAGE_BYTES) for note in notes[:_MAX_NOTES]),
     )
     yield make_list("Checks", (mark(report_wording.check_line(check)) for check in first.checks))
-
-
-def _drop_preparation(report: Report) -> Report:
-    standing = report.recommendation
-    if standing is None or standing.readiness is None:
-        return report
-    readiness = replace(standing.readiness, prepared=None, bound="")
-    return replace(report, recommendation=replace(standing, readiness=readiness, preparation=None))
 
 
 def _describe_standing(standing: Recommendation) -> Paragraph:
