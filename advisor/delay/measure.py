@@ -56,9 +56,9 @@ from advisor.model.signal import Window
 from advisor.model.worker_time import WorkerTime
 
 CALM_SECONDS: Final = 80.0
-"""An incident is over when no request that counts (`Measure.select_counting`) has been late for this long. If four
-requests arrive in a minute, a pause of this length occurs by chance in only one case of 200. And the end of an incident
-is still announced within two minutes.
+"""An incident is over when no request that counts (`Measure.select_counting`) has been late for this long, so that a
+short pause does not split one incident. If four requests arrive in a minute, a pause of this length occurs by chance in
+only one case of 200. And the end of an incident is still announced within two minutes.
 
 A gap in the data does not count towards this time, but `MAX_BLIND_SECONDS` after the last late request the incident is
 over even without data (see `Measure.has_ended`). An estimate from metrics uses two scrape intervals instead of this

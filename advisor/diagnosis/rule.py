@@ -97,15 +97,15 @@ class Rule:
     """The findings that are right only if this rule's cause is absent. For example, ``cpu-limited`` excludes
     ``workers-saturated``. While the figures leave it open whether the CPU limit binds, ``workers-saturated`` is in
     doubt. That matters only if it is the episode's first finding. If the weights of all such open causes add up to
-    0.15, it loses its high confidence. From 0.45, it becomes a mere possibility. `engine` has an exception for an
-    all-clear."""
+    `engine._SLIGHT_DOUBT`, it loses its high confidence. From `engine._SERIOUS_DOUBT`, it becomes a mere possibility.
+    `engine` has an exception for an all-clear."""
     suspect: Callable[[Case], Candidate | None] = lambda _case: None
     """Returns this cause as a candidate, that is, as a possible cause, if the figures neither prove nor exclude it, and
     otherwise None. Some rules, such as ``workers-saturated``, can return a candidate although their finding is made. A
     rule that omits this function never gives a candidate."""
     causal_order: int = 100
-    """Orders possible causes that are equally likely; the lower number comes first. A cause has a lower number than
-    the causes that it can explain. For example, a CPU limit (30) can make the API server look slow (50)."""
+    """Orders possible causes that are equally likely; the lower number comes first. A cause has a lower number than the
+    causes that it can explain. For example, a CPU limit can make the API server look slow, so it comes first."""
     is_about_stuck_objects: bool = False
     """Whether the finding is about objects that make no progress whatever the operator's settings are, such as
     RayClusters whose image cannot be pulled, or objects whose reconciles keep failing."""

@@ -4,15 +4,16 @@ The limiter is a token bucket for each kind of object. A full bucket lets Burst 
 empty bucket lets QPS API requests pass each second. A worker that waits for a token counts as busy, so the operator
 looks as if it had too few workers. But more workers would only share the same tokens.
 
-Suppose that 100 new RayClusters need 500 Pods, and that QPS and Burst are both 20. The Pods then take at least
-(500 - 20) / 20 = 24 s, with any number of workers. If the workers spend 96% of their busy time in the limiter, the
-finding explains 96% of the time in which workers were busy or objects waited for a worker. A share of 30% is enough,
-and so is 10% if a quarter of the API requests wait. But there is no finding while at least 25% of the API requests are
+Suppose that 100 new RayClusters need 500 Pods, and that QPS and Burst are both 20. With any number of workers, the Pods
+then take at least (500 - 20) / 20 = 24 s. If the workers spend 96% of their busy time in the limiter, the finding
+explains 96% of the time in which workers were busy or objects waited for a worker. A share of
+`thresholds.limiter_share` is enough, and so is `thresholds.limiter_noticed_share` if
+`thresholds.limited_requests_share` of the API requests wait. But there is no finding while many API requests are
 refused or get a server error, because the retries of those requests use up any QPS (`_examine`).
 
 KubeRay exposes the wait in the limiter only from 1.7 on. For earlier releases, `causes.is_limiter_bound` uses indirect
-signs, such as the log, or a rate of Pods within 15% of QPS while objects wait for a worker. The summary, the evidence
-and the confidence follow whichever sign was available.
+signs, such as the log, or a rate of Pods within `thresholds.plateau_tolerance` of QPS while objects wait for a worker.
+The summary, the evidence and the confidence follow whichever sign was available.
 """
 
 from msgspec.structs import replace
@@ -82,8 +83,8 @@ _BATCH_SUMMARY = "The batch needs more API requests than QPS lets through in rea
 _WAIT_IS_INFERRED = "The wait itself is not in the data."
 _MAX_WEIGHT = 0.9
 """The weight that the limiter approaches as a possible cause, as the workers can send ever more API requests than QPS
-allows. The weight is this number times rate / (rate + QPS), and so is 0.45 if the workers can send just QPS. A weight
-of 1 would mean certainty. Assumed: the settings alone never make a cause certain."""
+allows. The weight is this number times rate / (rate + QPS), and so is half of this number if the workers can send just
+QPS. A weight of 1 would mean certainty. Assumed: the settings alone never make a cause certain."""
 _HOUR_SECONDS = 3600.0
 
 
@@ -91,8 +92,7 @@ def _examine(case: Case) -> Finding | None:
     """Return the finding if the figures prove that the operator's rate limiter takes the workers' time; else None.
 
     There are two exceptions, which also give None. If many writes fail, their retries use up any QPS. The limiter then
-    protects the API server, and must not be raised. Many writes fail if at least 25% of the API requests are refused
-    (403, 422) or get a server error. Without response codes, more than half of the reconciles must fail.
+    protects the API server, and must not be raised. `causes.writes_mostly_fail` says how many must fail.
 
     The second exception is a finding that would only be information, if the lower bound of the limiter's share of the
     workers' time is 0. The waits in the limiter may then all belong to other callers than the workers, such as the
@@ -132,12 +132,13 @@ def _rate_severity(case: Case, limiter_share: float) -> Severity:
     """Return the severity of a rate limiter that takes `limiter_share` of the reconcile workers' busy time.
 
     If objects wait noticeably in the work queue, that wait decides: a mean of `thresholds.wait_warning_seconds` is a
-    warning, and a mean of 5 s is critical. If the wait is unknown and the operator is not idle, the result is a warning
-    (`Case.effect`).
+    warning, and a mean of `thresholds.wait_target_seconds` is critical. If the wait is unknown and the operator is not
+    idle, the result is a warning (`Case.effect`).
 
-    Without such a wait, the result is still a warning if half a worker or more is busy on average, or if the limiter
-    adds at least `thresholds.wait_warning_seconds` to the longest reconcile, or to the 0.99 quantile if that is longer.
-    For example, a share of 40% adds 2 s to a reconcile of 5 s. Otherwise the result is information.
+    Without such a wait, the result is still a warning if at least `thresholds.idle_workers` workers are busy on
+    average, or if the limiter adds at least `thresholds.wait_warning_seconds` to the longest reconcile, or to the 0.99
+    quantile if that is longer. For example, a share of 40% adds 2 s to a reconcile of 5 s. Otherwise the result is
+    information.
     """
     if case.effect is not Severity.INFO:
         return case.effect
@@ -164,9 +165,9 @@ def _rate_confidence(case: Case) -> Confidence:
     """Return how certain it is that the rate limiter is the cause. The first of these rules that applies decides.
 
     1. The wait in the limiter is measured, or QPS explains why a batch is slow (`causes.batch_seconds_at_qps`): high.
-    2. The log has at least one line about throttling, and one for each 100 s of the episode: high. But without a figure
-       of any controller, the confidence is low, because a piece of a log shows neither how long the throttling lasted
-       nor whether reconciles waited.
+    2. The log often reports throttling (`causes.throttled_in_log`): high. But without a figure of any controller, the
+       confidence is low, because a piece of a log shows neither how long the throttling lasted nor whether reconciles
+       waited.
     3. The rate at which Pods are created is known, and so can be compared with QPS: medium.
     4. There are only weaker signs, such as slow writes: low.
     """
@@ -300,7 +301,7 @@ def _suspect(case: Case) -> Candidate | None:
     If QPS is known, the weight grows with the rate of API requests that the workers could send. If QPS is unknown or 0,
     the weight is SLIGHT where reconciles take less than `thresholds.slow_write_seconds` for each API request, and EVEN
     where they take `thresholds.slow_write_seconds` or more, or their time is unknown. The slowest controller counts,
-    and an unknown number of API requests in a reconcile counts as five.
+    and an unknown number of API requests in a reconcile counts as `USUAL_CALLS`.
     """
     if causes.is_limiter_bound(case) is not None:
         return None
@@ -335,11 +336,12 @@ def _suspect(case: Case) -> Candidate | None:
 
 
 def _weigh_rate_against_qps(case: Case, qps: float) -> tuple[float, str]:
-    """Return how likely it is that the operator reaches its QPS, from 0 to 0.9, and the reason for that weight.
+    """Return how likely it is that the operator reaches its QPS, from 0 to `_MAX_WEIGHT`, and the reason.
 
-    A worker sends one API request after the other, and a usual write takes 0.03 s. So three workers can send 100 API
-    requests a second. If the operator is measured to send more than that, the measured rate is used instead. The weight
-    is 0.9 x rate / (rate + QPS), which is 0.45 for these three workers at QPS 100, and 0.75 at QPS 20.
+    A worker sends one API request after the other. So if `thresholds.usual_write_seconds` is 0.03 s, three workers can
+    send 100 API requests a second. If the operator is measured to send more than that, the measured rate is used
+    instead. The weight is `_MAX_WEIGHT` x rate / (rate + QPS), so these three workers get half of `_MAX_WEIGHT` at QPS
+    100, and more at a lower QPS.
 
     The workers of all controllers are added up. A controller whose number of workers is unknown counts with one worker,
     and at least one worker is assumed in all.

@@ -4,10 +4,10 @@ Workers can compete for something that gets slower when it is shared, such as a 
 setting cannot show that. So this finding needs a facts file in which the user states the throughput that they measured
 with different numbers of workers.
 
-Suppose that 4 workers finished 0.3 objects a second, and that the present 20 workers finish 0.1. The present throughput
-is more than 10% below the best one, so the finding is made, and the rule proposes to go back to 4 workers. From 0.27
-objects a second on, there would be no finding: the throughput has then only stopped growing. Measurements with more
-workers than there are now are ignored (`causes.best_workers`).
+Suppose that `thresholds.slower_with_more_ratio` is 10%, that 4 workers finished 0.3 objects a second, and that the
+present 20 workers finish 0.1. The present throughput is more than 10% below the best one, so the finding is made, and
+the rule proposes to go back to 4 workers. From 0.27 objects a second on, there would be no finding: the throughput has
+then only stopped growing. Measurements with more workers than there are now are ignored (`causes.best_workers`).
 """
 
 from advisor.diagnosis import causes
@@ -44,8 +44,8 @@ _PAGE = Page(
 def _examine(case: Case) -> Finding | None:
     """Return the finding for the first controller that got more done with fewer workers; None if there is none.
 
-    The present throughput must be more than 10% below the best one. The finding is at least a warning, even if no
-    object waits.
+    The present throughput must be more than `thresholds.slower_with_more_ratio` below the best one. The finding is at
+    least a warning, even if no object waits.
     """
     contended = _list_contended_controllers(case)
     if not contended:
@@ -73,9 +73,9 @@ def _examine(case: Case) -> Finding | None:
 def _list_contended_controllers(case: Case) -> list[tuple[ControllerSignals, float]]:
     """Return each controller that got more done with fewer reconcile workers than it has now; empty if there is none.
 
-    The present throughput must be more than 10% below the highest measured throughput. Each controller is paired with
-    the number of workers that gave that highest throughput, or with the smaller of two equally good numbers.
-    Measurements with more workers than there are now are ignored.
+    The present throughput must be more than `thresholds.slower_with_more_ratio` below the highest measured throughput.
+    Each controller is paired with the number of workers that gave that highest throughput, or with the smaller of two
+    equally good numbers. Measurements with more workers than there are now are ignored.
     """
     contended = []
     for controller in case.signals.controllers:

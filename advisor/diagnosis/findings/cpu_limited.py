@@ -5,10 +5,11 @@ period, all its threads stop until the next period. So every reconcile and every
 reconcile workers would only share the same CPU time.
 
 Suppose that the limit is 0.1 cores, as in KubeRay's chart. The operator uses 0.095 cores, and is throttled in 60% of
-the periods. If use and limit are known, the finding needs a use of 80% of the limit and, if throttling is measured, 25%
-of throttled periods. Both are reached, so the finding is made. With any use below 0.08 cores it would not be made,
-because short peaks can throttle a process that has enough CPU. If the use or the limit is unknown, 25% of throttled
-periods are enough by themselves. `causes.is_cpu_bound` has the whole condition.
+the periods. If use and limit are known, the finding needs a use of `thresholds.cpu_used_ratio` of the limit and, if
+throttling is measured, `thresholds.cpu_throttled_ratio` of throttled periods. If these are 80% and 25%, both are
+reached, and the finding is made. With any use below 0.08 cores it would not be made, because short peaks can throttle a
+process that has enough CPU. If the use or the limit is unknown, that share of throttled periods is enough by itself.
+`causes.is_cpu_bound` has the whole condition.
 """
 
 from advisor.diagnosis import causes
@@ -57,28 +58,28 @@ _PAGE = Page(
 )
 
 _WEAK_SIGN_WEIGHT = 0.4
-"""The weight of CPU throttling as a possible cause if there is only a weak sign, such as reconciles of at least 0.1 s
-for each API request, without a backlog, in an operator whose CPU limit is unknown (`_weigh_suspicion`).
+"""The weight of CPU throttling as a possible cause if there is only a weak sign, such as slow reconciles without a
+backlog in an operator whose CPU limit is unknown (`_weigh_suspicion`).
 
-It is above SLIGHT (0.2), so the report can name the cause and ask for the CPU figures. It is below the 0.45 at which
-open causes make the engine withhold a finding such as `workers-saturated`, so it cannot have that effect by itself.
+It is above `SLIGHT`, so the report can name the cause and ask for the CPU figures. It is below `engine._SERIOUS_DOUBT`,
+at which open causes make the engine withhold a finding such as `workers-saturated`, so it cannot have that effect by
+itself.
 """
 _MAX_SMALL_LIMIT_CORES = 0.2
 """A CPU limit up to and including this size is so small that a burst of new objects probably reaches it. Assumed: it is
 twice the limit in KubeRay's chart, which 100 new RayClusters exhaust.
 
-If no figure points to CPU throttling, such a limit gives that possible cause the weight SLIGHT (0.2) instead of REMOTE
-(0.1). The limit alone never makes the finding.
+If no figure points to CPU throttling, such a limit gives that possible cause the weight `SLIGHT` instead of `REMOTE`.
+The limit alone never makes the finding.
 """
 
 
 def _examine(case: Case) -> Finding | None:
     """Return the finding if the figures prove that the CPU limit throttles the operator; otherwise None.
 
-    The finding is only information if the reconcile workers are known to be idle: less than half a worker is busy on
-    average, and no object waits for a worker. Otherwise it is at least a warning, even if no object waits, and critical
-    from a mean queue wait of 5 s. The confidence is high if the share of throttled periods is known, and medium
-    otherwise.
+    The finding is only information if the reconcile workers are known to be idle (`Case.idle`). Otherwise it is at
+    least a warning, even if no object waits, and critical from a mean queue wait of `thresholds.wait_target_seconds`.
+    The confidence is high if the share of throttled periods is known, and medium otherwise.
     """
     if not causes.is_cpu_bound(case):
         return None
@@ -146,18 +147,18 @@ def _weigh_suspicion(case: Case, limit_cores: float | None) -> float:
     """Return how likely CPU throttling is, from 0 to 1, if it is not measured. `limit_cores` is None if unknown.
 
     Reconciles are slow if they take at least `thresholds.slow_write_seconds` for each of their API requests. Their time
-    is unexplained if they take at least 0.5 s, and API requests explain less than half of that. The first of these
-    rules that applies decides.
+    is unexplained if they are long, and API requests explain little of it (`_has_unexplained_reconcile_time`). The
+    first of these rules that applies decides.
 
-    1. The API server seems to answer slowly (`causes.is_api_slow`), and does not shed load with 429: EVEN (0.5). A
+    1. The API server seems to answer slowly (`causes.is_api_slow`), and does not shed load with 429: `EVEN`. A
        throttled process reads its answers late, so it measures the same slow API requests.
     2. The CPU limit is known, the workers are not idle, and no time of calls to other services is known. Reconciles are
        slow, or their time is unexplained: EVEN.
     3. The workers are not idle. Either the time of reconciles is unexplained and no time of calls to other services is
-       known, or reconciles are slow although no object waits for a worker: 0.4. This is less than EVEN because there
-       may be no limit at all. Slow reconciles with a backlog do not count here, because too few workers are the
-       commoner cause.
-    4. Otherwise: SLIGHT (0.2) for a limit of at most 0.2 cores, and REMOTE (0.1) for a larger or unknown limit.
+       known, or reconciles are slow although no object waits for a worker: `_WEAK_SIGN_WEIGHT`. This is less than EVEN
+       because there may be no limit at all. Slow reconciles with a backlog do not count here, because too few workers
+       are the commoner cause.
+    4. Otherwise: `SLIGHT` for a limit of at most `_MAX_SMALL_LIMIT_CORES`, and `REMOTE` for a larger or unknown limit.
     """
     if causes.is_api_slow(case) and not causes.server_sheds_load(case):
         return EVEN
@@ -177,10 +178,12 @@ def _weigh_suspicion(case: Case, limit_cores: float | None) -> float:
 
 
 def _has_unexplained_reconcile_time(case: Case) -> bool:
-    """Whether a controller's reconciles take at least 0.5 s on average, and API requests explain less than half of it.
+    """Whether a controller's reconciles are long, and API requests leave much of their time unexplained.
 
-    For example, five API requests of 0.02 s explain only 0.1 s of a reconcile that takes 1 s. If the number of API
-    requests in a reconcile is unknown, five are assumed. If the time of an API request is unknown, the answer is False.
+    Their mean must reach `USUAL_CALLS` times `thresholds.slow_write_seconds`, and more than `thresholds.external_share`
+    of it must be unexplained. For example, five API requests of 0.02 s explain only 0.1 s of a reconcile that takes
+    1 s. If the number of API requests in a reconcile is unknown, `USUAL_CALLS` are assumed. If the time of an API
+    request is unknown, the answer is False.
     """
     request_seconds = case.signals.client.request_seconds_mean.value
     if request_seconds is None:

@@ -5,10 +5,10 @@ metric times these calls. So their time is found by subtraction: it is the busy 
 the client's rate limiter and the CPU cannot explain.
 
 Suppose that the RayJob controller's workers are busy for 400 s, and no other controller has work. API requests, the
-limiter and the CPU explain at most 40 s. The other 360 s are 90% of the busy time, and half is enough for the finding,
-provided that the controllers which make such calls keep at least half a worker busy on average. Whatever these figures
-are, the finding is also made if such reconciles never end, or if there is at least one timeout for every two of them
-(`causes.is_external_bound`).
+limiter and the CPU explain at most 40 s. The other 360 s are 90% of the busy time, and `thresholds.external_share` is
+enough for the finding, provided that the controllers which make such calls keep at least `thresholds.idle_workers`
+workers busy on average. Whatever these figures are, the finding is also made if such reconciles never end, or if their
+calls mostly time out (`causes.is_external_bound`).
 
 More workers do help here, because a worker that waits for a dashboard puts no load on the API server.
 
@@ -152,7 +152,7 @@ def describe_hang(case: Case, controller: ControllerSignals) -> Finding:
 def _rate_severity(case: Case) -> Severity:
     """Return the severity of slow calls to other services, which follows from the wait of objects in the work queue.
 
-    A mean wait of 1 s is a warning, and a mean wait of 5 s is critical. If the wait is unknown and the operator is not
+    `Case.harm_of` says which wait is a warning, and which is critical. If the wait is unknown and the operator is not
     idle, the result is a warning too (`Case.effect`). If no object waits noticeably, slow calls are only information.
     But if any calls time out or never end, the result is at least a warning.
     """
@@ -164,9 +164,8 @@ def _rate_severity(case: Case) -> Severity:
 def _estimate_external_share(case: Case) -> float:
     """Return the share of the reconcile workers' busy time that goes into calls to other services.
 
-    The share is 1 if the calls never end, or if there is at least one timeout for every two reconciles of the
-    controllers that make them, even if a smaller share was calculated. If the share cannot be calculated, all busy time
-    of the controllers that make such calls is counted.
+    The share is 1 if the calls never end or mostly time out (`causes.calls_never_end`), even if a smaller share was
+    calculated. If the share cannot be calculated, all busy time of the controllers that make such calls is counted.
     """
     if causes.calls_never_end(case):
         return 1.0

@@ -3,8 +3,9 @@
 A kill restarts the operator, and the new process has to reconcile every object again. So one kill makes the finding
 critical. It counts wherever it lies in the observation, even outside the episode that is being diagnosed.
 
-Without a kill, the finding is a warning if the operator uses at least 90% of its limit. With the limit of 512 MiB in
-KubeRay's chart, a working set of 470 MiB (92%) gives a warning, and 450 MiB (88%) gives no finding.
+Without a kill, the finding is a warning if the operator uses at least `thresholds.memory_used_ratio` of its limit.
+Suppose that this is 90%. With the limit of 512 MiB in KubeRay's chart, a working set of 470 MiB (92%) gives a warning,
+and 450 MiB (88%) gives no finding.
 """
 
 import math
@@ -124,7 +125,8 @@ def _suspect_from_indirect_signs(case: Case) -> Candidate | None:
     1. Core series are known to be missing, and there is no figure of any controller, as if the process died before it
        started to work: weight EVEN.
     2. The operator has restarted, and that does not look like a rollout or a node drain (`_is_usual_restart`): EVEN.
-    3. KubeRay has a limit, which is less than the 512 MiB of its chart, and the queue wait is unknown: LIKELY.
+    3. KubeRay has a limit, which is less than that of its chart (`CHART_MEMORY_LIMIT_BYTES`), and the queue wait is
+       unknown: LIKELY.
     4. The container has a limit: SLIGHT.
     5. The limit is unknown, or it is 0, which means that there is no limit: None.
     """
@@ -148,9 +150,9 @@ def _suspect_from_indirect_signs(case: Case) -> Candidate | None:
 def _is_usual_restart(case: Case) -> bool:
     """Whether a restart looks like a rollout or the drain of the operator's node, and not like a crash.
 
-    That needs samples of the metrics with fewer than three restarts in the whole observation, and with a known queue
-    wait, which shows that the operator works. For a facts file, a saved scrape or a log alone, the answer is always
-    False.
+    That needs samples of the metrics with fewer than `MANY_RESTARTS` restarts in the whole observation, and with a
+    known queue wait, which shows that the operator works. For a facts file, a saved scrape or a log alone, the answer
+    is always False.
     """
     has_samples = case.scrapes is not None
     return has_samples and not case.keeps_restarting and case.waiting_is_known
@@ -159,9 +161,9 @@ def _is_usual_restart(case: Case) -> bool:
 def _lower_workers(case: Case, current_workers: float | None, policy: Policy) -> KnobAdvice:
     """After a kill for memory, recommend only as many reconcile workers as the load needs, since each needs memory.
 
-    Workers are planned to be 70% busy. So if the busiest controller keeps 2.1 of its 20 workers busy on average, 3
-    workers are recommended. The setting is kept if there was no kill, if the present number is unknown, if the load
-    needs all present workers, or if it needs at most one worker.
+    Workers are planned to be `policy.target_utilisation` busy. If that is 70%, and the busiest controller keeps 2.1 of
+    its 20 workers busy on average, 3 workers are recommended. The setting is kept if there was no kill, if the present
+    number is unknown, if the load needs all present workers, or if it needs at most one worker.
     """
     busy_workers = max(
         (controller.busy_workers_mean.or_else(0.0) for controller in case.signals.controllers), default=0.0

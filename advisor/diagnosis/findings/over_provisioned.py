@@ -5,10 +5,11 @@ call the API server at the same time. A quiet episode says nothing about the wor
 looks at the whole observation.
 
 Suppose that the operator has 64 workers, that at most 2 were ever seen busy, and that no object waited noticeably. The
-finding needs at least 16 workers, of which at most a quarter were busy, so it is made. An analysis raises the limit of
-16 above any number of workers that the advisor may itself recommend, and so by default to at least 33. If the
-observation lasted for at least 30 minutes, the rule also proposes four times the peak, which is 8 workers. The
-recommendation does not always follow that proposal (`advisor.advice.results.knobs`).
+finding needs at least `thresholds.over_provisioned_workers` workers, of which at most
+`thresholds.over_provisioned_ratio` were busy. If these limits are 16 and a quarter, it is made. An analysis raises the
+first limit above any number of workers that the advisor may itself recommend. If the observation lasted for at least
+`thresholds.lowering_seconds`, the rule also proposes `policy.lower_headroom` times the peak. The recommendation does
+not always follow that proposal (`advisor.advice.results.knobs`).
 
 Saved scrapes and logs show no peak, and never get the finding. `_examine` has the other exceptions.
 """
@@ -59,12 +60,12 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    """Return the finding if a controller has `thresholds.over_provisioned_workers`, and none ever used over a quarter.
+    """Return the finding if a controller has `thresholds.over_provisioned_workers`, and none ever used many of them.
 
     The peak of each controller over the whole observation (`_find_peak_workers`) is compared with the highest number of
-    workers that any controller has. Exactly a quarter still gives the finding. An analysis raises the limit of
-    `thresholds.over_provisioned_workers` above any number of workers that the advisor may itself recommend, and so by
-    default to at least 33.
+    workers that any controller has. A share up to and including `thresholds.over_provisioned_ratio` gives the finding.
+    An analysis raises the limit of `thresholds.over_provisioned_workers` above any number of workers that the advisor
+    may itself recommend.
 
     With fewer workers or a higher peak, the result is None. It is also None if the queue wait of this episode is worth
     a warning (`Case.harm`), or if any controller's mean queue wait over the whole observation is
@@ -99,8 +100,8 @@ def _examine(case: Case) -> Finding | None:
 def _find_peak_workers(case: Case, configured_workers: float) -> float:
     """Return the most workers that any controller had busy at the same time, over the whole observation.
 
-    A measured peak counts for at least the controller's mean. If only the mean is known, the peak is taken to be four
-    times the mean.
+    A measured peak counts for at least the controller's mean. If only the mean is known, the peak is taken to be
+    `thresholds.peak_of_mean` times the mean.
 
     If nothing is known about one controller's busy workers, it may have used all of them. That controller therefore
     counts with `configured_workers`.
@@ -141,10 +142,10 @@ def _describe_unused_workers(case: Case, controller: ControllerSignals, workers:
 
 
 def _lower_workers(case: Case, current_workers: float | None, policy: Policy) -> KnobAdvice:
-    """Recommend four times the peak of busy reconcile workers, and at least four workers. A peak of 2 gives 8.
+    """Recommend `policy.lower_headroom` times the peak of busy workers, and at least `policy.fewest_workers`.
 
     The peak is the highest of any one controller over the whole observation, and the result is rounded up. If only a
-    controller's mean is known, its peak is taken to be four times that mean.
+    controller's mean is known, its peak is taken to be `thresholds.peak_of_mean` times that mean.
 
     The setting is kept if the observation is shorter than `thresholds.lowering_seconds`, or if the peak is below one
     worker: such an observation has probably missed the real load. It is also kept if the present number is unknown, or

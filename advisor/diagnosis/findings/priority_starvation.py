@@ -6,9 +6,9 @@ priority 0 first, however long the other objects have waited. The metric of the 
 it counts a wait only when the wait ends.
 
 Suppose that for 300 s, on average 5 objects wait at priority 0 and 40 objects at -100, and that the workers are 95%
-busy. The finding needs on average at least one waiting object at each priority of one controller, and workers that are
-not below 70% busy. So it is made, and it explains 40 x 300 = 12,000 s of waiting. During the operator's start-up, the
-finding is never made.
+busy. The finding needs on average at least `thresholds.starved_keys` waiting objects at each priority of one
+controller, and workers that are not below `thresholds.target_utilisation` busy. Here it explains 40 x 300 = 12,000 s of
+waiting. During the operator's start-up, the finding is never made.
 """
 
 from advisor.diagnosis.case import Case
@@ -46,10 +46,10 @@ _PAGE = Page(
 def _examine(case: Case) -> Finding | None:
     """Return the finding for the first controller that has objects waiting at both priority 0 and -100; else None.
 
-    On average, at least one object must wait at each priority. A controller whose workers are known to be less than
-    `thresholds.target_utilisation` busy is passed over. During the operator's start-up the result is always None,
-    because all objects are then queued at -100 as a matter of course. The finding is at least a warning, even if the
-    measured queue wait is short.
+    On average, at least `thresholds.starved_keys` objects must wait at each priority. A controller whose workers are
+    known to be less than `thresholds.target_utilisation` busy is passed over. During the operator's start-up the result
+    is always None, because all objects are then queued at -100 as a matter of course. The finding is at least a
+    warning, even if the measured queue wait is short.
     """
     if case.episode.kind is EpisodeKind.STARTUP:
         return None

@@ -2,15 +2,15 @@
 
 The sign is a backlog: objects wait in the work queue because every worker is busy. But nearly every other cause also
 makes a backlog, and with most of them more workers are useless or harmful. So this finding is made by exclusion. It
-needs a lasting backlog with a wait that is worth a warning, such as 1 s on average, and none of its five checks may
-show another cause: the client's rate limiter, the CPU limit, a congested API server, one hot object, or retries. A
-check that the figures cannot answer does not prevent the finding. `_examine` has further exceptions, such as a backlog
-that comes from a resync.
+needs a lasting backlog with a wait that is worth a warning, and none of its five checks may show another cause: the
+client's rate limiter, the CPU limit, a congested API server, one hot object, or retries. A check that the figures
+cannot answer does not prevent the finding. `_examine` has further exceptions, such as a backlog that comes from a
+resync.
 
 Suppose that the only worker of the RayCluster controller is busy all the time, and that on average 20 objects wait, for
 6 s each. Writes take 0.02 s, nothing waits in the limiter, the CPU is not throttled, and no reconcile fails. The
-finding is made, and it is critical because the mean wait is at least 5 s. If the worker spent 30% of its time in the
-limiter, the finding would be `client-throttled` instead.
+finding is made, and it is critical if that wait reaches `thresholds.wait_target_seconds`. If the worker spent
+`thresholds.limiter_share` of its time in the limiter, the finding would be `client-throttled` instead.
 """
 
 from advisor.diagnosis import causes
@@ -60,15 +60,14 @@ or the throttled time is unknown, computing and throttling can explain all of th
 _HALVING_WORKERS = 4.0
 """The more workers a controller has, the less likely it is that they are too few. With this many workers beyond the
 first, that cause has half the weight that it has with a single worker. The number is assumed. If there is no backlog
-and the workers are less than 70% busy, the weight does not depend on their number."""
+and the workers are less than `thresholds.target_utilisation` busy, the weight does not depend on their number."""
 
 
 def _examine(case: Case) -> Finding | None:
     """Return the finding if a controller has a lasting backlog that no other cause explains; otherwise None.
 
-    The wait in the backlog must be long enough for a warning, such as 1 s on average (`Case.harm_of`), and a periodic
-    resync must be ruled out as its source. If several controllers qualify, the finding is about the one whose objects
-    waited longest in total.
+    The wait in the backlog must be long enough for a warning (`Case.harm_of`), and a periodic resync must be ruled out
+    as its source. If several controllers qualify, the finding is about the one whose objects waited longest in total.
 
     Five checks look for other causes (`_check_other_causes`). A check that cannot be answered does not prevent the
     finding. But the result is None if writes are slow and the data cannot show whether the rate limiter or the API
@@ -153,8 +152,8 @@ def _estimate_lost_seconds(case: Case) -> float:
     all, and calls to other services took 30% of the workers' time, the result is 700 s. With a single worker, slow
     writes are not subtracted, because a second worker could work while the first waits for its answer.
 
-    The waits of all controllers are added up. Of a slow write, only the time beyond the usual 0.03 s counts. The three
-    shares are added up too, and the result is never below 0.
+    The waits of all controllers are added up. Of a slow write, only the time beyond `thresholds.usual_write_seconds`
+    counts. The three shares are added up too, and the result is never below 0.
     """
     server_share = 0.0 if causes.has_single_worker(case) else causes.excess_share(case)
     cpu_share = causes.cpu_share(case) if causes.is_cpu_bound(case) else 0.0
@@ -205,7 +204,7 @@ def _check_other_causes(case: Case) -> tuple[Check, ...]:
 
 
 def _does_cpu_limit_explain_backlog(case: Case) -> bool | None:
-    """Whether the operator reaches its CPU limit, and CPU can explain at least half of the workers' busy time.
+    """Whether the operator reaches its CPU limit, and CPU can explain `_MIN_REFUTING_CPU_SHARE` of the busy time.
 
     The answer is None if it is unknown whether the limit is reached. Time in which the process was throttled counts as
     CPU. If the CPU time or the throttled time is unknown, CPU can explain all busy time, so reaching the limit is
@@ -311,9 +310,9 @@ def _suspect(case: Case) -> Candidate | None:
 def _weigh_suspicion(case: Case, controller: ControllerSignals | None) -> tuple[float, str]:
     """Return how likely it is that a controller has too few workers, from 0 to 1, and the reason for that weight.
 
-    The weight is 0.8 for one worker or an unknown number, 0.4 for five workers, and 0.2 for thirteen. But if no backlog
-    is seen in any controller, and this controller's workers are known to be less than `thresholds.target_utilisation`
-    busy, the weight is SLIGHT (0.2) for any number of workers.
+    The weight is `LIKELY` for one worker or an unknown number, and falls with each further worker (`_HALVING_WORKERS`).
+    But if no backlog is seen in any controller, and this controller's workers are known to be less than
+    `thresholds.target_utilisation` busy, the weight is `SLIGHT` for any number of workers.
     """
     workers = None if controller is None else controller.max_concurrent_reconciles.value
     further_workers = max(0.0, (workers or 1.0) - 1.0)
@@ -332,7 +331,7 @@ def _weigh_suspicion(case: Case, controller: ControllerSignals | None) -> tuple[
 def _has_enough_workers(case: Case, controller: ControllerSignals) -> bool:
     """Whether more workers were measured to gain nothing, or the operator has too few objects for any queue to form.
 
-    The measurement must be of this controller, with a rise in workers by a factor of at least 1.5. Too few objects
+    The measurement must be of this controller, with a clear rise in workers (`causes.levelled_off`). Too few objects
     count only if no backlog is seen, and only if every controller has too few (`Case.cannot_queue`), not just this one.
     Controllers whose workers have never started are left out.
     """
