@@ -228,9 +228,9 @@ def find_holding(report: Report) -> Holding | None:
     """Return the way in which a few objects occupy the reconcile workers during an incident, while all others wait.
 
     The first of these objects decides. If the operator created more Pods for that object than it ran reconciles of it,
-    that is one `LARGE_SCALE_UP`, or `REPEATED_SCALE_UPS` if it took ten reconciles or more. Anything else is
-    `SLOW_RECONCILES`. The result is None if the first finding causes no incident that lasts, if the incident names no
-    such objects, or if the problem began with a change of settings.
+    that is one `LARGE_SCALE_UP`, or `REPEATED_SCALE_UPS` if it took `_MIN_REPEATED_RECONCILES` reconciles or more.
+    Anything else is `SLOW_RECONCILES`. The result is None if the first finding causes no incident that lasts, if the
+    incident names no such objects, or if the problem began with a change of settings.
     """
     incident = get_lasting_incident(report)
     if incident is None or incident.is_recovering or not incident.holders or report.change is not None:

@@ -1,12 +1,12 @@
 """Sizes the settings for the backlog that is there now. Kept loads are for the next such load; this is for this one.
 
-The workers have to serve what keeps arriving with some room, and what waits within two minutes. Suppose that work for
-3.5 workers arrives, and 840 worker-seconds wait. With a target utilisation of 0.7 that makes 3.5 / 0.7 + 840 / 120 = 12
-workers. If two workers serve it now, the operator will get six times as much done, and needs six times the API requests
-and CPU time that this work takes now. DS2 sizes stream operators in the same way (Kalavri et al., "Three steps is all
-you need", OSDI 2018).
+The workers have to serve what keeps arriving with some room, and what waits within `loads.backlog._CLEARING_SECONDS`.
+Suppose that this time is 120 s, that work for 3.5 workers arrives, and that 840 worker-seconds wait. With a target
+utilisation of 0.7 that makes 3.5 / 0.7 + 840 / 120 = 12 workers. If two workers serve it now, the operator will get six
+times as much done, and needs six times the API requests and CPU time that this work takes now. DS2 sizes stream
+operators in the same way (Kalavri et al., "Three steps is all you need", OSDI 2018).
 
-One step goes only a bounded way (`step.py`). If that is too little, the rollout's trial shows it after two minutes
+One step goes only a bounded way (`step.py`). If that is too little, the rollout's trial shows it after `TRIAL_SECONDS`
 (`server`), and the same calculation gives the next step.
 
 The workers from this calculation are rounded up, and QPS and CPU get room to spare. `size_for_backlog` has the details.
@@ -25,10 +25,10 @@ from advisor.advice.server.rows import CLEAR_FACTOR
 from advisor.model.setting_table import SettingName
 
 _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
-"""The workers that a backlog needs are rounded up to one of these numbers: 4, 6, 8, 12, 16, 24 and so on. Small changes
-of the work then change no advice. The recommended number can still be another one: a backlog that needs more workers
-gets at least ten by default, and at least 1.5 times the present workers. A ceiling or the bound of one step may cut the
-number."""
+"""The workers that a backlog needs are rounded up to one of these numbers. Small changes of the work then change no
+advice. The recommended number can still be another one: a backlog that needs more workers gets at least
+`policy.first_step_workers`, and at least `CLEAR_FACTOR` times the present workers. A ceiling or the bound of one step
+may cut the number."""
 
 
 def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
@@ -39,12 +39,12 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     A setting rises only if the backlog's findings say that it may help. The workers also rise behind slow writes, where
     only a step can show that. Each value is kept within the ceilings and within one step (`list_allowed`). The
     controller that needs the most workers decides (`_choose_workers`). QPS and the CPU limit follow from the work that
-    these workers will do: by default, QPS gets 30% of room, and 80% of the CPU limit is planned for. The backlog asks
-    for no more QPS if it fits into the client limiter's Burst.
+    these workers will do, with room to spare (`estimate_needs`). The backlog asks for no more QPS if it fits into the
+    client limiter's Burst.
 
     If the present CPU limit is unknown, a limit is returned only if more CPU is needed than the operator is known to
     get. If that limit would be the only change, the result is empty, unless the operator's use of CPU is close to a
-    likely limit, such as the 0.1 cores of KubeRay's chart.
+    likely limit, such as that of KubeRay's chart.
     """
     backlog = inputs.backlog
     if backlog is None or backlog.awaits_effect:
@@ -86,13 +86,13 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
 def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInputs) -> float:
     """Return the workers for a backlog, before the bounds of one step.
 
-    If the backlog needs more workers than the operator has, the result is the needed number or 1.5 times the present
-    number, whichever is more. If that is 8 or less, the result is ten. Anything more is rounded up to 12, 16, 24, 32,
-    48 and so on. So a need of 17 workers gives 24 if the operator has 16, and a need of 3 gives ten if it has one.
+    If the backlog needs more workers than the operator has, the result is the needed number or `CLEAR_FACTOR` times the
+    present number, whichever is more. That is rounded up to one of `_WORKERS`, and is at least a first step
+    (`policy.first_step_workers`).
 
-    If the present workers seem to be enough, a backlog that arose under the present settings still gets at least ten. A
-    backlog that the settings inherited from before a restart or an outage keeps the present number, even below ten. Ten
-    is the default of `policy.first_step_workers`.
+    If the present workers seem to be enough, a backlog that arose under the present settings still gets at least a
+    first step. A backlog that the settings inherited from before a restart or an outage keeps the present number,
+    however low it is.
     """
     workers = inputs.present.workers
     least_workers = inputs.policy.first_step_workers

@@ -5,10 +5,10 @@ protects the cluster narrows the list of values before the search begins: the ce
 limits, and the size of one step (`step.py`). So the search cannot raise a setting beyond these bounds. `list_allowed`
 makes the lists.
 
-Suppose that a sweep is late with 1 worker, which sent 1 write at a time. The policy allows 32 workers, but one step
-goes only to 10. So the search may choose among 1, 4, 8 and 10 workers. If 8 workers did worse than 4 last week, the
-ceiling is 4, and only 1 and 4 are left. That kind of ceiling is added only once a search has wanted to repeat the
-change, and `choosing.py` then searches again.
+Suppose that a sweep is late with 1 worker, which sent 1 write at a time. Suppose also that the policy allows 32
+workers, but that one step goes only to 10. The search may then choose among 1, 4, 8 and 10 workers. If 8 workers did
+worse than 4 last week, the ceiling is 4, and only 1 and 4 are left. That kind of ceiling is added only once a search
+has wanted to repeat the change, and `choosing.py` then searches again.
 """
 
 import math
@@ -31,10 +31,10 @@ from advisor.model.setting_values import SettingValues, Sizing
 
 _MIN_RAISE_FACTOR: Final = 2.0
 """A QPS or CPU limit *binds* if a finding shows that it was too low for a load, and it has not been raised since. Such
-a limit is at least doubled and then rounded up, because a smaller change would not be worth its restart. It rises by
-less only if the policy's limit or a ceiling allows no more. For a simulated load, the simulation may show that the
-limit can stay, or that a smaller rise of QPS is enough. An unknown CPU limit gets no value at all if twice the
-operator's use of CPU would reach the policy's limit."""
+a limit is multiplied by at least this factor and then rounded up, because a smaller change would not be worth its
+restart. It rises by less only if the policy's limit or a ceiling allows no more. For a simulated load, the simulation
+may show that the limit can stay, or that a smaller rise of QPS is enough. An unknown CPU limit gets no value at all if
+this multiple of the operator's use of CPU would reach the policy's limit."""
 
 
 def search_within(
@@ -241,11 +241,12 @@ def _list_qps(models: Sequence[LoadModel], current: Sizing, policy: Policy) -> S
     """Return the values of the QPS up to one step. If QPS is unknown or the limiter is off, infinity is the only value.
 
     The list ends at the policy's limit (`get_highest`) or at the QPS of one step (`get_step_qps`), whichever is lower.
-    One step always allows twice the present QPS, rounded up. The first of these rules that applies gives the list's
-    first value, which is never above that end:
+    One step always allows `_MIN_RAISE_FACTOR` times the present QPS, rounded up. The first of these rules that applies
+    gives the list's first value, which is never above that end:
 
-    1. The limiter binds a load that is not simulated: at least twice the present QPS (`_raise_binding_limit`).
-    2. A load may wait in a limiter whose wait no metric shows: twice the present QPS, rounded up.
+    1. The limiter binds a load that is not simulated: at least `_MIN_RAISE_FACTOR` times the present QPS
+       (`_raise_binding_limit`).
+    2. A load may wait in a limiter whose wait no metric shows: `_MIN_RAISE_FACTOR` times the present QPS, rounded up.
     3. Otherwise: the present QPS.
 
     A high QPS takes protection from the API server. So if the limiter binds only simulated loads, the list begins with
@@ -268,9 +269,9 @@ def _list_qps(models: Sequence[LoadModel], current: Sizing, policy: Policy) -> S
 def _list_cores(cores: float, models: Sequence[LoadModel], current: Sizing, policy: Policy) -> Sequence[float]:
     """Return the CPU limits from ``cores`` up to the policy's limit. If ``cores`` is infinite, it is the only value.
 
-    If a load was throttled and the limit has not been raised since, the list begins with twice ``cores`` or more
-    (`_raise_binding_limit`). If that is above the highest limit that the policy allows (`get_highest`), the list has
-    only this highest limit.
+    If a load was throttled and the limit has not been raised since, the list begins with `_MIN_RAISE_FACTOR` times
+    ``cores`` or more (`_raise_binding_limit`). If that is above the highest limit that the policy allows
+    (`get_highest`), the list has only this highest limit.
     """
     if cores == math.inf:
         return (cores,)
@@ -285,9 +286,9 @@ def _list_cores(cores: float, models: Sequence[LoadModel], current: Sizing, poli
 def _raise_binding_limit(name: SettingName, value: float, lacking: Sequence[LoadModel], policy: Policy) -> float:
     """Return the least value for a limit that the ``lacking`` loads have hit, rounded up to a round value.
 
-    If a model can tell how much is missing, that is twice ``value``, and the search may go higher. It is enough that
-    one of the loads has a simulation, or a queue that lacked workers. Otherwise no model can tell, so the limit rises
-    by the policy's largest step, which is four times by default. So QPS 20 becomes 50 with a model, and 100 without.
+    If a model can tell how much is missing, that is `_MIN_RAISE_FACTOR` times ``value``, and the search may go higher.
+    It is enough that one of the loads has a simulation, or a queue that lacked workers. Otherwise no model can tell, so
+    the limit rises by the factor `policy.largest_step`.
     """
     can_be_sized = any(model.simulated is not None or model.main_queue is not None for model in lacking)
     factor = _MIN_RAISE_FACTOR if can_be_sized else policy.largest_step
@@ -321,9 +322,9 @@ def _get_least_cpu_limit(models: Sequence[LoadModel], target: Target, policy: Po
     """Return what an unknown CPU limit is at least: the default of KubeRay's chart, or more if more has been used.
 
     The result is infinite, so that no limit is recommended, in three cases: for another operator than KubeRay, if no
-    use of CPU was measured, and if the operator already uses at least half of the policy's limit: 1 core or more by
-    default. The highest use of any load counts, but only among the loads whose findings say that more CPU may help. If
-    there is no such load, no use counts as measured.
+    use of CPU was measured, and if `_MIN_RAISE_FACTOR` times the operator's use would reach `policy.max_cpu_cores`. The
+    highest use of any load counts, but only among the loads whose findings say that more CPU may help. If there is no
+    such load, no use counts as measured.
     """
     used_cores = [model.load.rates.cpu_cores or 0.0 for model in models if model.load.rulings.cpu_cores.may_help]
     if not target.profile.is_kuberay or not any(used_cores):

@@ -4,7 +4,7 @@ Suppose that 32 workers got no more Pods through than 6 would, and that Pods tim
 It is the ceiling of later recommendations, unless polls of running objects need more workers. The 32 workers step back
 to it. If the user goes back to 1 worker instead, the same capacity leads up to 6 again, unless the load has been in
 time with 1 worker. If the operator has 8 workers and nothing fails, it keeps them: a restart would cost more than the
-two spare workers do. After such timeouts, the step back is made from twice the capacity on, which is 12 workers.
+two spare workers do. After such timeouts, the step back is made from `FAR_FACTOR` times the capacity on.
 `find_capacity_ceiling`, `_must_step_back` and `_has_gone_back_too_far` have the details.
 """
 
@@ -29,7 +29,8 @@ def find_capacity_ceiling(inputs: AdviceInputs) -> Ceiling | None:
 
     Polls of running objects write nothing, so the ceiling rises to the workers that the polls of the usual work need.
     The polls of a burst do not count. But if some number of workers has done harm, polls raise the ceiling to at most
-    half of that number. Workers that nearly reach the ceiling stay, since one more is not worth a restart.
+    that number divided by `FAR_FACTOR`. Workers that nearly reach the ceiling stay, since one more is not worth a
+    restart.
     """
     capacity = inputs.capacity
     if capacity is None:
@@ -48,7 +49,7 @@ def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> 
     """Return the settings whose workers just reach a learnt capacity; None if the present workers can stay.
 
     Only the workers change, to the ceiling of `find_capacity_ceiling`. Fewer workers than that step up only if they are
-    at most two thirds of the writes that the server serves at a time, and a late load may need more
+    clearly fewer than the writes that the server serves at a time, and a late load may need more
     (`_has_gone_back_too_far`). More workers step back only if that is worth a restart (`_must_step_back`), and a
     similar number that is recommended already then stays (`_choose_fewer_workers`). The result is None if no capacity
     is known, or if the present number of workers is unknown.
@@ -75,9 +76,9 @@ def _has_gone_back_too_far(capacity: Capacity, models: Sequence[LoadModel], inpu
     The search cannot find that out. It knows the load only from its run with too many workers, in which the API server
     was the limit, and that run does not show what a few workers lack.
 
-    Clearly fewer means at most two thirds of the writes that the server serves at a time: 4 workers or fewer for 6
-    writes. A load may need more if it has been late, was measured with more workers than the capacity, and is not
-    proven to be in time with the present settings. Without such a load the result is False.
+    Clearly fewer means that the server serves at least `CLEAR_FACTOR` times as many writes at a time. A load may need
+    more if it has been late, was measured with more workers than the capacity, and is not proven to be in time with the
+    present settings. Without such a load the result is False.
     """
     is_far_below = CLEAR_FACTOR * inputs.present.workers <= capacity.served_writes
     at_capacity = [model for model in models if model.was_late and model.measured.concurrency > capacity.workers]
@@ -123,8 +124,8 @@ def _has_served_since(capacity: Capacity, inputs: AdviceInputs) -> bool:
 def _was_quicker_with_fewer(model: LoadModel, inputs: AdviceInputs) -> bool:
     """Whether a load is late with the present settings, and waited clearly less in a trial with fewer workers.
 
-    The load's last trial with the present settings must have been late. Clearly less means at most 80% of that trial's
-    delay. A trial with fewer workers does not count if its delay is unknown or 0.
+    The load's last trial with the present settings must have been late. Clearly less means at most that trial's delay
+    divided by `SAME_FACTOR`. A trial with fewer workers does not count if its delay is unknown or 0.
     """
     if model.kept is None:
         return False

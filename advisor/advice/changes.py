@@ -5,14 +5,14 @@ The advisor changes nothing itself, so a user's rollout is the only experiment t
 A change that made things worse sets a *ceiling*, so that the same values are not recommended again. Suppose that going
 from 8 to 32 workers did worse. If 16 workers or more are wanted later, the concurrency is held at 8. (Settings act by
 their ratios, so 16 is halfway between 8 and 32.) The ceiling ends when a later rollout of such values does better, or
-when the change is forgotten, by default after 30 days. A change that also installed another release sets no ceiling.
-`find_ceilings` and `AdviceInputs.valid_changes` have the details.
+when the change is forgotten (`ChangeRules.memory_seconds`). A change that also installed another release sets no
+ceiling. `find_ceilings` and `AdviceInputs.valid_changes` have the details.
 
-The errors of earlier predictions correct the next one. Suppose that a delay of 0.9 s was predicted, and 3.9 s were
-measured. With 0.1 s added to both for noise, that is four times as long. One noisy run should not count in full, so the
-correction is the geometric mean of the errors and of one extra error of 1. The next predicted delay is thus multiplied
-by the square root of 4 x 1, which is 2. Only times are corrected, only the newest five errors count, and each error
-counts as at most a factor of four (`_calculate_factor`).
+The errors of earlier predictions correct the next one. Suppose that a delay turned out three times as long as
+predicted. One noisy run should not count in full, so the correction is the geometric mean of the errors and of one
+extra error of 1. The next predicted delay is thus multiplied by the square root of 3 x 1, which is about 1.7. Only
+times are corrected, only the newest `_MAX_CORRECTING_CHANGES` errors count, and each error counts as at most
+`_MAX_ERROR_FACTOR` (`_calculate_factor`).
 """
 
 import math
@@ -37,16 +37,16 @@ from advisor.model.setting_table import RESOURCE_LIMITS
 from advisor.model.signal import Unit
 
 _MAX_CORRECTING_CHANGES: Final = 5
-"""Only the newest five changes with a checked prediction correct the next prediction. They are counted for each
-quantity, and among the changes that were predicted by the same method (simulator or formulas). With the extra error of
-1, each of five changes weighs a sixth. That is about the simulator's own error on real runs, which is 15%."""
+"""Only this many of the newest changes with a checked prediction correct the next prediction. They are counted for each
+quantity, and among the changes that were predicted by the same method (simulator or formulas). The weight of one change
+among so many is about the simulator's own error on real runs, which is 15%."""
 _MAX_ERROR_FACTOR: Final = 4.0
-"""One change counts as at most four times slower, or four times quicker, than predicted. The bound applies after 0.1 s
-has been added to both times for noise. A larger error usually means that the load was different, not that the model is
-wrong."""
+"""One change counts as at most this many times slower or quicker than predicted. The bound applies after
+`_NOISE_SECONDS` has been added to both times for noise. A larger error usually means that the load was different, not
+that the model is wrong."""
 _NOISE_SECONDS: Final = 0.1
 """This is added to the measured and to the predicted time before they are divided. Otherwise 40 ms instead of 10 ms
-would count as an error of a factor of four, although people do not notice a difference below 0.1 s."""
+would count as an error of a factor of four, although people do not notice so small a difference."""
 
 
 class MeasuredChange(NamedTuple):
@@ -71,9 +71,12 @@ class HarmfulChange(NamedTuple):
         """Return the names of the settings that the change lowered, if only these can have done the harm.
 
         The result is empty if the change also installed another release, or raised the concurrency, QPS or Burst, since
-        that may have done the harm instead. A higher CPU or memory limit harms nothing. So a change that lowered QPS
-        and raised the CPU limit gives {"qps"}. Turning the client limiter off counts as raising QPS, and turning it on
-        as lowering QPS.
+        that may have done the harm instead. A higher CPU or memory limit harms nothing. Turning the client limiter off
+        counts as raising QPS, and turning it on as lowering QPS.
+
+        >>> settings = [ChangedSetting("qps", 100.0, 20.0), ChangedSetting("cpu_cores", 0.5, 2.0)]
+        >>> HarmfulChange(time=0.0, settings=settings, is_blamed=True).list_lowered()
+        {'qps'}
         """
         lowered = {name for name, old, new in list_numbers(self.settings) if rank_value(new) < rank_value(old)}
         others = {changed.setting for changed in self.settings} - lowered
@@ -196,8 +199,13 @@ def _is_repeated_by(change: MeasuredChange, values: Mapping[str, float | None]) 
 def _goes_halfway(value: float | None, before: float, after: float) -> bool:
     """Whether a value goes at least halfway from a setting's value `before` a change to its value `after` the change.
 
-    Settings act by their ratios, so halfway is the geometric mean: from 8 to 32, it is 16. A value beyond `after` also
-    counts, and None never does. If the client limiter was off on one side, only `after` or a value beyond it counts.
+    Settings act by their ratios, so halfway is the geometric mean:
+
+    >>> [workers for workers in (12, 15, 16, 32, 64) if _goes_halfway(workers, before=8, after=32)]
+    [16, 32, 64]
+
+    A value beyond `after` also counts, and None never does. If the client limiter was off on one side, only `after` or
+    a value beyond it counts.
     """
     if value is None:
         return False
@@ -212,9 +220,9 @@ def _goes_halfway(value: float | None, before: float, after: float) -> bool:
 def _calculate_factor(prediction: Prediction, changes: Iterable[MeasuredChange]) -> float:
     """Return the factor that corrects a prediction, to two decimals; 1 if no such prediction was checked before.
 
-    The factor is the geometric mean of the ratios measured / predicted of the newest five changes that have one, and of
-    one extra ratio of 1. The extra ratio damps the error of a single run: one ratio of 4 gives the factor 2. Each ratio
-    is kept between 1/4 and 4, so one ratio of 9 gives 2 as well. Only times have a ratio, and only if both predictions
+    The factor is the geometric mean of the ratios measured / predicted of the newest `_MAX_CORRECTING_CHANGES` changes
+    that have one, and of one extra ratio of 1. The extra ratio damps the error of a single run: one ratio alone gives
+    its square root. Each ratio is bounded by `_MAX_ERROR_FACTOR`. Only times have a ratio, and only if both predictions
     came from the simulator or both from formulas (`_calculate_log_error`).
     """
     log_errors = [_calculate_log_error(prediction, change) for change in changes]
@@ -225,9 +233,10 @@ def _calculate_factor(prediction: Prediction, changes: Iterable[MeasuredChange])
 def _calculate_log_error(prediction: Prediction, change: MeasuredChange) -> float | None:
     """Return log(measured / predicted) of an earlier change, for the quantity that `prediction` is about.
 
-    The predicted time is taken without the factor that corrected it then, and 0.1 s is added to both times for noise.
-    The ratio is kept between 1/4 and 4. The result is None if the quantity is not a time, if the change's prediction of
-    it is missing or was never checked, or if one prediction was simulated and the other came from formulas.
+    The predicted time is taken without the factor that corrected it then, and `_NOISE_SECONDS` is added to both times.
+    The ratio is kept between 1 / `_MAX_ERROR_FACTOR` and `_MAX_ERROR_FACTOR`. The result is None if the quantity is not
+    a time, if the change's prediction of it is missing or was never checked, or if one prediction was simulated and the
+    other came from formulas.
     """
     predicted = change.predicted
     quantity = prediction.quantity
@@ -260,7 +269,11 @@ def scale_prediction(prediction: Prediction, factor: float | None) -> Prediction
 
     A simulated prediction is multiplied together with its whole interval. A prediction from formulas keeps the upper
     end of its range, because that end stands for "no gain", and its other values cannot pass that end. So with a factor
-    of 2, a calculated 30 s in a range of 30 s to 40 s becomes 40 s.
+    of 2, a calculated 30 s in a range of 30 s to 40 s becomes 40 s:
+
+    >>> calculated = Prediction(quantity="wait", unit="s", now=40.0, then=30.0, low=30.0, high=40.0, method="formulas")
+    >>> scale_prediction(calculated, 2.0).then
+    40.0
     """
     if factor is None:
         return prediction

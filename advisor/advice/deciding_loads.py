@@ -65,8 +65,8 @@ def is_worth_restart(choice: Choice, sized: Sequence[LoadModel], inputs: AdviceI
     2. Each load is late, and the simulator predicts that it would stay as late as it is: False.
     3. A load is not known to be in time, or a finding shows a shortage (`_calls_for_change`): True.
     4. Otherwise the result is True only if even the slow end of some kept load's forecast shows a gain that users would
-       notice, which is at least 1 s by default. The search cannot judge that, because it compares single runs without
-       their uncertainty.
+       notice, which is at least `policy.noticed_gain_seconds`. The search cannot judge that, because it compares single
+       runs without their uncertainty.
     """
     if not sized:
         return True

@@ -172,9 +172,9 @@ def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
     """Return the present backlog if settings should be sized for it, and otherwise None.
 
     A backlog with late requests always counts. Work that only keeps the workers nearly full counts if it is rising: the
-    workers' busy time has grown by at least 15% over three periods of two minutes, and has not levelled off. While
-    any needed value is not applied yet, such work also counts if it is not rising. Otherwise the recommendation would
-    come and go with each analysis.
+    workers' busy time has grown over several periods in a row, and has not levelled off (see
+    `advisor.analysis.backlog_finding`). While any needed value is not applied yet, such work also counts if it is not
+    rising. Otherwise the recommendation would come and go with each analysis.
     """
     backlog = inputs.backlog
     if backlog is None:

@@ -1,7 +1,7 @@
 """Uses the choice of the last analysis again, because a new choice costs seconds of simulation.
 
 Each choice stores its *basis*, a digest of the inputs that it follows from (`make_basis`). The service analyses every
-five minutes, but a nightly sweep comes once a day. So of 288 analyses a day, all but a few have the same basis, and
+few minutes, but a nightly sweep comes once a day. So of a day's analyses, all but a few have the same basis, and
 simulate nothing. During a backlog, each analysis has a new basis. Without kept loads, the basis is not compared.
 
 An incident starts a *quick* analysis, which is not allowed to simulate, so that its notice is not held up. A quick

@@ -13,9 +13,9 @@ The search, the forecast and the chart all ask `LoadModel`, so they use the same
 
 Suppose that a burst was late with one worker. Its requests waited 4 s on average, so the formulas give its slowest
 request 8 s of the 10 s that the objective allows. That is a *strain* of 0.8, which would mean that the burst was in
-time. The measurement wins: all strains of this load are multiplied by 1.05 / 0.8. The burst is then just late with one
-worker, and has a strain of about 0.53 with two. The factor is at most 2.1, so a model with a strain below 0.5 may still
-say that a late load is in time (`LoadModel._strain_factor`).
+time. The measurement wins: all strains of this load are multiplied by `_LATE_STRAIN` / 0.8. The burst is then just late
+with one worker, and has half of that strain with two. The factor is bounded, so a model with a strain below
+`_MIN_LATE_STRAIN` may still say that a late load is in time (`LoadModel._strain_factor`).
 """
 
 import math
@@ -47,16 +47,16 @@ DELAY: Final = "delay_seconds_mean"
 QUEUE_WAIT: Final = "queue_wait_seconds_mean"
 _LATE_STRAIN: Final = 1.05
 """If a load was measured to be late but its model says that it was in time, the model is scaled up until the slow
-requests take 1.05 times their allowed time. The model then just misses the objective, as the real load did. A model
-between 1 and 1.05 is scaled up to 1.05 too. The factor is at most 2.1, so a model that gives the slow requests less
-than half of their allowed time does not reach 1.05. (`search.Outcome` says which requests are the slow ones.)"""
+requests take this many times their allowed time. The model then just misses the objective, as the real load did. A
+model with a strain between 1 and this one is scaled up too. The factor is bounded, so a model with a strain below
+`_MIN_LATE_STRAIN` does not reach this one. (`search.Outcome` says which requests are the slow ones.)"""
 _MIN_LATE_STRAIN: Final = 0.5
-"""A model of a late load should give the slow requests at least half of their allowed time. A model with less lacks
-whatever held the real requests up. Such a simulation is replaced by formulas if these can size the load, and if the
-load's single requests were measured. (If only metrics were seen, `_MIN_ESTIMATE_SHARE` applies instead.) If such a
-model is used anyway, its strains are multiplied by at most 1.05 / 0.5 = 2.1."""
+"""A model of a late load should give the slow requests at least this share of their allowed time. A model with less
+lacks whatever held the real requests up. Such a simulation is replaced by formulas if these can size the load, and if
+the load's single requests were measured. (If only metrics were seen, `_MIN_ESTIMATE_SHARE` applies instead.) If such a
+model is used anyway, its strains are multiplied by at most `_LATE_STRAIN` divided by this share."""
 _MIN_ESTIMATE_SHARE: Final = 0.125
-"""If only metrics showed that a load was late, its simulation must have at least an eighth of the delay that was
+"""If only metrics showed that a load was late, its simulation must have at least this share of the delay that was
 estimated from them. Otherwise formulas replace the simulation, provided that they can size the load. The share is this
 low because that estimate is for a RayJob at the worst time, and the mean of all requests may be far below it."""
 
@@ -135,9 +135,10 @@ class LoadModel:
     def _is_refuted(self, simulated: "SimulatedLoad") -> bool:
         """Whether the load was late, but its simulation is so quick that it must lack what held the requests up.
 
-        If single requests were measured, the simulation is refuted when its slow requests use less than half of their
-        allowed time. If only metrics were seen, it is refuted when its mean delay is less than an eighth of the delay
-        that was estimated from the metrics. The simulation of a run that was in time is never refuted.
+        If single requests were measured, the simulation is refuted when its slow requests use less than
+        `_MIN_LATE_STRAIN` of their allowed time. If only metrics were seen, it is refuted when its mean delay is less
+        than `_MIN_ESTIMATE_SHARE` of the delay that was estimated from the metrics. The simulation of a run that was in
+        time is never refuted.
         """
         if self.kept is None or not self._is_of_late_run:
             return False
@@ -167,8 +168,8 @@ class LoadModel:
     def _strain_factor(self) -> float:
         """The factor for all strains of the model, which makes the model late if the measured run was late.
 
-        If the model gives a late run a strain of 0.8, the factor is 1.05 / 0.8. It is at most 2.1. It is 1 if the run
-        was in time, or if the model's strain is already 1.05 or more.
+        The factor raises the strain of that run to `_LATE_STRAIN`, but is at most `_LATE_STRAIN` / `_MIN_LATE_STRAIN`.
+        It is 1 if the run was in time, or if the model's strain is already `_LATE_STRAIN` or more.
         """
         if not self._is_of_late_run:
             return 1.0
@@ -216,9 +217,9 @@ class LoadModel:
     def is_unfinished(self) -> bool:
         """Whether the load is a young backlog that needs higher settings, but that no model can predict yet.
 
-        A backlog is young if it was less than five minutes old and still there when its data ended. The present backlog
-        counts as young at any age. Formulas cannot predict a backlog that may still grow, and the simulator has not
-        reproduced it. The settings for such a load come from `advisor.advice.backlog` instead.
+        A backlog is young if it was less than `load._MAX_BURST_SECONDS` old and still there when its data ended. The
+        present backlog counts as young at any age. Formulas cannot predict a backlog that may still grow, and the
+        simulator has not reproduced it. The settings for such a load come from `advisor.advice.backlog` instead.
         """
         return self.load.has_just_begun and self.load.can_size and self.simulated is None
 
@@ -326,9 +327,10 @@ class LoadModel:
     def has_slowed_down(self) -> bool:
         """Whether the load's writes got slower when more of them were sent at the same time.
 
-        The run with the most parallel writes is compared with each run that had at most two thirds as many. The result
-        is true if a write took at least a quarter longer than in one of these runs. If both runs have the time of a
-        Pod, that time is compared. The result is false if there is no such run, or if the time of a write is unknown.
+        The run with the most parallel writes is compared with each run that had fewer by at least `CLEAR_FACTOR`. The
+        result is true if a write took at least `SAME_FACTOR` times as long as in one of these runs. If both runs have
+        the time of a Pod, that time is compared. The result is false if there is no such run, or if the time of a write
+        is unknown.
         """
         if self._most_parallel_writes is None or self.write_seconds is None:
             return False
@@ -360,9 +362,8 @@ class LoadModel:
     def is_unproven(self, sizing: Sizing) -> bool:
         """Whether settings go beyond what was measured, so that a prediction has to assume that writes stay quick.
 
-        They do if they have at least a quarter more workers than the load ever had parallel writes: 20 workers after 16
-        parallel writes. They do not if the load has already run with settings that were at least as high, or if it only
-        polls.
+        They do if they have at least `SAME_FACTOR` times as many workers as the load ever had parallel writes. They do
+        not if the load has already run with settings that were at least as high, or if it only polls.
         """
         if self.only_polls:
             return False
@@ -385,8 +386,8 @@ class LoadModel:
         it takes to meet the objective.
 
         The outcome always comes from the simulator or from formulas, even for settings with which the load has run. If
-        the measured run was late but the model says otherwise, the strain is scaled up by a factor of at most 2.1. The
-        delay is not scaled.
+        the measured run was late but the model says otherwise, the strain is scaled up by `_strain_factor`. The delay
+        is not scaled.
         """
         outcome = self._get_raw_outcome(self._drop_useless_increases(sizing))
         is_cleanup = self.kept is not None and self.kept.load.category is Category.CLEANUP
@@ -458,9 +459,9 @@ class LoadModel:
     def _add_condition(self, effects: Effects, sizing: Sizing, server_writes_per_second: float | None) -> Effects:
         """Add to the predictions what they assume, such as "if writes stay at 30 ms", if the settings are unproven.
 
-        Settings are unproven if they have at least a quarter more workers than the load ever had parallel writes,
-        unless the load only polls or has already run with such settings (`is_unproven`). Their forecast also loses its
-        headroom. For other settings, the effects are returned unchanged.
+        Settings are unproven if they have at least `SAME_FACTOR` times as many workers as the load ever had parallel
+        writes, unless the load only polls or has already run with such settings (`is_unproven`). Their forecast also
+        loses its headroom. For other settings, the effects are returned unchanged.
 
         ``server_writes_per_second`` is the capacity of the simulated API server if these settings use it fully, and
         otherwise None. If it is given, the condition names that capacity instead of the time of a write. If neither is

@@ -461,7 +461,10 @@ def _format_number(value: float) -> str:
 def _list_yaml_lines(values: Mapping[str, str]) -> list[str]:
     """Return the lines of nested YAML for values that are given by their path in a chart.
 
-    {"a.b": "1", "c": "2"} gives ["c: 2", "a:", "  b: 1"]: on each level, the plain values come before the nested ones.
+    On each level, the plain values come before the nested ones:
+
+    >>> _list_yaml_lines({"a.b": "1", "c": "2"})
+    ['c: 2', 'a:', '  b: 1']
     """
     lines = []
     nested_values: dict[str, dict[str, str]] = {}
@@ -480,8 +483,10 @@ def _list_yaml_lines(values: Mapping[str, str]) -> list[str]:
 def _list_limits(new_values: Mapping[str, float]) -> list[tuple[str, str]]:
     """Return the CPU and memory limits among the new values as Kubernetes spells them: ("cpu", "500m"), for example.
 
-    The CPU limit comes first. It is always in whole millicores, and the memory limit in whole MiB: 2 cores are "2000m",
-    and 1 GiB is "1024Mi".
+    The CPU limit comes first. It is always in whole millicores, and the memory limit in whole MiB:
+
+    >>> _list_limits({SettingName.MEMORY: 1024.0**3, SettingName.CPU: 2.0})
+    [('cpu', '2000m'), ('memory', '1024Mi')]
     """
     names = [name for name in RESOURCE_LIMITS if name in new_values]
     return [(SETTINGS[name].resource, _format_for_manifest(name, new_values[name])) for name in names]

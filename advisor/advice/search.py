@@ -7,16 +7,25 @@ no load gets noticeably slower. The costliest setting comes down first, while th
 2. The CPU limit, because CPU costs money.
 3. The concurrency, because idle workers cost almost nothing.
 
-Suppose that the requests of a burst wait 4 s with the highest values: 10 workers, QPS 300 and 2 cores. A lower QPS may
-add 1.5 s. With QPS 100 the requests wait 5 s, so QPS comes down to 100. Less CPU may add another 0.5 s. They wait 5.2 s
-with 1 core and 7 s with half a core, so the limit becomes 1 core. Fewer workers may add a tenth of the delay. They wait
-5.5 s with 8 workers and 9 s with 4, so the result is 8 workers, QPS 100 and 1 core. A lower value is never taken if it
-makes a load miss the objective.
+Suppose that the requests of a burst wait 4 s with the highest values: 10 workers, QPS 300 and 2 cores. QPS 100 adds
+only 1 s, so QPS comes down to 100. One core adds 0.2 s, but half a core 2 s, so the limit becomes 1 core. Eight workers
+add 0.3 s, but four add 3.8 s, so the result has eight:
 
-Each allowance is a number of seconds or a fraction of the delay, whichever is more (`_get_tolerance`). Beyond ten
-workers, a load whose slow requests use at most half of their allowed time asks for no more workers, even if it would
-gain (`_lower_setting`). And the present settings stay if no load would gain noticeably from the result
-(`search_settings`).
+>>> added_seconds = {
+...     SettingName.QPS: {100: 1.0, 300: 0.0},
+...     SettingName.CPU: {0.5: 2.0, 1: 0.2, 2: 0.0},
+...     SettingName.CONCURRENCY: {4: 3.8, 8: 0.3, 10: 0.0},
+... }
+>>> def predict(sizing):
+...     seconds = 4.0 + sum(added[sizing.get(name)] for name, added in added_seconds.items())
+...     return Outcome(seconds, strain=seconds / 10.0)
+>>> search_settings([predict], {name: list(added) for name, added in added_seconds.items()}, Policy())
+Sizing(concurrency=8, qps=100, cpu_cores=1)
+
+Each setting may add a number of seconds or a fraction of the delay, whichever is more (`_get_tolerance`). A lower value
+is never taken if it makes a load miss the objective. Beyond `policy.first_step_workers`, a load whose slow requests use
+at most `_MAX_AMPLE_STRAIN` of their allowed time asks for no more workers, even if it would gain (`_lower_setting`).
+And the present settings stay if no load would gain noticeably from the result (`search_settings`).
 """
 
 import math
@@ -35,22 +44,22 @@ _COARSE_VALUES: Final = {
     SettingName.QPS: tuple(digit * 10.0**power for power in range(1, 7) for digit in (1, 2, 3, 5)),
     SettingName.CPU: _POWERS_OF_TWO,
 }
-"""The round values that the search prefers: 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; 0.5, 1, 2, ... cores.
-The search also tries the lowest and the highest allowed value, which need not be round. The round values are far apart,
-so that two measurements which differ only by chance lead to the same recommendation."""
+"""The round values that the search prefers. The search also tries the lowest and the highest allowed value, which need
+not be round. The round values are far apart, so that two measurements which differ only by chance lead to the same
+recommendation."""
 _ROUNDING_ERROR: Final = 1e-9
-"""A calculated value that exceeds a round value by less than this fraction, such as 8.000000001, is not rounded up."""
+"""A calculated value that exceeds a round value by less than this fraction is not rounded up."""
 _QPS_RATIO_FACTOR: Final = 2.0
-"""A lower QPS may lengthen the delay by twice the fraction that a lower CPU limit may: by default 20% instead of 10%.
-If the allowance in seconds (by default 1.5 s) is more, that counts instead. The search accepts more here, because a
-higher QPS takes protection away from the API server."""
+"""A lower QPS may lengthen the delay by this many times the fraction that a lower CPU limit may. If the allowance in
+seconds is more, that counts instead. The search accepts more here, because a higher QPS takes protection away from the
+API server."""
 _QPS_SECONDS_FACTOR: Final = 3.0
-"""However short the delay is, a lower QPS may add three times the seconds that a lower CPU limit may: by default 1.5 s
-instead of 0.5 s. If the allowed fraction of the delay (by default 20%) is more, that counts instead."""
+"""However short the delay is, a lower QPS may add this many times the seconds that a lower CPU limit may. If the
+allowed fraction of the delay is more, that counts instead."""
 _MAX_AMPLE_STRAIN: Final = 0.5
-"""A load whose slow requests use at most half of their allowed time would still be in time at twice its size.
-(`Outcome` says which requests are the slow ones.) Once a load is served this well by more workers than a first step has
-(10 by default), it asks for no further workers."""
+"""A load whose slow requests use at most this share of their allowed time has ample room to grow. (`Outcome` says which
+requests are the slow ones.) Once a load is served this well by more workers than a first step has
+(`policy.first_step_workers`), it asks for no further workers."""
 
 
 class Outcome(NamedTuple):
@@ -64,8 +73,8 @@ class Outcome(NamedTuple):
     wait 15 s and may wait 10 s have a strain of 1.5. A load meets the objective if its strain is at most 1. Formulas
     also give a strain above 1 if the settings cannot keep up with steady work.
 
-    In a simulation, the slow requests are those at the objective's percentile, by default the 95th. Formulas take the
-    slowest request, and assume that it waits twice the mean.
+    In a simulation, the slow requests are those at the objective's percentile. Formulas take the slowest request, and
+    assume that it waits `LONGEST_WAIT_FACTOR` times the mean.
     """
 
     seconds: float
@@ -85,20 +94,24 @@ class _Tolerance(NamedTuple):
 
 
 def round_up(name: SettingName, value: float) -> float:
-    """Return the smallest round value of a setting that is at least ``value``, such as 16 for 9 workers.
+    """Return the smallest round value of a setting that is at least ``value``.
 
-    The round values are 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; and 0.5, 1, 2, ... cores. A value above
-    all of them, such as infinity, is returned unchanged.
+    The round values are `_COARSE_VALUES`. A value above all of them, such as infinity, is returned unchanged.
+
+    >>> round_up(SettingName.CONCURRENCY, 9), round_up(SettingName.QPS, 40), round_up(SettingName.CPU, 0.1)
+    (16.0, 50.0, 0.5)
     """
     min_value = value * (1.0 - _ROUNDING_ERROR)
     return next((coarse for coarse in _COARSE_VALUES[name] if coarse >= min_value), value)
 
 
 def round_down(name: SettingName, value: float) -> float:
-    """Return the largest round value of a setting that is at most ``value``, such as 8 for 15 workers.
+    """Return the largest round value of a setting that is at most ``value``.
 
-    The round values are 4, 8, 16, ... workers; QPS 10, 20, 30, 50, 100, ...; and 0.5, 1, 2, ... cores. A value below
-    all of them is rounded down to a whole number, so 3.7 workers become 3.
+    The round values are `_COARSE_VALUES`. A value below all of them is rounded down to a whole number.
+
+    >>> round_down(SettingName.CONCURRENCY, 15), round_down(SettingName.CONCURRENCY, 3.7)
+    (8.0, 3.0)
     """
     return max((coarse for coarse in _COARSE_VALUES[name] if coarse <= value), default=value // 1.0)
 
@@ -106,14 +119,21 @@ def round_down(name: SettingName, value: float) -> float:
 def get_highest(name: SettingName, current: float, policy: Policy, *, is_late: bool, needed: float = 0.0) -> float:
     """Return the highest value that may be recommended for a setting. The result is never below ``current``.
 
-    Usually this is the policy's limit: by default 32 workers, QPS 300 or 2 cores. There are two exceptions:
+    Usually this is the policy's limit: `max_workers`, `max_qps` or `max_cpu_cores`. There are two exceptions:
 
     - The load ``is_late`` although the setting is already above half of the limit. Then the limit rises to the largest
-      round value within one step, which is four times the present value. So 20 workers may become 64.
-    - A steady load has ``needed`` more than the limit. Then that value is allowed, rounded up: 64 for 40 workers.
+      round value within one step, which is `policy.largest_step` times the present value.
+    - A steady load has ``needed`` more than the limit. Then that value is allowed, rounded up.
 
-    A cautious policy ignores all of this, and allows exactly one step: four times the present value by default, even if
-    that is above the policy's limit.
+    A cautious policy ignores all of this, and allows exactly one step, even if that is above the policy's limit.
+
+    >>> policy = Policy(max_workers=32.0, largest_step=4.0)
+    >>> get_highest(SettingName.CONCURRENCY, 20.0, policy, is_late=False)
+    32.0
+    >>> get_highest(SettingName.CONCURRENCY, 20.0, policy, is_late=True)
+    64.0
+    >>> get_highest(SettingName.CONCURRENCY, 20.0, policy, is_late=False, needed=40.0)
+    64.0
     """
     value_after_step = policy.largest_step * current
     if policy.cautious:
@@ -138,7 +158,10 @@ def get_highest(name: SettingName, current: float, policy: Policy, *, is_late: b
 def list_values(name: SettingName, lowest: float, highest: float) -> tuple[float, ...]:
     """Return the values to try for a setting, in rising order: both bounds, and the round values between them.
 
-    From 1 to 10 workers, these are 1, 4, 8 and 10. If ``highest`` is not above ``lowest``, only ``lowest`` is returned.
+    If ``highest`` is not above ``lowest``, only ``lowest`` is returned.
+
+    >>> list_values(SettingName.CONCURRENCY, 1.0, 10.0)
+    (1.0, 4.0, 8.0, 10.0)
     """
     if highest <= lowest:
         return (lowest,)
@@ -186,11 +209,19 @@ def search_settings(
 def is_noticed_gain(before: Outcome, after: Outcome, policy: Policy) -> bool:
     """Whether a load gains enough from new settings to be worth a restart of the operator.
 
-    With the default policy, each of these is enough:
+    Each of these is enough:
 
-    - The load missed the objective before. Now it meets the objective, or its slow requests wait a fifth less.
-    - The mean delay falls by a fifth and by at least 1 s, such as from 10 s to 8 s.
-    - The mean delay falls by 5 s, however long it was.
+    - The load missed the objective before. Now it meets the objective, or its slow requests wait less by the share
+      `policy.noticed_gain_ratio`.
+    - The mean delay falls by that share, and by at least `policy.noticed_gain_seconds`.
+    - The mean delay falls by `policy.wait_target_seconds` (and by at least `policy.noticed_gain_seconds`), however long
+      it was.
+
+    >>> before = Outcome(seconds=10.0, strain=0.5)
+    >>> is_noticed_gain(before, Outcome(seconds=8.0, strain=0.4), Policy())
+    True
+    >>> is_noticed_gain(before, Outcome(seconds=9.0, strain=0.45), Policy())
+    False
     """
     was_late = before.strain > 1.0
     clearly_lower_strain = (1.0 - policy.noticed_gain_ratio) * before.strain
@@ -210,8 +241,9 @@ def _lower_setting(
     ``values`` are in rising order, and ``start`` has the last of them. If every lower value is too slow, that stays.
 
     A value is too slow if a load's outcome with it is not close to its outcome with ``start`` (`_is_close`). There is
-    one exception, for more workers than a first step has (10 by default). At such a number, a load whose slow requests
-    use at most half of their allowed time does not count, however much quicker it would be with ``start``.
+    one exception, for more workers than a first step has (`policy.first_step_workers`). At such a number, a load whose
+    slow requests use at most `_MAX_AMPLE_STRAIN` of their allowed time does not count, however much quicker it would be
+    with ``start``.
     """
     tolerance = _get_tolerance(name, policy)
 
@@ -233,9 +265,9 @@ def _lower_setting(
 
 
 def _is_amply_served(outcome: Outcome) -> bool:
-    """Whether a load would still meet the objective if it were twice as large.
+    """Whether a load would still meet the objective if it were much larger.
 
-    That is taken to be so if its slow requests use at most half of their allowed time: a strain of 0.5 or less.
+    That is taken to be so if its slow requests use at most `_MAX_AMPLE_STRAIN` of their allowed time.
     """
     return outcome.strain <= _MAX_AMPLE_STRAIN
 
@@ -243,8 +275,13 @@ def _is_amply_served(outcome: Outcome) -> bool:
 def _get_tolerance(name: SettingName, policy: Policy) -> _Tolerance:
     """Return how much delay a lower value of a setting may add.
 
-    By default that is 10% or 0.25 s for fewer workers, 20% or 1.5 s for a lower QPS, and 10% or 0.5 s for less CPU. Of
-    the fraction and the seconds, the larger allowance counts.
+    Of the fraction and the seconds, the larger allowance counts. The costlier a setting is, the more it may add:
+
+    >>> for name in _SEARCH_ORDER:
+    ...     print(name, _get_tolerance(name, Policy()))
+    qps _Tolerance(ratio=0.2, seconds=1.5)
+    cpu_cores _Tolerance(ratio=0.1, seconds=0.5)
+    concurrency _Tolerance(ratio=0.1, seconds=0.25)
     """
     if name == SettingName.CONCURRENCY:
         return _Tolerance(policy.close_ratio, policy.smallest_gain_ratio * policy.wait_target_seconds)
@@ -271,9 +308,11 @@ def _is_close(outcome: Outcome, best: Outcome, tolerance: _Tolerance) -> bool:
 def size_burst(qps: float, fanout_pods: float, policy: Policy) -> int:
     """Return the value of `--burst` that goes with a QPS.
 
-    By default that is twice the QPS. If a single RayCluster gets more Pods than that (``fanout_pods``), the burst
-    holds all of them, up to ten times the QPS. So QPS 100 gets 200, or 500 for a RayCluster of 500 Pods, but never more
-    than 1,000.
+    That is `policy.burst_of_qps` times the QPS. If a single RayCluster gets more Pods than that (``fanout_pods``), the
+    burst holds all of them, up to `policy.largest_burst_of_qps` times the QPS.
+
+    >>> [size_burst(qps=100.0, fanout_pods=pods, policy=Policy()) for pods in (4, 500, 5000)]
+    [200, 500, 1000]
     """
     wanted_burst = max(policy.burst_of_qps * qps, fanout_pods)
     max_burst = policy.largest_burst_of_qps * qps
@@ -285,9 +324,12 @@ def estimate_needs(
 ) -> dict[SettingName, float]:
     """Return the QPS and the CPU limit, by name, that an operator needs to get ``speedup`` times as much work done.
 
-    Both have room to spare: by default 30% more QPS, and a limit that is 80% used. ``cpu_share`` is the part of the
-    used cores that grows with this work. So four times the work at 10 API requests a second needs a QPS of 52. If half
-    of the 0.2 used cores grow with the work, it needs a limit of 0.5 / 0.8 = 0.625 cores.
+    Both have room to spare, by `policy.qps_headroom` and `policy.cpu_headroom`. ``cpu_share`` is the part of the used
+    cores that grows with this work. Here the work itself will take 40 API requests a second and 0.5 cores:
+
+    >>> needs = estimate_needs(speedup=4.0, used_qps=10.0, used_cores=0.2, policy=Policy(), cpu_share=0.5)
+    >>> needs[SettingName.QPS], needs[SettingName.CPU]
+    (52.0, 0.625)
     """
     cpu_factor = 1.0 + cpu_share * (speedup - 1.0)
     return {

@@ -4,7 +4,7 @@ Suppose that each Pod takes 1.5 s at an admission webhook, and that one worker c
 webhook can judge many Pods at the same time, ten workers end the sweep ten times sooner. If it judges one Pod at a
 time, they gain nothing. The data of one worker is the same in both cases. So the load gets a whole step without a
 forecast, and the result of that step shows which case it is. If a finding already suggests that the writes queue, the
-step goes only to 1.5 times the present workers (`find_try_ceiling`).
+step goes only to `CLEAR_FACTOR` times the present workers (`find_try_ceiling`).
 """
 
 import math
@@ -26,11 +26,11 @@ from advisor.model.signal import Unit
 
 
 def find_try_ceiling(inputs: AdviceInputs) -> Ceiling | None:
-    """Return the most workers of a try behind slow writes that already seem to queue: 1.5 times the present workers.
+    """Return the most workers of a try behind slow writes that already seem to queue.
 
-    The number is rounded up, so 1 worker may become 2. During a backlog, while the API server's capacity is unknown,
-    only that backlog counts. Its writes seem to queue if its Pods take twice as long as in an earlier backlog, or if
-    its findings say so. Otherwise the findings of the kept loads that deserve a try count.
+    That is `CLEAR_FACTOR` times the present workers, rounded up. During a backlog, while the API server's capacity is
+    unknown, only that backlog counts. Its writes seem to queue if its Pods take `FAR_FACTOR` times as long as in an
+    earlier backlog, or if its findings say so. Otherwise the findings of the kept loads that deserve a try count.
 
     Findings suggest a queue if they say both that more workers are untried and that they would do harm. The result is
     None if there is neither such a backlog nor such a load, if nothing suggests that the writes queue, or if the
@@ -74,8 +74,8 @@ def size_try(model: LoadModel, allowed: Mapping[SettingName, Sequence[float]], i
     setting gets the lowest of those values.
 
     Otherwise no setting goes above its highest allowed value, or below its lowest. QPS and the CPU limit each get the
-    lowest allowed value that covers the need with room to spare: by default 30% more QPS, and a limit that is 80% used.
-    If the load's findings do not say that more QPS or CPU may help, that setting gets its lowest allowed value.
+    lowest allowed value that covers the need with room to spare (`estimate_needs`). If the load's findings do not say
+    that more QPS or CPU may help, that setting gets its lowest allowed value.
     """
     policy = inputs.policy
     chosen = Sizing(*(allowed[name][0] for name in SIZING_SETTINGS))

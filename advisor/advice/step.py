@@ -1,11 +1,11 @@
 """How far one step may go. A step is one change of the settings, whose result decides the next change.
 
 A recording with one worker says nothing about 32 parallel writes: a webhook may judge only three Pods at a time. So a
-step goes a bounded way beyond the parallel writes that were measured, as in TCP's slow start. With the default policy,
-that is four times as many, and at least ten. A load that sent 1 write at a time may get 10 workers. If it then sends 9
-writes at a time and they stay quick, the next step may go to 32. If they became slower, `capacity_step.py` leads back.
-A step is smaller if writes are slow or have already become slower, and loads that are known to be in time do not get
-the minimum of ten. `_count_step_writes` has the details.
+step goes a bounded way beyond the parallel writes that were measured, as in TCP's slow start. That is
+`policy.largest_step` times as many, and at least `policy.first_step_workers`. Suppose that these are 4 and 10. A load
+that sent 1 write at a time may get 10 workers. If it then sends 9 writes at a time and they stay quick, the next step
+may go to 32. If they became slower, `capacity_step.py` leads back. A step is smaller if writes are slow or have already
+become slower, and loads that are known to be in time do not get the minimum. `_count_step_writes` has the details.
 
 Polls of running RayJobs and RayServices write nothing. So the polls of the usual work get the workers that they need in
 one step. A burst also creates Pods, so the workers for its polls are bounded by the time that its writes may take.
@@ -25,18 +25,19 @@ from advisor.model.inputs.policy import Policy
 from advisor.model.setting_table import SettingName
 
 _SLOW_WRITES_FACTOR: Final = 2.0
-"""The factor of a step for a kept load whose writes could take more than 1 s after a whole step, which is the shortest
-timeout that a webhook can have. It takes the place of the policy's factor of four. The factor is not used if the policy
-limits the time of a write or is cautious, or if the load's writes have already become slower with their number. With
-this factor, the minimum of ten workers still holds, unless all loads are known to be in time."""
+"""The factor of a step for a kept load whose writes could take longer after a whole step than the shortest timeout that
+a webhook can have (`MIN_WEBHOOK_TIMEOUT_SECONDS`). It takes the place of `policy.largest_step`. The factor is not used
+if the policy limits the time of a write or is cautious, or if the load's writes have already become slower with their
+number. With this factor, the minimum of `policy.first_step_workers` still holds, unless all loads are known to be in
+time."""
 _CAUTIOUS_WRITE_SECONDS: Final = 1.0
 """The value of ``policy.max_write_seconds`` under a cautious policy that does not set it."""
 _NOISE_FACTOR: Final = 1.15
 """The parallel writes of a step are multiplied by this factor before they are rounded down. Four workers are measured
 as about 3.9 parallel writes. Without this allowance, 4 x 3.9 would be rounded down to 8 workers instead of 16."""
 _POD_SHARE: Final = 0.5
-"""About half of the objects that the operator creates for a small RayCluster are Pods. This share is assumed for every
-load except a kept load of scale-ups whose Pods were counted. For such a load it is the minimum."""
+"""About this share of the objects that the operator creates for a small RayCluster are Pods. This share is assumed for
+every load except a kept load of scale-ups whose Pods were counted. For such a load it is the minimum."""
 
 
 def get_step_workers(models: Sequence[LoadModel], policy: Policy) -> float:
@@ -61,8 +62,8 @@ def get_step_qps(models: Sequence[LoadModel], workers: float, policy: Policy) ->
     writes are under way: a QPS of 100 makes 10. So raising the QPS is a step too, and has the same bound.
 
     The result is the parallel writes of one step, divided by the longest time of a write among the loads, and rounded
-    up to 10, 20, 30, 50, 100 and so on. It is infinite if the present ``workers`` are no more than one step may give,
-    or if no load has a known time of a write.
+    up (`round_up`). It is infinite if the present ``workers`` are no more than one step may give, or if no load has a
+    known time of a write.
     """
     write_seconds = max((model.write_seconds or 0.0 for model in models), default=0.0)
     if not write_seconds or workers <= get_step_workers(models, policy):
@@ -74,9 +75,10 @@ def _count_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
     """Return the most parallel writes of one step. It starts from the load that has sent most writes at a time.
 
     If the writes of that load have already become slower with their number, the step is only the smallest one whose
-    effect can be measured: 1.5 times the measured parallel writes, rounded up, even if that is less than ten. Otherwise
-    `_count_writes_within` decides if the policy limits the time of a write, as a cautious policy always does (to 1 s,
-    unless it sets another limit). `_count_writes_before_timeouts` decides for any other policy.
+    effect can be measured: `CLEAR_FACTOR` times the measured parallel writes, rounded up, even if that is less than
+    `policy.first_step_workers`. Otherwise `_count_writes_within` decides if the policy limits the time of a write, as a
+    cautious policy always does (to `_CAUTIOUS_WRITE_SECONDS`, unless it sets another limit).
+    `_count_writes_before_timeouts` decides for any other policy.
     """
     widest = max(models, key=lambda model: (model.parallel_writes, model.write_seconds or 0.0))
     if widest.has_slowed_down:
@@ -90,9 +92,9 @@ def _count_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
 
 
 def _count_smallest_step(model: LoadModel) -> float:
-    """Return the fewest parallel writes whose effect on a load can be told from chance: 1.5 times the measured ones.
+    """Return the fewest parallel writes whose effect on a load can be told from chance.
 
-    The result is rounded up to a whole number, so 1 parallel write gives 2.
+    That is `CLEAR_FACTOR` times the measured ones, rounded up to a whole number.
     """
     return float(math.ceil(CLEAR_FACTOR * model.parallel_writes))
 
@@ -101,13 +103,15 @@ def _count_writes_before_timeouts(widest: LoadModel, models: Sequence[LoadModel]
     """Return the parallel writes of one step under a policy that does not limit the time of a write.
 
     A step that turns out too large for the present backlog is undone within minutes. But a step for a kept load shows
-    its harm only when that load comes again, and then does harm for the whole load. So for a kept load the step only
-    doubles the writes, if a whole step could run into the shortest timeout that a webhook can have, which is 1 s.
+    its harm only when that load comes again, and then does harm for the whole load. So for a kept load the step
+    multiplies the writes only by `_SLOW_WRITES_FACTOR`, if a whole step could run into the shortest timeout that a
+    webhook can have (`MIN_WEBHOOK_TIMEOUT_SECONDS`).
 
-    A whole step is four times the measured parallel writes by default. With either factor, the result is rounded down,
-    and is at least ten unless all loads are known to be in time (`_multiply_writes`). So a late load with one slow
-    write at a time still gets ten. The result is also at least 1.5 times the measured writes, and at least the workers
-    that the loads' polls need, as far as that many writes stay within the timeout.
+    A whole step is `policy.largest_step` times the measured parallel writes. With either factor, the result is rounded
+    down, and is at least `policy.first_step_workers` unless all loads are known to be in time (`_multiply_writes`). So
+    a late load with one slow write at a time still gets a whole first step. The result is also at least `CLEAR_FACTOR`
+    times the measured writes, and at least the workers that the loads' polls need, as far as that many writes stay
+    within the timeout.
     """
     safe_writes = _count_bearable_writes(widest, MIN_WEBHOOK_TIMEOUT_SECONDS)
     factor = policy.largest_step
@@ -124,13 +128,13 @@ def _count_writes_within(seconds: float, widest: LoadModel, models: Sequence[Loa
 
     The result is a whole step (`_multiply_writes`), or the workers for the loads' polls if those are more, provided
     that a Pod would stay within the limit even at a full API server. That is assumed if the time of a Pod is unknown.
-    Otherwise the result is the most writes that stay within the limit, rounded down: to an even number up to ten, and
-    above that to 10, 16, 32 and so on.
+    Otherwise the result is the most writes that stay within the limit, rounded down: to an even number up to
+    `policy.first_step_workers`, and above that to this number or a round value (`round_down`).
 
-    Suppose that the limit is 1 s, and that a late load sent one write at a time. Pods that take 0.3 s then get six
-    workers. Pods that take 2 s are beyond the limit already. They still get the smallest step, which is 1.5 times the
-    measured writes, because only a step can show whether the writes queue. That minimum does not hold if all loads are
-    in time with the present settings and have measured writes.
+    Suppose that the limit is 1 s, that `MIN_SERVED_WRITES` is 2, and that a late load sent one write at a time. Pods
+    that take 0.3 s then get six workers. Pods that take 2 s are beyond the limit already. They still get the smallest
+    step, which is `CLEAR_FACTOR` times the measured writes, because only a step can show whether the writes queue. That
+    minimum does not hold if all loads are in time with the present settings and have measured writes.
     """
     wanted_writes = max(_multiply_writes(widest, policy.largest_step, models, policy), _count_polling_workers(models))
     bearable_writes = _count_bearable_writes(widest, seconds)
@@ -152,9 +156,9 @@ def _has_writes_in_time(model: LoadModel) -> bool:
 def _multiply_writes(widest: LoadModel, factor: float, models: Sequence[LoadModel], policy: Policy) -> float:
     """Return a multiple of the measured parallel writes, rounded down to a value that is recommended.
 
-    The multiple first gets 15% more for noise. It is then rounded down to 4, 8, 16 and so on, or to a whole number if
-    it is below 4 or the policy is cautious. So 4 x 3.9 writes give 16. The result is at least the policy's first step
-    of ten workers, unless all loads are known to be in time.
+    The multiple is first raised by `_NOISE_FACTOR`. It is then rounded down to a round value (`round_down`), or to a
+    whole number if the policy is cautious. The result is at least `policy.first_step_workers`, unless all loads are
+    known to be in time.
     """
     writes = factor * _NOISE_FACTOR * widest.parallel_writes
     writes = writes // 1.0 if policy.cautious else round_down(SettingName.CONCURRENCY, writes)
@@ -167,8 +171,8 @@ def _count_bearable_writes(model: LoadModel, seconds: float) -> float:
     """Return the parallel writes at which a Pod would take some seconds, if the API server is already full.
 
     At a full server, the time of a write grows with the number of parallel writes. If a Pod takes 0.5 s with 4 parallel
-    writes, it takes 1 s with 8. A server is assumed to serve at least two writes at a time, so a load with fewer
-    parallel writes counts as having had two. The result is infinite if the time of a Pod is unknown.
+    writes, it takes 1 s with 8. A server is assumed to serve at least `MIN_SERVED_WRITES` writes at a time, so a load
+    with fewer parallel writes counts as having had that many. The result is infinite if the time of a Pod is unknown.
     """
     pod_seconds = _estimate_pod_seconds(model)
     if not pod_seconds:
@@ -199,7 +203,7 @@ def _estimate_pod_share(model: LoadModel) -> float:
     """Return the share of Pods among a load's creations. A load of scale-ups creates little else.
 
     For a kept load of scale-ups whose Pods were counted, the share is these Pods divided by the load's creations, kept
-    between 0.5 and 1. For every other load it is 0.5.
+    between `_POD_SHARE` and 1. For every other load it is `_POD_SHARE`.
     """
     if model.kept is None:
         return _POD_SHARE
@@ -212,8 +216,7 @@ def _estimate_pod_share(model: LoadModel) -> float:
 def _count_polling_workers(models: Sequence[LoadModel]) -> float:
     """Return the workers that the polls of some loads need, rounded up; 0 if one worker is enough.
 
-    The load that needs most decides; the loads are not added up. Its need is rounded up to 4, 8, 16 and so on, so a
-    need of 1.5 workers gives 4.
+    The load that needs most decides; the loads are not added up. Its need is rounded up to a round value (`round_up`).
     """
     workers = max((model.polling_workers for model in models), default=0.0)
     return round_up(SettingName.CONCURRENCY, workers) if workers > 1.0 else 0.0
@@ -223,6 +226,6 @@ def count_lasting_workers(models: Sequence[LoadModel]) -> float:
     """Return the workers that the polls of the usual work need; 0 if one worker is enough.
 
     The polls of a burst do not count. A burst also creates Pods, so the bounds on parallel writes hold for it. Of the
-    other loads, the one that needs most decides, and its need is rounded up to 4, 8, 16 and so on.
+    other loads, the one that needs most decides, and its need is rounded up to a round value (`round_up`).
     """
     return _count_polling_workers([model for model in models if not model.is_burst])

@@ -4,7 +4,14 @@
 that should change, each with a `Knob` that has the direction, the present value and the new value.
 
 Suppose that the recommendation raises the concurrency from 1 to 10 and QPS from 100 to 200. `list_moves` returns these
-two moves. If the user then sets only the concurrency, `select_unapplied` returns `{"qps": 200.0}`.
+two moves. If the user then sets only the concurrency, QPS is still to be applied:
+
+>>> moves = {
+...     "concurrency": Knob(direction=Direction.RAISE, current=1.0, value=10.0),
+...     "qps": Knob(direction=Direction.RAISE, current=100.0, value=200.0),
+... }
+>>> select_unapplied(moves, {"concurrency": 10.0, "qps": 100.0})
+{'qps': 200.0}
 """
 
 import math

@@ -6,8 +6,18 @@ rises is the *speedup*. The waits of a backlog shrink by the same factor.
 
 Suppose that RayClusters waited 40 s behind 2 busy workers, which used 20 of QPS 100 and a tenth of the CPU limit. With
 16 workers, the workers would allow 8 times the throughput, QPS 5 times and CPU 10 times. So the speedup is 5, and the
-predicted wait is 40 / 5 = 8 s. A raised QPS or CPU limit counts only in part, and workers count only up to the number
-of objects. `CalculatedLoad.get_speedup` has these details.
+predicted wait is 40 / 5 = 8 s:
+
+>>> usage = {"concurrency": 2.0, "qps": 20.0, "cpu_cores": 0.1}
+>>> queue = Queue(controller="raycluster", workers=2.0, is_short=True, wait_seconds=40.0, usage=usage)
+>>> measured = Sizing(concurrency=2.0, qps=100.0, cpu_cores=1.0)
+>>> load = CalculatedLoad([queue], measured, delay_seconds=None, objective=Objective(), policy=Policy())
+>>> more_workers = Sizing(concurrency=16.0, qps=100.0, cpu_cores=1.0)
+>>> load.get_speedup(queue, more_workers), load.get_delay_seconds(more_workers)
+(5.0, 8.0)
+
+A raised QPS or CPU limit counts only in part, and workers count only up to the number of objects.
+`CalculatedLoad.get_speedup` has these details.
 
 The API server is a fourth limit, but usually no figure shows it until it is reached. So every prediction has a range
 that includes no gain at all, here from 8 to 40 s.
@@ -50,9 +60,9 @@ class CalculatedLoad:
         the tightest factor with the measured settings. If the API server's limit was measured, the result is at most
         ``queue.max_server_speedup``.
 
-        A raised QPS counts only with 1 / 1.3 of its value, and a raised CPU limit with 80%, but neither with less than
-        its measured value. A controller that had more workers than the general setting keeps at least these workers,
-        unless that setting is lowered.
+        A raised QPS counts only with 1 / `policy.qps_headroom` of its value, and a raised CPU limit with the share
+        `policy.cpu_headroom`, but neither with less than its measured value. A controller that had more workers than
+        the general setting keeps at least these workers, unless that setting is lowered.
 
         The result is 1 if the controller's workers, QPS and the CPU limit stay as they were, and if the concurrency of
         ``sizing`` is unknown. It is below 1 if the settings allow less work.
@@ -102,11 +112,11 @@ class CalculatedLoad:
     def get_outcome(self, sizing: Sizing) -> Outcome:
         """Return the load's mean delay with other settings, and its strain, which is above 1 if the load is late.
 
-        The strain is the larger of two ratios. The first is the wait of the slowest request, taken as twice the mean
-        wait, divided by the objective's delay without its allowance for each Pod. The mean wait is the predicted delay
-        without the request's own reconcile. The second ratio is the speedup that a controller's steady work needs
-        (`Queue.steady_speedup`), divided by the speedup that the settings give. The controller with the highest such
-        ratio counts.
+        The strain is the larger of two ratios. The first is the wait of the slowest request, taken as
+        `LONGEST_WAIT_FACTOR` times the mean wait, divided by the objective's delay without its allowance for each Pod.
+        The mean wait is the predicted delay without the request's own reconcile. The second ratio is the speedup that a
+        controller's steady work needs (`Queue.steady_speedup`), divided by the speedup that the settings give. The
+        controller with the highest such ratio counts.
         """
         seconds = self.get_delay_seconds(sizing)
         longest_wait_seconds = LONGEST_WAIT_FACTOR * (seconds - self._get_reconcile_seconds())
@@ -180,10 +190,9 @@ class CalculatedLoad:
     def _get_queue_wait_seconds(self, queue: Queue, sizing: Sizing) -> float:
         """Return the predicted wait in one queue: the measured wait, divided by the speedup of the settings.
 
-        No gain is predicted below the policy's good wait, 0.25 s by default, and a measured wait that is already
-        shorter does not shrink. So the result is 0 for a controller that was not short of workers. A queue that kept
-        growing (``is_overloaded``) falls straight to that lowest wait once the throughput is as high as its steady work
-        needs.
+        No gain is predicted below `policy.good_wait_seconds`, and a measured wait that is already shorter does not
+        shrink. So the result is 0 for a controller that was not short of workers. A queue that kept growing
+        (``is_overloaded``) falls straight to that lowest wait once the throughput is as high as its steady work needs.
         """
         speedup = self.get_speedup(queue, sizing)
         min_wait_seconds = min(queue.wait_seconds, self.policy.good_wait_seconds)

@@ -6,7 +6,15 @@ settings and the result. An occurrence that no outage or slow API server disturb
 decide whether settings are sufficient. The model is needed only for settings about which the trials say nothing.
 
 Suppose that a burst was late with 2 workers on Monday, and in time with 8 workers on Tuesday. Then it is late with 2
-workers, and served with 8 or 16. For 4 workers it is neither, and the model has to answer.
+workers, and served with 8 or 16. For 4 workers it is neither, and the model has to answer:
+
+>>> monday = Occurrence(since=0.0, until=300.0, settings={"concurrency": 2.0}, is_late=True)
+>>> tuesday = Occurrence(since=86_400.0, until=86_500.0, settings={"concurrency": 8.0}, is_late=False)
+>>> burst = HardLoad(kind=LoadKind.RAYJOBS, size=700.0, occurrences=(monday, tuesday))
+>>> [workers for workers in (2, 4, 8, 16) if is_late_with(burst, {"concurrency": workers})]
+[2]
+>>> [workers for workers in (2, 4, 8, 16) if is_served_with(burst, {"concurrency": workers})]
+[8, 16]
 
 Two runs have the *same settings* if concurrency, QPS, burst and CPU limit are equal. A setting that is unknown on
 either side is ignored, and so is the memory limit (`values.is_same`). Only `is_minor` compares more strictly.
@@ -143,7 +151,7 @@ def keep_episode(load: Load) -> tuple[KeptLoad, ...]:
 
 
 def is_minor(load: Load, others: Iterable[Load]) -> bool:
-    """Whether one of the other loads ran with the same settings, and lost more than twice as much time as this load.
+    """Whether another load ran with the same settings, and lost more than `_MINOR_FACTOR` times as much time.
 
     The lost time is `Load.queued_seconds`. The settings must be equal in every field, including the memory limit and
     the source from which each value is known.

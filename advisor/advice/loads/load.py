@@ -48,10 +48,10 @@ if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
 _MAX_BURST_SECONDS: Final = 300.0
-"""An episode with a backlog may be only a part of a burst if it is shorter than five minutes and touches one end of the
-data. An episode of five minutes or more counts as a whole load, whatever came before or follows. So does an episode
-that covers all of the data. Five minutes is the usual time between analyses. Callers still mark the present backlog and
-a late load that is not kept yet as having just begun, at any length."""
+"""An episode with a backlog may be only a part of a burst if it is shorter than this and touches one end of the data.
+An episode of at least this length counts as a whole load, whatever came before or follows. So does an episode that
+covers all of the data. This length is the usual time between analyses. Callers still mark the present backlog and a
+late load that is not kept yet as having just begun, at any length."""
 
 
 class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

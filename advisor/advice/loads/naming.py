@@ -1,7 +1,10 @@
 """Puts loads into words, so that reasons, reports, pages and notices all call a load by the same name.
 
-For example, `describe_occurrence` returns "a burst of 60 RayJobs at 2026-01-31 02:00 UTC, when requests waited 45 s
-(concurrency 1, QPS 100)".
+>>> settings = {"concurrency": 1.0, "qps": 100.0}
+>>> night = Occurrence(since=1_769_824_800, until=1_769_825_000, settings=settings, is_late=True, delay_seconds=45.0)
+>>> burst = HardLoad(kind=LoadKind.RAYJOBS, size=700.0, object_count=60, occurrences=(night,))
+>>> describe_occurrence(burst, night)
+'a burst of 60 RayJobs at 2026-01-31 02:00 UTC, when requests waited 45 s (concurrency 1, QPS 100)'
 """
 
 from collections.abc import Mapping
@@ -30,9 +33,14 @@ _OTHER_LOAD_NAMES: Final = {
 def name_load(load: HardLoad) -> str:
     """Return a name for a load that fits into a sentence, such as "a burst of 60 RayJobs" or "the usual work".
 
-    A repair is always named like "the replacement of 40 lost Pods", and a clean-up like "a clean-up of 40 Pods and
-    other objects", whatever the kind of the load is. A burst whose objects were not counted is named by its size, like
-    "a burst of 300 new Pods and other objects".
+    A repair and a clean-up are named as such, whatever the kind of the load is. A burst whose objects were not counted
+    is named by its size.
+
+    >>> for category in (Category.REPAIR, Category.CLEANUP, Category.START):
+    ...     print(name_load(HardLoad(kind=LoadKind.PODS, category=category, size=300.0, occurrences=())))
+    the replacement of 300 lost Pods
+    a clean-up of 300 Pods and other objects
+    a burst of 300 new Pods and other objects
     """
     if load.category is Category.REPAIR:
         return f"the replacement of {load.object_count or load.size:,.0f} lost Pods"

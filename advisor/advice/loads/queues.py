@@ -29,9 +29,9 @@ from advisor.model.signals import ControllerSignals
 from advisor.signals.operator_signals import OperatorSignals
 
 _MIN_OVERLOAD_FACTOR: Final = 1.1
-"""Arriving work counts as too much for the workers only if it needs at least a tenth more workers than there are. A
-smaller excess, such as work for 2.1 workers that meets 2, may come from the rounding of rates. This margin applies only
-to a controller that is short of workers, and not if a facts file shows that its queue keeps growing."""
+"""Arriving work counts as too much for the workers only if it needs at least this many times the workers that there
+are. A smaller excess may come from the rounding of rates. This margin applies only to a controller that is short of
+workers, and not if a facts file shows that its queue keeps growing."""
 LONGEST_WAIT_FACTOR: Final = 2.0
 """When a burst arrives, its first request does not wait at all, and its last request waits twice as long as the mean.
 This factor converts between the mean wait and the longest wait."""
@@ -387,13 +387,14 @@ def _add_shortage(
     """Mark a queue as short of workers, and add the two figures that say by how much: its wait and its steady need.
 
     ``steady_speedup`` is the factor by which throughput has to rise for the workers to reach the target utilisation. It
-    is kept only if a facts file shows that the queue keeps growing, or if at least a tenth more work arrives than the
-    workers can do. Otherwise the backlog was a burst, which ends by itself, and only its wait counts. A queue that
-    grows in samples may be such a burst. The wait is the mean wait, or half of the longest wait if that is more.
+    is kept only if a facts file shows that the queue keeps growing, or if at least `_MIN_OVERLOAD_FACTOR` times as much
+    work arrives as the workers can do. Otherwise the backlog was a burst, which ends by itself, and only its wait
+    counts. A queue that grows in samples may be such a burst. The wait is the mean wait, or the longest wait divided by
+    `LONGEST_WAIT_FACTOR` if that is more.
 
-    If that wait is 0 or unknown, the queue asks for at least one whole step, which is four times the throughput by
-    default. The exception is a growing queue in a facts file whose ``steady_speedup`` is above 0, because that factor
-    already shows how much is missing.
+    If that wait is 0 or unknown, the queue asks for at least one whole step, which is `policy.largest_step` times the
+    throughput. The exception is a growing queue in a facts file whose ``steady_speedup`` is above 0, because that
+    factor already shows how much is missing.
     """
     mean_of_burst_seconds = (queue.oldest_wait_seconds or 0.0) / LONGEST_WAIT_FACTOR
     wait_seconds = max(queue.wait_seconds_mean or 0.0, mean_of_burst_seconds)

@@ -6,8 +6,9 @@ search then chooses values within these rulings.
 
 Suppose that the first finding of a burst is that API requests wait in the client limiter. The operator uses 0.2 cores
 of a limit of 1 core. More QPS is then `NEEDED`. More workers and more CPU are `POSSIBLE`: they gain nothing by
-themselves, but may become the limit once QPS is higher. If the API server also answers 1% or more of the API requests
-with 429, more QPS is `HARMFUL` instead, because the server would refuse the further API requests too.
+themselves, but may become the limit once QPS is higher. If the API server also answers `policy.refused_ratio` or more
+of the API requests with 429, more QPS is `HARMFUL` instead, because the server would refuse the further API requests
+too.
 """
 
 import dataclasses
@@ -28,18 +29,18 @@ from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.signals import EpisodeKind
 
 _MIN_TOTAL_WAIT_SECONDS: Final = 30.0
-"""A period without a warning counts as having queued only if its RayClusters waited at least this long in total. That
-is ten requests which each lose 3 s. With less, no burst can have lost whole seconds. The mean wait must also reach 0.1
-s, or the longest wait 1 s. `has_queued_without_warning` has the further conditions."""
+"""A period without a warning counts as having queued only if its RayClusters waited at least this long in total. With
+less, no burst can have lost whole seconds. The mean wait must also reach `_MIN_MEAN_WAIT_SECONDS`, or the longest wait
+`_MIN_PEAK_WAIT_SECONDS`. `has_queued_without_warning` has the further conditions."""
 _MIN_MEAN_WAIT_SECONDS: Final = 0.1
 """A period without a warning counts as having queued if the mean queue wait of its RayClusters reaches this time,
-provided that they also waited 30 s in total. This limit is a tenth of the mean wait that gets a warning. The period
-must be calm (`is_calm`), come from samples, and be neither the operator's start nor a resync."""
+provided that they also waited `_MIN_TOTAL_WAIT_SECONDS` in total. This limit is far below the mean wait that gets a
+warning. The period must be calm (`is_calm`), come from samples, and be neither the operator's start nor a resync."""
 _MIN_PEAK_WAIT_SECONDS: Final = 1.0
 """A period without a warning counts as having queued if the longest queue wait of a RayCluster reaches this time,
-however short the mean wait is. The RayClusters must still have waited 30 s in total. This limit is a fifth of the
-longest wait that gets a warning. The period must be calm (`is_calm`), come from samples, and be neither the operator's
-start nor a resync."""
+however short the mean wait is. The RayClusters must still have waited `_MIN_TOTAL_WAIT_SECONDS` in total. This limit is
+far below the longest wait that gets a warning. The period must be calm (`is_calm`), come from samples, and be neither
+the operator's start nor a resync."""
 
 
 class Effect(enum.StrEnum):
@@ -288,9 +289,10 @@ def may_fill_server(diagnosis: Diagnosis, policy: Policy) -> bool:
     """Whether the operator's own writes may be what makes an otherwise healthy API server slow.
 
     The first finding must be at least a warning about busy workers, a slow API server or slow calls to other services.
-    A finding about the CPU limit or the client limiter does not count. The operator must send at least 20 writes a
-    second. The result is false if the server refuses at least 1% (by default) and at least 5 of the API requests with
-    429, if calls to other services hang or mostly time out, or if the client limiter holds the writes back.
+    A finding about the CPU limit or the client limiter does not count. The operator must send at least
+    `MIN_FULL_WRITES_PER_SECOND` writes a second. The result is false if the server refuses at least
+    `policy.refused_ratio` of the API requests with 429 (`causes.requests_refused`), if calls to other services hang or
+    mostly time out, or if the client limiter holds the writes back.
     """
     case = diagnosis.case
     primary = diagnosis.primary
@@ -303,9 +305,9 @@ def may_fill_server(diagnosis: Diagnosis, policy: Policy) -> bool:
 
 
 def _writes_enough_to_fill_server(case: Case) -> bool:
-    """Whether the operator sends at least 20 writes a second. A server that fewer slow down has its own problem.
+    """Whether the operator sends at least `MIN_FULL_WRITES_PER_SECOND` writes a second.
 
-    The result is false if the rate of writes is unknown.
+    A server that fewer writes slow down has its own problem. The result is false if the rate of writes is unknown.
     """
     return case.signals.client.write_requests_per_second.at_least(MIN_FULL_WRITES_PER_SECOND)
 
@@ -361,7 +363,7 @@ def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool
     2. More workers would be futile (`_explain_futility`): `USELESS`.
     3. A finding forbids more workers: the ruling of `_find_objection`.
     4. API requests queue at the API server, and the period is not simulated: `HARMFUL` if the operator sends at least
-       20 writes a second, and `USELESS` otherwise.
+       `MIN_FULL_WRITES_PER_SECOND` writes a second, and `USELESS` otherwise.
     5. The bottleneck is the client limiter or the CPU limit: `POSSIBLE`.
     6. Otherwise: `NEEDED`.
     """
@@ -436,9 +438,9 @@ def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
 
 
 def _is_server_full(case: Case) -> bool:
-    """Whether the API server refuses API requests, or queues them while the operator sends 20 writes a second or more.
+    """Whether the API server refuses API requests, or queues them while the operator writes enough to fill it.
 
-    Refusals count if at least 5% (by default) and at least 5 of the API requests are answered with 429.
+    A few refusals do not count: `causes.server_sheds_load` says how many API requests must be answered with 429.
     """
     if causes.server_sheds_load(case):
         return True
@@ -449,9 +451,8 @@ def _is_worth_trying_workers(diagnosis: Diagnosis) -> bool:
     """Whether the first finding is a slow API server, and only a try can show whether more workers would help.
 
     A webhook that takes 1 s may serve many Pods at the same time, or only one. No try is needed if the server is proven
-    to be full, by 429 responses to at least 5% of the API requests (by default) or by a queue in API Priority and
-    Fairness. A try is also pointless if more workers would be futile for another reason, such as reconciles that never
-    end.
+    to be full, by many 429 responses (`causes.server_sheds_load`) or by a queue in API Priority and Fairness. A try is
+    also pointless if more workers would be futile for another reason, such as reconciles that never end.
     """
     case = diagnosis.case
     if diagnosis.primary.code is not FindingCode.API_SERVER_SLOW:
@@ -496,9 +497,9 @@ def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
     """Return what a higher QPS would do in a period.
 
     The first case that applies decides. It is `USELESS` if the client limiter is off, `HARMFUL` if the API server
-    already refuses at least 1% (by default) and at least 5 of the API requests with 429, `USELESS` if the API requests
-    are largely failing writes (`causes.writes_mostly_fail`), and `NEEDED` if any finding warns about the client
-    limiter. Otherwise it is `POSSIBLE`.
+    already refuses at least `policy.refused_ratio` of the API requests with 429 (`causes.requests_refused`), `USELESS`
+    if the API requests are largely failing writes (`causes.writes_mostly_fail`), and `NEEDED` if any finding warns
+    about the client limiter. Otherwise it is `POSSIBLE`.
     """
     case = diagnosis.case
     settings = case.signals.settings
@@ -538,8 +539,7 @@ def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
     1. The use of CPU is unknown: `USELESS`, even if a known limit throttles.
     2. The operator has no limit, or its limit is unknown and throttling was measured as 0: `USELESS`.
     3. The limit is unknown: `POSSIBLE`, however often the operator was throttled.
-    4. At least 80% of the limit is used, and throttling is unknown or hits at least 25% of the CPU periods (by default;
-       `causes.is_cpu_bound`): `NEEDED`.
+    4. The limit holds the operator back (`causes.is_cpu_bound`): `NEEDED`.
     5. Otherwise: `POSSIBLE`.
     """
     process = diagnosis.case.signals.process

@@ -7,10 +7,10 @@
    has fewer objects but behaves alike (`ReducedLoad`). A small load is not reduced.
 3. `SimulatedLoad.forecast` runs the whole load for the settings that were chosen.
 
-Suppose that a burst creates 450 RayClusters of four Pods each. The reduced load has every fourth cluster, and they
-arrive in a quarter of the time. All rates stay the same, so every backlog lasts a quarter as long. If a request of the
-reduced run queues for 3 s with 8 workers, the search counts 12 s. The final forecast takes its values from a run of all
-450 clusters, and the width of its intervals from further runs of the reduced load.
+Suppose that a burst creates 450 RayClusters of four Pods each, and that the reduced load has every fourth cluster.
+These arrive in a quarter of the time. All rates stay the same, so every backlog lasts a quarter as long. If a request
+of the reduced run queues for 3 s with 8 workers, the search counts 12 s. The final forecast takes its values from a run
+of all 450 clusters, and the width of its intervals from further runs of the reduced load.
 """
 
 import math
@@ -44,19 +44,18 @@ _MAX_DRAWS: Final = 12
 _MIN_DRAWS: Final = 4
 """The interval of a forecast comes from at least this many runs with drawn parameters, however long a run takes."""
 _MAX_INTERVAL_EVENTS: Final = 120_000
-"""The runs for the interval of one forecast should simulate at most this many events in total, which takes half a
-second without the compiled simulator. So a load with 20,000 events in a reduced run gets six runs, unless the reduced
-load has fewer polled RayJobs than the whole load, which always gives four. The number of runs still stays between 4 and
-12, so four long runs can exceed this limit. `SimulatedLoad._count_draws` has the rule."""
+"""The runs for the interval of one forecast should simulate at most this many events in total, so that a forecast is
+quick even without the compiled simulator. The number of runs still stays between `_MIN_DRAWS` and `_MAX_DRAWS`, so long
+runs can exceed this limit. `SimulatedLoad._count_draws` has the rule."""
 _MIN_HELD_UP_SHARE: Final = 0.5
-"""A request counts as held up by a load if its delay is at least half of the mean delay. Both delays are those of the
-simulated run with the measured settings. The ordinary requests before and after a burst have less."""
+"""A request counts as held up by a load if its delay is at least this share of the mean delay. Both delays are those of
+the simulated run with the measured settings. The ordinary requests before and after a burst have less."""
 _MIN_FULL_SERVER_RATIO: Final = 0.7
-"""The simulated API server counts as fully used if it is busy for at least 70% of the time that the load takes. It
-never counts as fully used if it is simulated without a limit, or for a load that has polls, which are the operator's
+"""The simulated API server counts as fully used if it is busy for at least this share of the time that the load takes.
+It never counts as fully used if it is simulated without a limit, or for a load that has polls, which are the operator's
 repeated checks of running RayJobs and RayServices."""
 _MIN_PREDICTED_SECONDS: Final = 0.001
-"""A time is left out of the predictions if it is below a millisecond both before and after the change."""
+"""A time is left out of the predictions if it is below this limit both before and after the change."""
 _POLLING_CONTROLLERS: Final = ("rayjob", "rayservice")
 _METHOD: Final = "runs of a simulated operator calibrated on what was measured; low and high are an 80 % interval"
 
@@ -155,7 +154,7 @@ def _make_reproduction(point: OperatingPoint, calibration: Calibration, run: Run
 
 
 def _measure_held_up_ratio(run: RunResult) -> float:
-    """Return the share of a run's requests that have at least half of the mean delay; 1 if the run has no requests."""
+    """Return the share of a run's requests with at least `_MIN_HELD_UP_SHARE` of the mean delay; 1 if it has none."""
     delays = run.delay_seconds
     if not delays:
         return 1.0
@@ -292,7 +291,8 @@ class SimulatedLoad:
         - The delay of a burst grows in proportion to its size. So slow requests that use a quarter of their allowed
           time leave a factor of 4. To be safe, this uses the slow end of the forecast's interval.
         - The delay of steady work stays short until a resource is full. A resource may be busy for the whole run, plus
-          the delay that the objective allows. So 50 busy seconds in a run of 90 s leave a factor of (90 + 10) / 50 = 2.
+          the delay that the objective allows. If that is 10 s, then 50 busy seconds in a run of 90 s leave a factor of
+          (90 + 10) / 50 = 2.
         """
         burst_strain = self.get_strain(made)
         delay = made.estimate("delay_seconds_mean")
@@ -384,8 +384,8 @@ class SimulatedLoad:
         """Yield the figures of a forecast, each beside its present value: first the times, then the rates.
 
         ``delay_seconds`` is the measured mean operator delay. If it is None or 0, the delay of the simulated run with
-        the measured settings takes its place. A time is left out if its present value is unknown, or if it is below a
-        millisecond both now and in the forecast.
+        the measured settings takes its place. A time is left out if its present value is unknown, or if it is below
+        `_MIN_PREDICTED_SECONDS` both now and in the forecast.
 
         The time until a cluster is ready is also left out if RayJobs or RayServices arrive, or if polled objects suffer
         most (`get_leading_polls`). The time until the whole load is served is left out if the load has any polls.
@@ -491,9 +491,14 @@ class SimulatedLoad:
 def _add_interval(estimate: Estimate, reduced: Estimate, max_scale: int) -> Estimate:
     """Return the ``estimate`` of a whole load, with the interval of the ``reduced`` load scaled to it.
 
-    Suppose that the reduced load gives 3 s, from 2 to 5 s, and the whole load gives 12 s. The scale is then 4, and the
-    interval is 8 to 20 s. The scale is at most ``max_scale``, the factor by which the load was reduced, and is exactly
-    that if the reduced load gives 0. The interval never reaches below 0.
+    Suppose that the reduced load gives 3 s, from 2 to 5 s, and the whole load gives 12 s. The scale is then 4:
+
+    >>> whole = Estimate("delay", value=12.0, low=12.0, high=12.0)
+    >>> _add_interval(whole, Estimate("delay", value=3.0, low=2.0, high=5.0), max_scale=4)
+    Estimate(quantity='delay', value=12.0, low=8.0, high=20.0)
+
+    The scale is at most ``max_scale``, the factor by which the load was reduced, and is exactly that if the reduced
+    load gives 0. The interval never reaches below 0.
     """
     scale = min(max_scale, estimate.value / reduced.value) if reduced.value else max_scale
     low = estimate.value + scale * (reduced.low - reduced.value)

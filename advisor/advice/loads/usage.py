@@ -20,15 +20,16 @@ from advisor.model.setting_table import SettingName
 
 _MIN_LIMITER_SHARE: Final = 0.5
 """If the client limiter is proven to be the bottleneck but its waits are not measured, the workers are taken to spend
-at least half of their time waiting for it."""
+at least this share of their time waiting for it."""
 _MAX_LIMITER_SHARE: Final = 0.99
-"""The workers are taken to spend at most 99% of their time in the client limiter. With 100%, a reconcile would seem to
-need no time of its own, and its stretch would be a division by zero."""
+"""The workers are taken to spend at most this share of their time in the client limiter. If they spent all of it there,
+a reconcile would seem to need no time of its own, and its stretch would be a division by zero."""
 _MAX_STOPPED_SHARE: Final = 0.75
-"""The CPU quota is taken to stop the workers for at most three quarters of their time, even if nearly all CPU periods
-are throttled. In a throttled period, the process still runs until it has used up its quota."""
+"""The CPU quota is taken to stop the workers for at most this share of their time, even if nearly all CPU periods are
+throttled. In a throttled period, the process still runs until it has used up its quota."""
 _ASSUMED_THROTTLED_RATIO: Final = 0.5
-"""If the CPU limit is the bottleneck but throttling is not measured, half of the CPU periods count as throttled."""
+"""If the CPU limit is the bottleneck but throttling is not measured, this share of the CPU periods counts as
+throttled."""
 
 
 def estimate_stretch(case: Case, workers: float) -> float:
@@ -36,7 +37,7 @@ def estimate_stretch(case: Case, workers: float) -> float:
 
     It is 1 if neither holds the workers up, 2 if one of them takes half of the workers' time, and 4 if both do. The
     client limiter counts with at most `_MAX_LIMITER_SHARE` of the time and the CPU quota with at most
-    `_MAX_STOPPED_SHARE`. So the CPU quota alone gives at most 4.
+    `_MAX_STOPPED_SHARE`.
     """
     limiter_share = min(_MAX_LIMITER_SHARE, _estimate_limiter_share(case, workers))
     stopped_share = min(_MAX_STOPPED_SHARE, _estimate_stopped_share(case))
@@ -47,7 +48,7 @@ def _estimate_stopped_share(case: Case) -> float:
     """Return the share of their time in which the CPU quota stops the workers; 0 unless CPU is a bottleneck.
 
     It is the share of throttled CPU periods, times the share of the workers' busy time that CPU can have taken
-    (`causes.cpu_share`). If throttling is not measured, half of the periods count as throttled.
+    (`causes.cpu_share`). If throttling is not measured, `_ASSUMED_THROTTLED_RATIO` of the periods count as throttled.
     """
     if not causes.is_cpu_bound(case):
         return 0.0
@@ -59,7 +60,7 @@ def _estimate_limiter_share(case: Case, workers: float) -> float:
     """Return the share of their time that the workers wait for the client limiter; 0 if nothing shows such waits.
 
     A measured share is returned even if the limiter is no bottleneck. Without a measurement, the result is 0 unless the
-    limiter is proven to be the bottleneck. The share is then calculated from QPS, and is at least a half.
+    limiter is proven to be the bottleneck. The share is then calculated from QPS, and is at least `_MIN_LIMITER_SHARE`.
     """
     signals = case.signals
     budget = signals.budget
@@ -81,8 +82,8 @@ def measure_used_qps(case: Case, policy: Policy) -> float | None:
     """Return how much of its QPS the operator used in a period, in API requests a second.
 
     The client limiter has a separate bucket for each kind of object, so only the busiest kind counts. If the client
-    limiter is the bottleneck, or if Pods are created at 85% of QPS or more (by default), the result is the whole QPS.
-    The result is None if the client limiter is the bottleneck and its QPS is unknown.
+    limiter is the bottleneck, or if Pods are created at `policy.bucket_full_ratio` of QPS or more, the result is the
+    whole QPS. The result is None if the client limiter is the bottleneck and its QPS is unknown.
 
     Otherwise the result is the rate of the busiest kind. For samples, but not for a facts file, the API requests that
     `--burst` lets pass are subtracted: 10 a second over 100 s with a burst of 200 give 8. The result is never below 0
@@ -122,8 +123,8 @@ def _estimate_busiest_bucket_rate(case: Case, pods_per_second: float) -> float:
 def measure_used_cores(case: Case) -> float | None:
     """Return the cores that the operator used in a period, which are never more than its CPU limit.
 
-    The mean use hides short peaks. So a known limit that throttled at least 25% of the CPU periods (by default) counts
-    as fully used, however low the mean was.
+    The mean use hides short peaks. So a known limit that throttled at least `thresholds.cpu_throttled_ratio` of the CPU
+    periods counts as fully used, however low the mean was.
 
     If the use is not measured, the result is 0, unless CPU is the bottleneck. It is then the limit, or None if the
     limit is unknown too.
@@ -144,10 +145,10 @@ def estimate_max_server_speedup(case: Case) -> float | None:
     The share of a write's time that is spent in the server's queue equals the server's utilisation. If a write takes
     300 ms, of which it queues for 100 ms, the server is a third full, and the result is 3. The result is at least 1.
 
-    It is None if writes queued for less than the usual time of a write (30 ms by default), or if there is only one
-    worker, whose API requests never queue behind each other (`causes.has_single_worker`). It is also None if the time
-    of a write is unknown, or if the data cannot show whether writes queued, as when the CPU limit or the client limiter
-    distorts the times.
+    It is None if writes queued for less than the usual time of a write (`thresholds.usual_write_seconds`), or if there
+    is only one worker, whose API requests never queue behind each other (`causes.has_single_worker`). It is also None
+    if the time of a write is unknown, or if the data cannot show whether writes queued, as when the CPU limit or the
+    client limiter distorts the times.
     """
     write_seconds = causes.write_seconds(case)
     if causes.is_congested(case) is None or causes.has_single_worker(case) or not write_seconds:

@@ -155,7 +155,11 @@ def _count_pollable(costs: Costs, settings: Mapping[str, float]) -> float:
 
 
 def round_count(count: float) -> int:
-    """Round down to a figure that claims no precision: 7, 15, 20, 30, 150 and so on."""
+    """Round down to a figure that claims no precision.
+
+    >>> [round_count(count) for count in (7.9, 17, 29, 34, 180)]
+    [7, 15, 20, 30, 150]
+    """
     unit: int = 10 ** (len(str(int(count))) - 1)
     if unit > 1 and count < 2 * unit:
         unit //= 2

@@ -1,7 +1,7 @@
 """Prepares a quiet operator for a reference burst, which is one more load for the search (`advisor.advice.search`).
 
 Suppose that all is in time with one worker and 0.1 cores, but that 100 of the usual RayJobs would wait a minute. The
-preparation is then ten workers and half a core. Nobody is urged to apply it, so it may stand for weeks. Its values
+preparation may then be ten workers and half a core. Nobody is urged to apply it, so it may stand for weeks. Its values
 therefore hold once the costs are measured, and only a bound that falls lowers them. Once they are applied, real loads
 decide every further step.
 """

@@ -1,8 +1,17 @@
 """The most workers that a preparation may give. Nobody watches its first burst, so no limit is found by trying.
 
-Suppose that a webhook takes 0.6 s and has a timeout of 3 s. If it fails open, only what was measured counts, and it
-allows 4 workers (`webhook_rates.py`). If it refuses the Pod instead, a timeout costs only a retry. It is then taken to
-answer two calls at the same time, and allows 8.
+Suppose that a webhook takes 0.6 s and has a timeout of 3 s. If it fails open, only what was measured counts
+(`webhook_rates.py`):
+
+>>> webhook = PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
+>>> count_safe_workers(webhook, calls_per_second=1 / 0.6)
+4.0
+
+If it refuses the Pod instead, a timeout costs only a retry. It is then taken to answer `MIN_SERVED_WRITES` calls at the
+same time, and allows more workers:
+
+>>> count_safe_workers(webhook, calls_per_second=MIN_SERVED_WRITES / 0.6)
+8.0
 """
 
 from collections.abc import Iterator

@@ -1,14 +1,22 @@
 """Words the recommendation for the present backlog: the calculation behind its workers, and whether to restart now.
 
 A backlog is work that fills the operator's reconcile workers now. Suppose that 2 workers are busy, that work for 1.4
-workers keeps arriving, and that 600 worker-seconds wait. The arrivals need 1.4 / 0.7 = 2 workers, since workers are
-planned to be 70% busy. Serving what waits within two minutes needs 600 / 120 = 5 more. So the calculation reads:
+workers keeps arriving, and that 600 worker-seconds wait. The calculation reads:
 
-    Work for 1.4 reconcile workers keeps arriving, and 600 worker-seconds wait. Catching up in two minutes needs 7.
+>>> from advisor.delay.work import Waiting, Work
+>>> from advisor.model.inputs.policy import Policy
+>>> work = Work(arriving_workers=1.4, waiting=(Waiting(objects=300, seconds=2.0),))
+>>> demand = Demand(work, busy_workers=2.0, working_share=1.0, cpu_share=1.0)
+>>> _explain_demand(demand, format_amount(demand.count_needed_workers(Policy())), is_late=True)
+'Work for 1.4 reconcile workers keeps arriving, and 600 worker-seconds wait. Catching up in two minutes needs 7.'
 
-New settings take a restart, in which nothing is served for about 30 s. Without a restart, this backlog is gone after
-600 / (2 - 1.4) = 1,000 s. A restart with 10 workers first adds 30 x 1.4 = 42 worker-seconds to the backlog, and ends it
-after 30 + 642 / (10 - 1.4) = 105 s. So the user is told that a restart is quicker than waiting, by about 15 min.
+New settings take a restart, in which nothing is served for about `_RESTART_SECONDS`. Without a restart, this backlog is
+gone after 600 / (2 - 1.4) = 1,000 s. A restart with 10 workers first lets the backlog grow, but then serves it with
+10 - 1.4 spare workers. So the user is told that a restart is quicker than waiting, by this many seconds:
+
+>>> round(_estimate_saved_seconds(demand, clearing_seconds=1000.0, spare_workers=10 - 1.4))
+895
+
 `advise_timing` lists the cases in which the two are not compared.
 """
 
@@ -22,8 +30,8 @@ from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import Sizing
 
 _RESTART_SECONDS: Final = 30.0
-"""How long the operator serves nothing during a restart. The new Pod starts, waits up to 17 s for the old Pod's lease,
-and fills its cache. A restart is called quicker than waiting only if it also saves at least this much time."""
+"""How long the operator serves nothing during a restart. The new Pod starts, waits for the old Pod's lease, and fills
+its cache. A restart is called quicker than waiting only if it also saves at least this much time."""
 _STARVATION_WARNING: Final = (
     "The restart puts the waiting objects behind all new ones, where they get no turn while new ones keep coming."
 )
@@ -90,9 +98,9 @@ def _format_waiting_seconds(demand: Demand) -> str:
 def explain_staying(backlog: Backlog) -> str:
     """Return the reason to leave new settings alone while they work on a backlog that began before them.
 
-    In the first two busy minutes, the reason is that the settings need this time to show their effect. After that, if
-    the backlog will be gone within five minutes, the reason is that it will be gone before another rollout could help.
-    The result is "" if neither is the case (`backlog.awaits_effect` is false).
+    In the first `TRIAL_SECONDS` of work, the reason is that the settings need this time to show their effect. After
+    that, if the backlog will be gone soon, the reason is that it will be gone before another rollout could help. The
+    result is "" if neither is the case (`backlog.awaits_effect` is false).
     """
     if not backlog.awaits_effect:
         return ""
@@ -111,8 +119,8 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
        the API server. Otherwise "", or only the warning that is described below.
     3. The polls of running objects alone fill the workers, and the backlog has no estimated end: "Restart now".
     4. No end of the backlog is in sight: "Restart now", followed by the warning if it applies.
-    5. A restart saves at least 30 s: the text says by how much a restart is quicker than waiting.
-    6. The operator's present process has worked on the backlog for less than two minutes: "".
+    5. A restart saves at least `_RESTART_SECONDS`: the text says by how much a restart is quicker than waiting.
+    6. The operator's present process has worked on the backlog for less than `TRIAL_SECONDS`: "".
     7. Otherwise the text says that waiting is about as quick as a restart, even if the restart would be slower.
 
     The warning says that a restart would leave the waiting objects without a turn. It applies if the operator has a

@@ -1,7 +1,7 @@
 """Gives chosen values their reasons, predictions and patches.
 
 `advisor.advice.choosing` chooses the values for the kept loads: the hardest work that the operator has had in the last
-14 days, such as a nightly burst of RayJobs. This module then works in two stages:
+`KEPT_DAYS` days, such as a nightly burst of RayJobs. This module then works in two stages:
 
 1. `make_choice` predicts each load with these values, and takes the reasons from one of the loads, the *leading* load.
    That is usually a kept load; `make_choice` names the exceptions. The predictions can take simulations, so the
@@ -10,9 +10,8 @@
    limit, the instructions of the findings, the remark on restarting during a backlog, and the patches.
 
 Suppose that a burst was late with 2 workers, with a mean delay of 20.5 s, and that 8 workers are chosen. The burst
-leads, and its model predicts 5.5 s. If the delay after this operator's only earlier rollout was four times as long as
-predicted, the prediction is doubled to 11 s (see `advisor.advice.changes`). The forecast of the burst and the chart
-show 11 s too.
+leads, and its model predicts 5.5 s. If the errors of earlier predictions for this operator call for a factor of 2, the
+prediction is doubled to 11 s (see `advisor.advice.changes`). The forecast of the burst and the chart show 11 s too.
 """
 
 import enum

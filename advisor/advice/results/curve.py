@@ -4,9 +4,9 @@ The curve must pass through the published forecast, or the chart would contradic
 recommended value has such a forecast, since its interval takes many runs of the load's model. Each other value gets one
 run, and the forecast is moved by the difference between that run and the run with the recommended value.
 
-Suppose that 2 workers run now, and 16 are recommended with a forecast of 4 s. The curve gets points at 2, 4, 8 and 16.
-If the model gives 3 s with 16 workers and 10 s with 4, the point at 4 workers is 4 + (10 - 3) = 11 s. A value with
-which the model is quicker scales the forecast instead, so that no point falls below zero: half of the model's 3 s
+Suppose that 2 workers run now, that 16 are recommended with a forecast of 4 s, and that the curve gets points at 2, 4,
+8 and 16. If the model gives 3 s with 16 workers and 10 s with 4, the point at 4 workers is 4 + (10 - 3) = 11 s. A value
+with which the model is quicker scales the forecast instead, so that no point falls below zero: half of the model's 3 s
 would give half of the forecast, 2 s.
 """
 
@@ -32,12 +32,12 @@ from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import Sizing
 
 _MAX_LOWER_VALUES: Final = 2
-"""How many of the search's values directly below the recommended one get a point, such as 4 and 8 below 16 workers.
-Values below both the current value and the one with which the load was measured get none. The search has usually run
-the model with these values already, so their points cost little."""
+"""How many of the search's values directly below the recommended one get a point. Values below both the current value
+and the one with which the load was measured get none. The search has usually run the model with these values already,
+so their points cost little."""
 _MIN_POINTS: Final = 3
 """A curve with fewer points than this gets one more, unless the API server's capacity is known. That point is at the
-first round value that is at least twice the curve's highest value: 16 workers after 8, and 32 after 10."""
+first round value that is at least twice the curve's highest value."""
 
 
 def make_curve(
@@ -110,11 +110,11 @@ def _list_charted_values(model: LoadModel, chosen: Sizing, name: SettingName, in
     """Return the values of a setting that get a point on the curve, in rising order.
 
     They are the current value, the chosen value, the value with which the load was measured if that is lower than both,
-    and the two round values of the search directly below the chosen value, as far as these are above the lowest of the
-    others. So a step from 2 to 32 workers gives 2, 8, 16 and 32, and a step from 32 down to 8 has no value in between.
+    and the `_MAX_LOWER_VALUES` round values of the search directly below the chosen value, as far as these are above
+    the lowest of the others. So a step from 32 down to 8 has no value in between.
 
-    If these values are fewer than three, the first round value that is at least twice the highest is added, unless the
-    API server's capacity is known. Only one value is added, even if there are then only two.
+    If these values are fewer than `_MIN_POINTS`, the first round value that is at least twice the highest is added,
+    unless the API server's capacity is known. Only one value is added, even if there are then still too few.
     """
     current_value = inputs.present.get_limit(name)
     chosen_value = chosen.get(name)

@@ -39,11 +39,12 @@ from advisor.model.setting_values import UNLIMITED, Sizing
 API_SERVER_IS_LIMIT: Final = "The API server is the limit: API requests take longer the more of them are in flight."
 _MORE_WORKERS_GAIN_LITTLE: Final = "more reconcile workers would hardly shorten the wait"
 _MIN_QPS_ROOM_FACTOR: Final = 1.5
-"""A QPS that cannot be raised is named as the next bottleneck if it allows less than 1.5 times the throughput that the
-chosen workers allow. QPS cannot be raised if the release cannot set it, or if the load's findings do not say that more
-may help. A fully used API server is named instead, if there is one (see `describe_next_limit`)."""
+"""A QPS that cannot be raised is named as the next bottleneck if it allows less than this many times the throughput
+that the chosen workers allow. QPS cannot be raised if the release cannot set it, or if the load's findings do not say
+that more may help. A fully used API server is named instead, if there is one (see `describe_next_limit`)."""
 _MIN_LOSS_FACTOR: Final = 1.05
-"""A changed setting is listed as a contribution only if the wait would be more than 5% longer without that change."""
+"""A changed setting is listed as a contribution only if the wait would be more than this many times as long without
+that change."""
 
 
 def make_knob(name: SettingName, ruling: Ruling, load: Load, chosen: Sizing, target: Target) -> KnobAdvice:
@@ -166,7 +167,10 @@ def format_workers(sizing: Sizing) -> str:
 def format_amount(number: float) -> str:
     """Format a figure of a calculation.
 
-    From 10 on, it is a whole number ("1,250"). Below that, it has at most two significant digits ("1.4", "0.046", "7").
+    A large figure is a whole number, and a small one has at most two significant digits:
+
+    >>> [format_amount(number) for number in (1250.4, 10.4, 7.0, 1.43, 0.0461)]
+    ['1,250', '10', '7', '1.4', '0.046']
     """
     return f"{number:,.0f}" if number >= 10.0 else f"{number:.2g}"
 
@@ -186,8 +190,9 @@ def list_contributions(
     """Return, for each changed setting, how long the wait would be if the user applied all changes except that one.
 
     `get_seconds` predicts the wait with any settings. The setting whose omission costs most comes first. A setting is
-    left out if omitting it makes the wait at most 5% longer, or if its current value is infinite, which means unknown
-    or no limit. The result is empty unless at least two settings with finite current values change.
+    left out if omitting it makes the wait at most `_MIN_LOSS_FACTOR` times as long, or if its current value is
+    infinite, which means unknown or no limit. The result is empty unless at least two settings with finite current
+    values change.
     """
     changed_names = list_changed_settings(current, chosen)
     if len(changed_names) <= 1:
@@ -211,7 +216,8 @@ def describe_next_limit(
 
     1. The API server. The caller passes `server_writes_per_second` only if the chosen settings use the server fully.
     2. A QPS that will be nearly used up, and that stays because the release cannot set it or the findings rule it out.
-       Nearly used up means that it allows less than 1.5 times the throughput that the chosen workers allow.
+       Nearly used up means that it allows less than `_MIN_QPS_ROOM_FACTOR` times the throughput that the chosen workers
+       allow.
     3. The latency of other services, if calls to them take most of the reconciles' time.
     4. The duration of one reconcile, if there will be at least as many workers as the controller of `queue` has
        objects, and no fewer workers than the load had. The number of objects must be known.

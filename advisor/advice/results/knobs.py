@@ -111,8 +111,8 @@ def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
 
     - A value that is named because the present workers do harm always counts.
     - A value that is named only because workers are unused counts on two conditions. The present analysis and every
-      kept load must name a value. And the concurrency must be above `policy.max_workers` (32), or the policy cautious.
-      So 64 idle workers are lowered, but 16 stay, since a burst may need them.
+      kept load must name a value. And the concurrency must be above `policy.max_workers`, or the policy cautious. In
+      other cases idle workers stay, since a burst may need them.
 
     If an earlier rollout of about that highest value did worse, the concurrency stays, and no lower value is tried. If
     no value counts, `knob` is returned as it is. The exception is a value that fails only the second condition: the

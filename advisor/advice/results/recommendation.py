@@ -332,7 +332,7 @@ def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
 
     Suppose that no kept load was ever late. If the previous values were a first step for a backlog, the sentence says
     that this backlog does not show the settings to be too low. Otherwise it says that no load has missed the objective
-    for 14 days.
+    for `KEPT_DAYS` days.
 
     If kept loads have been late, only the hardest of them is looked at. If its runs prove that the present settings
     serve it, the sentence names its last run that was in time with these settings or lower ones. Otherwise it says that

@@ -10,8 +10,8 @@ Suppose that requests are late behind a burst from 02:00 to 02:04:
   does not keep it, since its size is not known yet.
 - The analysis at 02:08 sees the whole burst. `collect_loads` keeps it, and notes that late requests up to 02:04 have
   been taken. The following analyses still have the burst in their samples, but do not count it again.
-- At noon the samples are long gone, but the burst is still among the loads. It is forgotten 14 days after it last came
-  undisturbed, unless harder loads take its place sooner (see `hardest.py`).
+- At noon the samples are long gone, but the burst is still among the loads. It is forgotten `KEPT_DAYS` days after it
+  last came undisturbed, unless harder loads take its place sooner (see `hardest.py`).
 """
 
 from collections.abc import Mapping, Sequence
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 
 class Standing(msgspec.Struct, frozen=True, kw_only=True):
-    """What one analysis hands on to the next besides its report: above all the hardest loads of the last 14 days.
+    """What one analysis hands on to the next besides its report: above all the hardest recent loads.
 
     It is stored as JSON, so a new field needs a default.
     """
@@ -98,10 +98,10 @@ def _make_row_reader(standing: Standing, loaded: LoadedInput, options: Options) 
 def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, options: Options) -> Standing:
     """Return `standing` with the loads that no earlier analysis has taken, and without those that are too old.
 
-    Only the four hardest loads are kept, and a load is forgotten 14 days after it last came undisturbed. If later
-    analyses follow, the simulator is fitted now to every new load that is kept, with the exceptions that
-    `hardest.make_kept` names. If none follows, it is fitted only to the loads that can decide this one recommendation,
-    which saves time.
+    Only the `MAX_LOADS` hardest loads are kept, and a load is forgotten `KEPT_DAYS` days after it last came
+    undisturbed. If later analyses follow, the simulator is fitted now to every new load that is kept, with the
+    exceptions that `hardest.make_kept` names. If none follows, it is fitted only to the loads that can decide this one
+    recommendation, which saves time.
     """
     observed = loaded.observed
     assert isinstance(observed, Observations)
@@ -133,7 +133,7 @@ def add_provisional(standing: Standing, finder: LoadFinder, since: float) -> tup
 
     Only late loads that end after the Unix time `since` are added. They count for the present recommendation only: they
     are not simulated, and `standing` is not changed, so a later analysis can still take them whole. The result has at
-    most four loads, so such a late load may push a kept one out of it.
+    most `MAX_LOADS` loads, so such a late load may push a kept one out of it.
     """
     late_sightings = (sighting for sighting in finder.list_provisional(standing.seen) if sighting.window.end > since)
     picks = hardest.pick_hardest(standing.loads, late_sightings, standing.server)
@@ -157,10 +157,10 @@ def _simulate_only_deciding(picks: Sequence[hardest.Pick], present: Mapping[str,
 def _list_deciding(loads: Sequence[KeptLoad], present: Mapping[str, float]) -> list[KeptLoad]:
     """Return the loads that can decide which values are recommended, given the `present` settings.
 
-    These are the late loads, except one that lost less than half as much time as another late load with the same
-    settings. If no load was late, it is the one whose objects queued longest, among those that are no clean-up and ran
-    with at least the present settings. There is no such load if none of these queued. In both cases a load is added if
-    a setting has been lowered since it ran, because that load may be late now.
+    These are the late loads, except one that lost much less time than another late load with the same settings
+    (`is_minor`). If no load was late, it is the one whose objects queued longest, among those that are no clean-up and
+    ran with at least the present settings. There is no such load if none of these queued. In both cases a load is added
+    if a setting has been lowered since it ran, because that load may be late now.
     """
     late_models = [kept.model for kept in loads if kept.load.worst.is_late]
     deciding_loads = [kept for kept in loads if kept.model in late_models and not is_minor(kept.model, late_models)]

@@ -1,11 +1,12 @@
-"""Keeps the hardest loads of an operator, at most four, and recognises a load that comes again.
+"""Keeps the hardest loads of an operator, at most `MAX_LOADS`, and recognises a load that comes again.
 
 A load is a piece of work that the operator has had to do, such as a nightly burst of RayJobs. Each time that it comes
 is an *occurrence*. An occurrence that no outage and no slow API server has disturbed is a *trial* of the settings that
 ran then. One occurrence of each kept load is *modelled*: its figures predict the load under other settings.
 
-Loads of one kind are the same load if their sizes are within a factor of 1.5, unless a burst that was in time came much
-more slowly (`_is_repeat_of`). Suppose that these bursts of RayJobs come on five nights, with their sizes in creations:
+Loads of one kind are the same load if their sizes are within `_MAX_SAME_SIZE_FACTOR`, unless a burst that was in time
+came much more slowly (`_is_repeat_of`). Suppose that this factor is 1.5, and that these bursts of RayJobs come on five
+nights, with their sizes in creations:
 
     1. size 700, late with 1 worker      is kept, and modelled
     2. size 900, late with 1 worker      is the same load; its count is 2, and its model stays
@@ -39,17 +40,17 @@ from advisor.model.signal import Window
 MAX_LOADS: Final = 4
 """At most this many loads are kept, because each load needs its own simulations in every search for settings."""
 _MAX_SAME_SIZE_FACTOR: Final = 1.5
-"""Two loads have the same size if the larger is at most this many times the smaller, such as 700 and 1,000 creations.
-By default, comparisons of two reports use the same factor (`ComparisonRules.load_factor`). `_is_repeat_of` also applies
-this factor to the lengths of two bursts."""
+"""Two loads have the same size if the larger is at most this many times the smaller. By default, comparisons of two
+reports use the same factor (`ComparisonRules.load_factor`). `_is_repeat_of` also applies this factor to the lengths of
+two bursts."""
 _MAX_MODEL_DELAY_FACTOR: Final = 2.0
-"""If a kept load comes again and is late, with more than twice the measured delay of its modelled occurrence, the old
-model cannot explain it, so the new occurrence is modelled instead. That does not apply to a disturbed occurrence, or if
-the modelled delay is 0 or unknown. With other settings, a late occurrence is modelled whatever its delay is."""
+"""If a kept load comes again and is late, with more than this many times the measured delay of its modelled occurrence,
+the old model cannot explain it, so the new occurrence is modelled instead. That does not apply to a disturbed
+occurrence, or if the modelled delay is 0 or unknown. With other settings, a late occurrence is modelled whatever its
+delay is."""
 _MAX_OCCURRENCES: Final = 8
-"""A kept load remembers at most this many occurrences: its worst one, and the seven most recent ones. When a ninth
-comes and the worst is among the seven most recent, only those seven remain. A load often has fewer, because a new
-occurrence replaces an earlier one with the same settings and the same result (`_is_superseded`)."""
+"""A kept load remembers at most this many occurrences: its worst one, and the most recent ones. A load often has fewer,
+because a new occurrence replaces an earlier one with the same settings and the same result (`_is_superseded`)."""
 _MARGIN_SECONDS: Final = 600.0
 """When a load is read again at full resolution, this much time before and after it is read too. Coarse samples show the
 load's beginning and end only roughly, and the time around the load shows the usual arrivals."""
@@ -69,9 +70,9 @@ def pick_hardest(
     """Return the loads to keep, the hardest first, after new `sightings` have been added to the `kept` loads.
 
     The sightings must be in order of time. Each is counted as another occurrence of a kept load, or takes the place of
-    easier loads of its kind, or becomes a further load, or is dropped. At most four loads remain. Late loads rank
-    first, by their delay, and the others follow by their size. The loads are sorted only when a load is added or takes
-    the place of another. A further occurrence of a kept load leaves the order as it is.
+    easier loads of its kind, or becomes a further load, or is dropped. At most `MAX_LOADS` loads remain. Late loads
+    rank first, by their delay, and the others follow by their size. The loads are sorted only when a load is added or
+    takes the place of another. A further occurrence of a kept load leaves the order as it is.
 
     A sighting that has failed was an outage and is dropped, unless the `server`'s table shows an overload at its time.
     """
@@ -113,8 +114,8 @@ def _mark_if_disturbed(sighting: Sighting, picks: Iterable[Pick]) -> Occurrence:
 def _have_comparable_writes(load: HardLoad, other: HardLoad) -> bool:
     """Whether two loads are bursts whose writes can be compared: bursts of the same kind, or of the same size.
 
-    The same size means within a factor of 1.5. That is enough, because metrics may show a burst as RayJobs on one
-    night, and as Pods on the next.
+    The same size means within `_MAX_SAME_SIZE_FACTOR`. That is enough, because metrics may show a burst as RayJobs on
+    one night, and as Pods on the next.
     """
     if not load.is_burst or not other.is_burst:
         return False
@@ -125,7 +126,7 @@ def _have_same_kind(load: HardLoad, other: HardLoad) -> bool:
     """Whether two loads are of the same kind, such as two bursts of RayJobs.
 
     A burst whose objects no metric has counted has the kind Pods, but may really consist of anything. So it counts as
-    being of the same kind as any burst whose size is within a factor of 1.5 of its own.
+    being of the same kind as any burst whose size is within `_MAX_SAME_SIZE_FACTOR` of its own.
     """
     if load.kind is other.kind:
         return True
@@ -138,7 +139,7 @@ def _is_uncounted(load: HardLoad) -> bool:
 
 
 def _have_same_size(load: HardLoad, other: HardLoad) -> bool:
-    """Whether the larger of two loads is at most 1.5 times as large as the smaller."""
+    """Whether the larger of two loads is at most `_MAX_SAME_SIZE_FACTOR` times as large as the smaller."""
     return max(load.size, other.size) <= _MAX_SAME_SIZE_FACTOR * min(load.size, other.size)
 
 
@@ -213,7 +214,7 @@ def join_loads(*parts: Sequence[KeptLoad]) -> tuple[KeptLoad, ...]:
 
     The service uses this to add the loads of a past time to those that it has collected itself. A load that is in
     several lists comes out once, with the occurrences from all lists, except those that later ones make needless or
-    that exceed the limit of eight. The counts of the lists are not added up. The occurrences are counted anew, and the
+    that exceed `_MAX_OCCURRENCES`. The counts of the lists are not added up. The occurrences are counted anew, and the
     load's highest count in one list is taken if that is more. Joining the same list again changes nothing.
     """
     all_loads = [kept for part in parts for kept in part]
@@ -249,7 +250,7 @@ def make_kept(pick: Pick, *, may_simulate: bool) -> KeptLoad:
 
 
 def forget_old(kept: Iterable[KeptLoad], now: float) -> list[KeptLoad]:
-    """Return the kept loads without their occurrences that ended 14 days or more before the Unix time `now`.
+    """Return the kept loads without their occurrences that ended `KEPT_SECONDS` or more before the Unix time `now`.
 
     A load is dropped if none of its occurrences remains, or if only disturbed ones do.
     """
@@ -266,8 +267,8 @@ def forget_old(kept: Iterable[KeptLoad], now: float) -> list[KeptLoad]:
 def judge_again(kept: KeptLoad, objective: Objective) -> KeptLoad:
     """Return a kept load with each occurrence judged as late or in time by a new objective.
 
-    The single requests are gone by now. So an occurrence is late if the delay of its slow requests (the 95th percentile
-    by default) is more than the new objective allows. That delay stays as it was stored, even if the new objective is
+    The single requests are gone by now. So an occurrence is late if the delay of its slow requests (at the objective's
+    percentile) is more than the new objective allows. That delay stays as it was stored, even if the new objective is
     about another share of the requests. If that delay is unknown, the median delay is taken. An occurrence with neither
     figure stays as it is.
     """
@@ -293,7 +294,7 @@ def _add(picks: Sequence[Pick], new: Pick) -> list[Pick]:
        and is dropped if it is clearly smaller, or is a burst that was in time and came much more slowly
        (`_is_repeat_of`).
     3. Otherwise the new load is added. It takes the place of the kept loads of its kind that are no harder
-       (`_is_no_harder`), and only the four hardest loads remain. The new load need not be among them.
+       (`_is_no_harder`), and only the `MAX_LOADS` hardest loads remain. The new load need not be among them.
     """
     if new.modelled.is_disturbed:
         return _add_to_repeated(picks, [pick for pick in picks if _have_same_kind(pick.load, new.load)], new)
@@ -322,9 +323,9 @@ def _inherit(new: Pick, replaced: Pick) -> Pick:
 
     The new load takes over the time at which the server's capacity last rose. It takes over the earlier occurrences and
     their count only if it is the same load. That is so if the replaced load is a repeat of the new one by
-    `_is_repeat_of`, which mainly means a size within a factor of 1.5. It is also so, at any size, if the replaced
-    load's last occurrence overlaps the new one in time, as when it was only its beginning. In any other case they are
-    dropped, since the trials of a clearly smaller load say nothing about the larger one.
+    `_is_repeat_of`, which mainly means a size within `_MAX_SAME_SIZE_FACTOR`. It is also so, at any size, if the
+    replaced load's last occurrence overlaps the new one in time, as when it was only its beginning. In any other case
+    they are dropped, since the trials of a clearly smaller load say nothing about the larger one.
     """
     load = replace(new.load, capacity_rose_at=new.load.capacity_rose_at or replaced.load.capacity_rose_at)
     new = new._replace(load=load)
@@ -338,12 +339,14 @@ def _inherit(new: Pick, replaced: Pick) -> Pick:
 def _stands_for(kept: Pick, new: Pick) -> bool:
     """Whether a kept load and its model can stand for a new load, so that the recommendation has no reason to move.
 
-    The new load must be no harder than the kept one (`_is_no_harder`): of the same kind, at most 1.5 times as large,
-    and not late unless the kept load has been late too. Even then, the result is False in three cases:
+    The new load must be no harder than the kept one (`_is_no_harder`): of the same kind, at most
+    `_MAX_SAME_SIZE_FACTOR` times as large, and not late unless the kept load has been late too. Even then, the result
+    is False in three cases:
 
-    - The kept load is more than 1.5 times as large, and last came more than 7 days before the new one. It will soon be
-      forgotten, and the smaller load must have its own place by then.
-    - The new load is late with other settings than the modelled ones, or with more than twice the modelled delay.
+    - The kept load is more than `_MAX_SAME_SIZE_FACTOR` times as large, and last came more than half of `KEPT_SECONDS`
+      before the new one. It will soon be forgotten, and the smaller load must have its own place by then.
+    - The new load is late with other settings than the modelled ones, or with more than `_MAX_MODEL_DELAY_FACTOR` times
+      the modelled delay.
     - The new load is late, and the kept model is from before the API server's capacity rose.
     """
     if not _is_no_harder(new.load, kept.load):
@@ -361,9 +364,9 @@ def _stands_for(kept: Pick, new: Pick) -> bool:
 def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
     """Whether the latest occurrence of a load is late in a way that the load's model was not fitted to.
 
-    That is so if it is late with other settings than the `modelled` occurrence had, or with more than twice that
-    occurrence's delay. If either delay is unknown, or the modelled one is 0, only the settings decide. An occurrence
-    that is in time never needs a model of its own.
+    That is so if it is late with other settings than the `modelled` occurrence had, or with more than
+    `_MAX_MODEL_DELAY_FACTOR` times that occurrence's delay. If either delay is unknown, or the modelled one is 0, only
+    the settings decide. An occurrence that is in time never needs a model of its own.
     """
     if not latest.is_late:
         return False
@@ -374,10 +377,10 @@ def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
 
 
 def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
-    """Whether `load` is of the same kind as `other`, at most 1.5 times as large, and not late unless `other` is too.
+    """Whether `load` is of the same kind as `other`, not clearly larger, and not late unless `other` is too.
 
-    The result is False if only one of the two is a clean-up. Two late bursts of RayJobs with 700 and 900 creations are
-    each no harder than the other.
+    Clearly larger means by more than `_MAX_SAME_SIZE_FACTOR`. So two late bursts of RayJobs of about the same size are
+    each no harder than the other. The result is False if only one of the two is a clean-up.
     """
     is_cleanup = load.category is Category.CLEANUP
     is_other_cleanup = other.category is Category.CLEANUP
@@ -388,12 +391,12 @@ def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
 
 
 def _is_repeat_of(repeat: Pick, original: Pick) -> bool:
-    """Whether a load is another occurrence of a load of the same kind: their sizes are within a factor of 1.5.
+    """Whether a load is another occurrence of a load of the same kind: the two have about the same size.
 
     Suppose that 700 creations came within 100 s and were late. If 700 come within 600 s and are in time, that does not
-    show that the settings serve the quick burst. So a burst that was in time is no repeat if it took more than 1.5
-    times as long as the original, plus 80 s. The lengths, and whether the burst was in time, are those of the modelled
-    occurrences. The kinds are not compared here; the caller does that.
+    show that the settings serve the quick burst. So a burst that was in time is no repeat if it took more than
+    `_MAX_SAME_SIZE_FACTOR` times as long as the original, plus `CALM_SECONDS`. The lengths, and whether the burst was
+    in time, are those of the modelled occurrences. The kinds are not compared here; the caller does that.
     """
     if not _have_same_size(repeat.load, original.load):
         return False
@@ -407,9 +410,9 @@ def _add_occurrence(kept: Pick, new: Pick) -> Pick:
     """Return a kept load with the occurrence of `new` as its latest, and usually with a count that is one higher.
 
     Earlier occurrences that the new one makes needless are dropped, except the first of several disturbed ones
-    (`_find_begin_of_spell`). If more than eight remain, the load keeps the seven most recent, and the worst of its
-    earlier occurrences if that is not among them. The count stays the same for steady work, which never stops, and for
-    an occurrence that overlaps the previous one, which is only a longer view of the same time.
+    (`_find_begin_of_spell`). If more than `_MAX_OCCURRENCES` remain, the oldest are dropped too, except the worst of
+    the earlier ones. The count stays the same for steady work, which never stops, and for an occurrence that overlaps
+    the previous one, which is only a longer view of the same time.
     """
     load = kept.load
     latest = new.modelled
@@ -431,8 +434,9 @@ def _add_occurrence(kept: Pick, new: Pick) -> Pick:
 def _find_begin_of_spell(load: HardLoad, latest: Occurrence) -> Occurrence | None:
     """Return the first disturbed occurrence with the settings of ``latest``, if ``latest`` is disturbed too.
 
-    `mark_disturbed` excuses a slow API server for one hour from that first occurrence. If the load forgot it, a burst
-    that comes every 20 minutes would begin the hour anew each time, and would be excused for ever.
+    `mark_disturbed` excuses a slow API server for `disturbance._SLOW_SPELL_SECONDS` from that first occurrence. If the
+    load forgot it, a burst that comes at shorter intervals would begin the spell anew each time, and would be excused
+    for ever.
 
     The result is None if there is no such occurrence. One that overlaps ``latest`` does not count, since ``latest`` is
     only a longer view of the same time.
@@ -473,7 +477,7 @@ def _rank_by_hardness(load: HardLoad) -> tuple[bool, float]:
 
     A load is late if any of its trials was; a disturbed occurrence does not count. Every late load is harder than every
     other load. Late loads are ordered by their worst delay, and the others by their size. That usually puts bursts
-    before steady work: a burst's size is normally a hundred creations or more, and the size of steady work is the few
+    before steady work: a burst's size is the large number of its creations, and the size of steady work is the few
     objects that are in work at a time.
     """
     worst = load.worst

@@ -132,7 +132,7 @@ class LoadReader:
 
         They do if a request that met the longest waits would have waited at least as long as the objective allows
         (`_estimate_longest_delay`). They also do if any creation failed, because the object then waits for its retry,
-        and no metric of the queue shows that wait. Failures are not seen if `writes` is None, as with fewer than 20
+        and no metric of the queue shows that wait. Failures are not seen if `writes` is None, as with too few
         successful creations.
         """
         if writes is not None and writes.failed_count > 0:
@@ -177,7 +177,7 @@ class LoadReader:
         return is_late_load(other_requests, self._now, self._options.objective)
 
     def name_busiest(self, load: HardLoad, window: Window) -> HardLoad:
-        """Return the load with up to three objects, and three namespaces, that kept the workers busiest in a window."""
+        """Return the load with the few objects and namespaces that kept the workers busiest in a window."""
         signals = self.diagnose(window).case.signals
         return replace(load, keys=signals.keys[:_MAX_NAMED_OBJECTS], namespaces=signals.namespaces[:_MAX_NAMED_OBJECTS])
 
@@ -190,7 +190,7 @@ class LoadReader:
         return self.bursts.count_creations(window, self.list_requests(window)) > 0.0
 
     def measure_writes(self, window: Window) -> Writes | None:
-        """Return how the API server answered the operator's creations in a window; None if under 20 succeeded."""
+        """Return how the API server answered the operator's creations in a window; None if too few succeeded."""
         return self._observed.activity.measure_writes(select_scrapes(self._observed.scrapes, window))
 
     def list_requests(self, window: Window) -> list[Request]:
@@ -219,7 +219,7 @@ class LoadReader:
         return self._diagnoses.get(window) or self._diagnosed.diagnose(window)
 
     def _describe_writes(self, window: Window, requests: Sequence[Request]) -> Writes | None:
-        """Return how the API server answered the operator's creations in a window; None if fewer than 20 succeeded.
+        """Return how the API server answered the operator's creations in a window; None if too few succeeded.
 
         If the metrics do not show which share of the creations were Pods, the `requests` give that share: at most 1,
         and 0 without any. The result is also marked as distorted if the operator's own CPU limit or client limiter may
@@ -239,9 +239,9 @@ class LoadReader:
         """Return the episode within a window in which nearly all of its queueing took place; without one, the window.
 
         An episode is a period of the report with one kind of load. It must lie wholly within the window, and have more
-        than 90% of the time that objects waited for a worker in the window, or more than half of that time if the
-        episode reached the CPU limit. The usual work around such an episode would blur the simulator's fit, and hide
-        the CPU limit in the mean use.
+        than `_MIN_CORE_SHARE` of the time that objects waited for a worker in the window, or more than
+        `_MIN_CPU_BOUND_CORE_SHARE` of that time if the episode reached the CPU limit. The usual work around such an
+        episode would blur the simulator's fit, and hide the CPU limit in the mean use.
         """
         queued_seconds = self.diagnose(window).case.backlog_key_seconds
         for diagnosis in self._diagnosed.diagnoses:
@@ -258,7 +258,7 @@ class LoadReader:
     def _requests(self) -> list[Request]:
         """All requests that have waited for the operator, without those that began during a loop on their object.
 
-        A request that began up to a minute before or after such a loop is left out too.
+        A request that began shortly before or after such a loop is left out too.
         """
         requests = []
         for request in self._observed.requests:
@@ -289,10 +289,9 @@ def _find_median_delay(requests: Sequence[Request], now: float) -> float:
 def _estimate_longest_delay(case: Case) -> float:
     """Return how many seconds a request may have waited, if it met every controller at that controller's slowest.
 
-    Each controller adds twice its longest queue wait, since a request passes its queue twice, and once its longest
-    reconcile. One controller with waits of up to 4 s and reconciles of up to 1 s gives 2 x 4 + 1 = 9 s. The longest
-    wait is taken to be at least twice the mean wait, and the longest reconcile at least the mean one. An unknown figure
-    counts as 0.
+    Each controller adds its longest queue wait for each of a request's `_MIN_QUEUE_PASSES` passes through its queue,
+    and its longest reconcile once. The longest wait is taken to be at least twice the mean wait, and the longest
+    reconcile at least the mean one. An unknown figure counts as 0.
     """
     total_seconds = 0.0
     for controller in case.served:
