@@ -99,8 +99,8 @@ def _has_just_rolled_out(report: Report) -> bool:
     if recommendation is None or not report.advice.changes_settings:
         return True
     phase_since = incident.leading_phase.since
-    # A trial is dated by the start of the new process. The phase begins up to a minute later, when that process has
-    # got the lease. A trial from before that minute belongs to an earlier rollout.
+    # A trial is dated by the start of the new process. The phase begins up to `USUAL_HANDOVER_SECONDS` later, when that
+    # process has got the lease. A trial from before that time belongs to an earlier rollout.
     trial = recommendation.trial
     has_own_trial = trial is not None and trial.time >= phase_since - USUAL_HANDOVER_SECONDS
     capacity = recommendation.capacity

@@ -61,8 +61,9 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     values: dict[str, float] = {SettingName.CONCURRENCY: workers}
 
     # Idle workers need neither QPS nor CPU. But a young backlog does not show how much will arrive, so it gets room:
-    # until it has been measured for two minutes, QPS and CPU are sized for at least one whole step (by default four
-    # times the workers that work now). They are never sized for more workers than the operator is to have.
+    # until it has been measured for `TRIAL_SECONDS`, QPS and CPU are sized for at least one whole step
+    # (`policy.largest_step` times the workers that work now). They are never sized for more workers than the operator
+    # is to have.
     least_speedup = 1.0 if backlog.is_measured else inputs.policy.largest_step
     busy_workers = min(workers, max(needed_workers, least_speedup * demand.working_workers))
     speedup = busy_workers / demand.working_workers

@@ -299,7 +299,7 @@ def _search(
         return standing
     # Each load costs simulations of its own, and settings that serve the large loads mostly serve the small ones too.
     # So the search begins with the large loads, and is repeated with all loads only if a small one would be late. A
-    # load is small if a simulated load with the same settings lost more than twice as much time.
+    # load is small if a simulated load with the same settings lost much more time (`is_minor`).
     simulated_loads = [model.load for model in models if model.simulated]
     large = [model for model in models if not is_minor(model.load, simulated_loads)]
     chosen = search_within(large, ceilings, standing, inputs)

@@ -48,7 +48,7 @@ class AdviceInputs:
     # For a setting that has none, the policy and the size of one step decide (`bounds.list_allowed`).
     candidates: Mapping[SettingName, Sequence[float]] = field(default_factory=dict)
     # Earlier changes of the settings with their measured effects, the newest first. A change whose effect has not been
-    # measured yet is left out, and so is one that is more than 30 days old (by default).
+    # measured yet is left out, and so is one that is older than `ChangeRules.memory_seconds`.
     changes: Sequence[MeasuredChange] = ()
     # The last change of the settings, if the ongoing problem began with it, or if it was measured to do worse and the
     # latest comparison still shows a longer delay and a late load. Otherwise None.
@@ -67,9 +67,9 @@ class AdviceInputs:
     applied: dict[str, float] = field(default_factory=dict)
     unapplied: dict[str, float] = field(default_factory=dict)
     # The work that fills the reconcile workers now: late requests queue behind it, or it has nearly filled the workers
-    # for six minutes. It is None without such work, and also while requests are late because the operator is down or
-    # its writes fail. If nothing is late, `advise` keeps the backlog only if it is rising, or if a needed value is not
-    # applied yet.
+    # for several minutes. It is None without such work, and also while requests are late because the operator is down
+    # or its writes fail. If nothing is late, `advise` keeps the backlog only if it is rising, or if a needed value is
+    # not applied yet.
     backlog: Backlog | None = None
     # The Pods before and after the last rollout, if that met a backlog. They are only passed on to the recommendation,
     # for the verdict on that change.

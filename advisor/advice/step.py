@@ -140,7 +140,7 @@ def _count_writes_within(seconds: float, widest: LoadModel, models: Sequence[Loa
     bearable_writes = _count_bearable_writes(widest, seconds)
     if wanted_writes <= bearable_writes:
         return wanted_writes
-    # Below ten, any even number is recommended: the usual values 4 and 8 would be too far apart.
+    # Below a first step, any even number is recommended: the usual values 4 and 8 would be too far apart.
     even_writes = min(2.0 * (bearable_writes // 2.0), policy.first_step_workers)
     writes = max(even_writes, round_down(SettingName.CONCURRENCY, bearable_writes))
     if all(map(_has_writes_in_time, models)):

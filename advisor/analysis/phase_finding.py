@@ -94,8 +94,8 @@ class PhaseFinder:
     measure: Measure  # the operator delay, with the waits of the late requests
     reasons: Sequence[Reason]  # the failures that Kubernetes or the operator has stated
     make_case: Callable[[Episode], Case]  # computes the figures that the diagnosis of a time needs
-    # The cause of a queue is only believed if its part has at least this many scrapes (4 by default), and 45 s of
-    # samples. A part in which the operator is down or its writes fail needs neither.
+    # The cause of a queue is only believed if its part has at least this many scrapes, and samples for half of
+    # `LASTING_SECONDS`. A part in which the operator is down or its writes fail needs neither.
     min_scrapes: int
     # Whether the report diagnoses the episodes of all the time in `whole`. It is false if `whole` also has the time
     # before the last rollout, which the report leaves out. An incident then never takes the cause of an episode.
@@ -234,10 +234,12 @@ class PhaseFinder:
         """
         present_phase = incident.list_phases()[-1]
         if present_phase.is_rollout:
-            # A rollout within 90 s after the begin of this phase counts as the rollout that began the phase.
+            # A rollout within `LASTING_SECONDS` after the begin of this phase counts as the rollout that began the
+            # phase.
             handled_until = present_phase.since + LASTING_SECONDS
         else:
-            # A rollout that is dated up to 10 s before this phase counts as happening at the begin of the phase.
+            # A rollout that is dated up to `_MIN_PART_SECONDS` before this phase counts as happening at the begin of
+            # the phase.
             handled_until = present_phase.since - _MIN_PART_SECONDS
 
         opening_until = incident.since + USUAL_HANDOVER_SECONDS

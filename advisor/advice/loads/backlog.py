@@ -95,9 +95,9 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     # The Unix time at which the incident began, or the series of late requests if that is too mild for an incident. It
-    # is six minutes before the last scrape if nothing is late.
+    # is several periods of `TRIAL_SECONDS` before the last scrape if nothing is late.
     since: float
-    load: Load  # the last two minutes as a load; its rulings say which settings can help
+    load: Load  # the last `TRIAL_SECONDS` as a load; its rulings say which settings can help
     # The work of each controller whose workers are full, and are set by the concurrency flag. It is never empty.
     demands: tuple[Demand, ...]
     # The creations of Pods; None if there were too few to measure.
@@ -107,19 +107,20 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
     used_qps: float
     used_cores: float
     is_late: bool = True
-    # Whether the workers' busy time has grown by 15% or more over the last three periods of two minutes, and has
-    # neither fallen nor levelled off. It is always false while requests are late.
+    # Whether the workers' busy time has grown clearly over the last few periods of `TRIAL_SECONDS`, and has neither
+    # fallen nor levelled off. It is always false while requests are late.
     is_rising: bool = False
     # Whether the present settings may not be the cause: the incident began before the operator's last restart, or
-    # before an outage ended, or the last rollout is less than two minutes old. It is always false if nothing is late.
+    # before an outage ended, or the last rollout is less than `TRIAL_SECONDS` old. It is always false if nothing is
+    # late.
     is_inherited: bool = False
-    # Whether the operator's present process has worked on the backlog for two minutes without an outage, so that the
-    # rates are reliable. It is always true if nothing is late.
+    # Whether the operator's present process has worked on the backlog for `TRIAL_SECONDS` without an outage, so that
+    # the rates are reliable. It is always true if nothing is late.
     is_measured: bool = True
     # The time until the backlog will be gone, as in the incident's outlook; None if the outlook names no such time, as
     # for a backlog that is not shrinking. Without an outlook it is None too, except for a late backlog that is less
-    # than a minute old and not inherited. Such a backlog gets the time that its waiting work takes. It is always None
-    # if nothing is late.
+    # than `backlog_finding._YOUNG_SECONDS` old and not inherited. Such a backlog gets the time that its waiting work
+    # takes. It is always None if nothing is late.
     clearing_seconds: float | None = None
     # Whether the operator has a priority queue, in which a restart puts all waiting objects behind the new ones.
     has_priorities: bool = False

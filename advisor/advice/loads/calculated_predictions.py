@@ -72,8 +72,8 @@ class CalculatedLoad:
         # long as the general setting is not lowered.
         if sizing.concurrency >= self.measured.concurrency:
             sizing = sizing.with_value(SettingName.CONCURRENCY, max(sizing.concurrency, queue.workers))
-        # A raised QPS or CPU limit should keep some room for peaks, so only a share of it counts: by default 1 / 1.3 of
-        # the QPS and 80% of the CPU limit. It never counts for less than the measured value.
+        # A raised QPS or CPU limit should keep some room for peaks, so only a share of it counts. It never counts for
+        # less than the measured value.
         usable_shares = {SettingName.QPS: 1.0 / self.policy.qps_headroom, SettingName.CPU: self.policy.cpu_headroom}
         for name, usable_share in usable_shares.items():
             if sizing.get(name) > measured.get(name):

@@ -71,13 +71,13 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # if no single requests were seen, as with metrics alone.
     delay_seconds: float | None = None
     request_count: int | None = None  # the requests that count for `delay_seconds`; None if there are none
-    # Whether the load may still get larger. That is so for a backlog that began within the data, is less than five
-    # minutes old, and was still there when the data ended (`_has_just_begun`). At any age, it is also true for the load
-    # of the present backlog, and for a late load that counts only for the present recommendation
+    # Whether the load may still get larger. That is so for a backlog that began within the data, is less than
+    # `_MAX_BURST_SECONDS` old, and was still there when the data ended (`_has_just_begun`). At any age, it is also true
+    # for the load of the present backlog, and for a late load that counts only for the present recommendation
     # (`Sighting.is_provisional`).
     has_just_begun: bool = False
-    # Whether the load is a backlog that was already there when the data began, and that ended less than five minutes
-    # later, before the data did.
+    # Whether the load is a backlog that was already there when the data began, and that ended less than
+    # `_MAX_BURST_SECONDS` later, before the data did.
     lacks_beginning: bool = False
     queues: tuple[Queue, ...] = ()
     rates: Rates = Rates()
@@ -91,9 +91,9 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     memory_bytes: float | None = None  # the operator's use of memory, over the whole observation
     oom_kills: float = 0.0  # how often the operator was killed for its use of memory, over the whole observation
     # The total time that objects lost, and at least 1 s, if a setting is shown to be too low or RayClusters queued for
-    # at least 30 s in total (`rulings.has_queued` has the further conditions); otherwise 0. The lost time is the larger
-    # of two sums: the time that objects were queued or being reconciled, and the time for which RayClusters were not
-    # ready.
+    # at least `rulings._MIN_TOTAL_WAIT_SECONDS` in total (`rulings.has_queued` has the further conditions); otherwise
+    # 0. The lost time is the larger of two sums: the time that objects were queued or being reconciled, and the time
+    # for which RayClusters were not ready.
     queued_seconds: float = 0.0
     # The median number of Pods of the requests that count for `delay_seconds`; 0 if there are none. Of two middle
     # values, it is the lower one.
@@ -103,8 +103,9 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # deletions is no clean-up in this sense, because its delay is what a start would have waited.
     is_cleanup: bool = False
     # Whether the operator's own writes are taken to fill the API server. Writes must have queued there, the operator
-    # must have sent at least 20 a second, and the first finding must be at least a warning about busy workers, a slow
-    # API server or slow calls to other services. `rulings.may_fill_server` has the exceptions, such as 429 responses.
+    # must have sent at least `MIN_FULL_WRITES_PER_SECOND` a second, and the first finding must be at least a warning
+    # about busy workers, a slow API server or slow calls to other services. `rulings.may_fill_server` has the
+    # exceptions, such as 429 responses.
     is_at_server_capacity: bool = False
 
     @property

@@ -92,13 +92,13 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     controller: str
     workers: float  # the reconcile workers that the controller had
     # Whether the controller was short of workers. At least one of its objects must have waited for a free worker. In
-    # addition, either the findings call for higher settings and its waits are worth a warning (a mean of 1 s, or one
-    # wait of 5 s), or requests were late and the workers may be the reason (`measure_queues`). In the load of the
-    # present backlog, `backlog_finding._lacks_workers` decides instead.
+    # addition, either the findings call for higher settings and its waits are worth a warning, or requests were late
+    # and the workers may be the reason (`measure_queues`). In the load of the present backlog,
+    # `backlog_finding._lacks_workers` decides instead.
     is_short: bool = False
     # The queue wait that higher settings can shorten; 0 unless `measure_queues` found the controller short of workers.
-    # It is the mean wait, or half of the longest wait if that is more, because many quick reconciles around a burst
-    # hide the burst's waits in the mean.
+    # It is the mean wait, or the longest wait divided by `LONGEST_WAIT_FACTOR` if that is more, because many quick
+    # reconciles around a burst hide the burst's waits in the mean.
     wait_seconds: float = 0.0
     wait_seconds_mean: float | None = None
     oldest_wait_seconds: float | None = None
@@ -113,11 +113,12 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # other two are the use of the whole operator. A value is None if that setting is the bottleneck, but its size is
     # unknown.
     usage: dict[str, float | None] = {}
-    # The factor by which throughput has to rise so that steady work keeps the workers only at the target utilisation
-    # (70% by default). A controller that is short of workers gets it only if its work needs at least a tenth more
-    # workers than it has, or if a facts file shows that its queue keeps growing. If the wait of such a controller is 0
-    # or unknown, it usually gets at least 4 (see `_add_shortage`). If the findings call for more capacity but no
-    # controller is short of workers, each controller above the target utilisation gets its factor. Otherwise it is 0.
+    # The factor by which throughput has to rise so that steady work keeps the workers only at the target utilisation. A
+    # controller that is short of workers gets it only if its work needs at least `_MIN_OVERLOAD_FACTOR` times the
+    # workers that it has, or if a facts file shows that its queue keeps growing. If the wait of such a controller is 0
+    # or unknown, it usually gets at least `policy.largest_step` (see `_add_shortage`). If the findings call for more
+    # capacity but no controller is short of workers, each controller above the target utilisation gets its factor.
+    # Otherwise it is 0.
     steady_speedup: float = 0.0
     # Whether the controller is short of workers, and a facts file shows that its queue keeps growing. Its wait then all
     # but ends once throughput has risen by `steady_speedup`, instead of only shrinking in proportion. It is always
@@ -126,11 +127,11 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # For a controller that polls, the largest factor by which its rate of reconciles can rise. However many workers
     # there are, a polled object returns only after its pause.
     max_rate_factor: float | None = None
-    # The factor by which the API server could do more. It is None unless writes queue there for at least 30 ms (by
-    # default); `usage.estimate_max_server_speedup` has the further conditions.
+    # The factor by which the API server could do more. It is None unless writes queue there for at least
+    # `thresholds.usual_write_seconds`; `usage.estimate_max_server_speedup` has the further conditions.
     max_server_speedup: float | None = None
     # Whether the controller calls other services, such as Ray's dashboard, and such calls hang, mostly time out, or
-    # certainly take half of the busy time. All controllers that make such calls are judged together
+    # certainly take much of the busy time. All controllers that make such calls are judged together
     # (`causes.is_external_bound`).
     waits_for_calls: bool = False
     poll_seconds: float | None = None  # the pause between two polls of an object
@@ -139,9 +140,8 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # wait than there are workers, if `is_held`, or if this is not the last period of the samples. No advice reads it,
     # but it is a released key of exported histories.
     left_seconds: float | None = None
-    # Whether objects wait behind a few long reconciles with many writes each, such as those of very large clusters. The
-    # longest reconcile must have run for at least 5 s, as long as 30 API requests take, and half of the longest queue
-    # wait. `causes.are_workers_held` has the further conditions.
+    # Whether objects wait behind a few long reconciles with many writes each, such as those of very large clusters.
+    # `causes.are_workers_held` has the conditions.
     is_held: bool = False
 
     def list_speedups(self, sizing: Sizing) -> dict[str, float]:

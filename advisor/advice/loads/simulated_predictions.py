@@ -73,7 +73,7 @@ class Reproduction:
     requests_per_second: float  # API requests
     cpu_cores: float
     run_seconds: float
-    held_up_ratio: float = 1.0  # the share of the requests that have at least half of the mean delay
+    held_up_ratio: float = 1.0  # the share of the requests with at least `_MIN_HELD_UP_SHARE` of the mean delay
 
     @property
     def can_forecast(self) -> bool:
@@ -223,7 +223,7 @@ class SimulatedLoad:
         self._reduced = ReducedLoad(point, random, self.calibration)
         self._leading_polls = get_leading_polls(point)
         # The controller whose queue wait is predicted: that of the polled RayJobs or RayServices if their mean wait is
-        # at least a quarter of that of RayClusters (`get_leading_polls`), and otherwise that of RayClusters.
+        # not far below that of RayClusters (`get_leading_polls`), and otherwise that of RayClusters.
         self.controller = "raycluster" if self._leading_polls is None else self._leading_polls.controller
         self._random = random
         self._objective = objective
@@ -232,8 +232,7 @@ class SimulatedLoad:
 
         # A run lasts until its last request is served. If a few ordinary requests come long after a burst, the run
         # would spend most of its time on the polls in between. So if the load has polls, the reduced runs leave out the
-        # requests after a pause of more than 5 s. These must have at most a quarter of the Pods, and the pause must
-        # begin in the first half of the time up to the last arrival. The run of the whole load keeps them.
+        # few requests that come after a long pause (`drop_stragglers`). The run of the whole load keeps them.
         self._core_workload = self._task.workload
         if point.measured.polling is not None:
             self._core_workload = drop_stragglers(self._task.workload)

@@ -158,8 +158,9 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     saved_seconds = _estimate_saved_seconds(demand, backlog.clearing_seconds, spare_workers)
     saves_little = saved_seconds < _RESTART_SECONDS
     if saves_little and not backlog.is_measured:
-        # The backlog has been watched for less than two minutes. It may be the beginning of a lasting stream of work,
-        # which also has a short queue at first. Waiting would not end such a stream, so the text does not suggest it.
+        # The backlog has been watched for less than `TRIAL_SECONDS`. It may be the beginning of a lasting stream of
+        # work, which also has a short queue at first. Waiting would not end such a stream, so the text does not suggest
+        # it.
         return ""
     lead = f"For the queue at {clock},"
     if saves_little:

@@ -48,8 +48,8 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True):
     It is stored as JSON, so a new field needs a default.
     """
 
-    # At most four, with the hardest first as of the last time that a load was added or replaced. A further occurrence
-    # of a load, or a new objective, does not change the order.
+    # At most `MAX_LOADS`, with the hardest first as of the last time that a load was added or replaced. A further
+    # occurrence of a load, or a new objective, does not change the order.
     loads: tuple[KeptLoad, ...] = ()
     seen: Seen = Seen()  # the times up to which loads have been taken, so that none is counted twice
     objective: Objective | None = None  # the objective by which the loads were judged to be late or in time

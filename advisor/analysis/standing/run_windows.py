@@ -81,7 +81,8 @@ class RunWindows:
         are judged by their throughput instead (see `advisor.analysis.server_rows`).
         """
         around = self._widen_to_scrapes_and_bursts(run)
-        # A rollout within the run's first 17 s is not in its middle. The requests may have waited for that restart.
+        # A rollout within the run's first `_MAX_LEASE_WAIT_SECONDS` is not in its middle. The requests may have waited
+        # for that restart.
         inherited_after = max(around.start, run.since) + _MAX_LEASE_WAIT_SECONDS
         rollouts = [time for time in self._observed.all_rollouts if inherited_after < time <= around.end]
         end = min(rollouts, default=around.end)

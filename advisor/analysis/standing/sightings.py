@@ -100,8 +100,8 @@ class Sighting:
     # (`LoadFinder._make_sighting_in_window`). Such a burst is no load, unless its own parallel writes made writes fail.
     # `hardest.pick_hardest` tells the two apart.
     has_failed: bool = False
-    # For a burst, the writes in the ten minutes before it and in those after it. A side with fewer than 20 successful
-    # creations is left out.
+    # For a burst, the writes in the `_AROUND_BURST_SECONDS` before it and in those after it. A side with too few
+    # successful creations is left out.
     around: tuple[Writes, ...] = ()
 
     @property
@@ -306,10 +306,12 @@ class LoadFinder:
         special_times += [(burst.start, burst.end) for burst in self._reader.bursts.windows]
         observed_windows = list_observed(self._observed.scrapes)
         special_times += [(before.end, after.start) for before, after in pairwise(observed_windows)]
-        # The last 80 s are left out too: they may be the beginning of a burst or an incident that does not show yet.
+        # The last `CALM_SECONDS` are left out too: they may be the beginning of a burst or an incident that does not
+        # show yet.
         end_of_data = (self._whole.end - CALM_SECONDS, self._whole.end)
 
-        # Fill the time before each special time with windows of five minutes, and then go on after that special time.
+        # Fill the time before each special time with windows of `MIN_OBSERVED_SECONDS`, and then go on after that
+        # special time.
         candidates = []
         next_start = max(since, self._whole.start)
         for special_start, special_end in (*sorted(special_times), end_of_data):
