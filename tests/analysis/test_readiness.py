@@ -1,5 +1,6 @@
 """What `analyze` says about quiet minutes of a real operator. A minute later, 100 RayClusters waited 82 s there."""
 
+import re
 import shutil
 
 import pytest
@@ -9,7 +10,8 @@ from msgspec.structs import replace
 from advisor.advice.readiness.burst import forecast_burst
 from advisor.analysis import analyse
 from advisor.model.incident import Objective
-from advisor.report.summary.readiness_wording import describe_capability
+from advisor.model.readiness import Costs
+from advisor.report.summary.readiness_wording import describe_capability, format_delay
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.reports import UNSIMULATED
 from tests.recorded_reports import report_on
@@ -34,6 +36,12 @@ def test_metrics_alone_give_ranges_for_clusters_of_four_pods(tmp_path):
     assert 1 / 1.5 < recommendation.readiness.present.delay_seconds / REAL_DELAY_SECONDS < 1.5
     assert "pod_count" in recommendation.readiness.costs.assumed
     assert "about" not in describe_capability(recommendation)
+
+
+def test_range_from_metrics_alone_includes_a_real_delay_far_above_its_forecast():
+    forecast_seconds, real_seconds = 19.0, 31.0  # 100 RayClusters in the lab, without a webhook
+    low, high = re.findall(r"([\d.]+) s", format_delay(forecast_seconds, Costs(assumed=("pod_count",))))
+    assert float(low) < forecast_seconds < real_seconds < float(high)
 
 
 def test_release_that_does_not_time_its_requests_has_about_the_same_costs():

@@ -7,7 +7,6 @@ from typing import Final
 
 from advisor.advice.readiness.burst import round_count
 from advisor.advice.readiness.safe_workers import ASSUMED_WEBHOOK
-from advisor.advice.server.rows import CLEAR_FACTOR
 from advisor.model.advice import Recommendation
 from advisor.model.formatting import format_setting, format_value, mention_setting
 from advisor.model.readiness import Costs, Readiness
@@ -15,6 +14,8 @@ from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.report.summary.action_wording import describe_setting_changes, join_with_and
 
+_ROUGH_FACTOR: Final = 2.0
+"""How far a range reaches to each side. From metrics alone, real bursts took up to 1.8 times their forecast."""
 _LIMITS: Final = {
     SettingName.CONCURRENCY: "the number of reconcile workers",
     "api_server": "the API server's capacity",
@@ -134,14 +135,14 @@ def format_estimate(count: int, costs: Costs) -> str:
     if not count:
         return "less than 1"
     if _is_rough(costs) and count > 1:
-        return f"{round_count(count / CLEAR_FACTOR):,} to {round_count(count * CLEAR_FACTOR):,}"
+        return f"{round_count(count / _ROUGH_FACTOR):,} to {round_count(count * _ROUGH_FACTOR):,}"
     return f"about {count:,}"
 
 
 def format_delay(seconds: float, costs: Costs) -> str:
     """Format a predicted delay, as a range if the costs are rough."""
     if _is_rough(costs):
-        return f"{_format_seconds(seconds / CLEAR_FACTOR)} to {_format_seconds(seconds * CLEAR_FACTOR)}"
+        return f"{_format_seconds(seconds / _ROUGH_FACTOR)} to {_format_seconds(seconds * _ROUGH_FACTOR)}"
     return f"about {_format_seconds(seconds)}"
 
 
