@@ -17,7 +17,8 @@ Suppose that a correction needs three rounds and allows pauses of 300 s. The ope
 >>> run.is_loop, run.expires
 (True, 200.0)
 
-In contrast, 50 old Pods that are lost together make only one round, however long their deletion takes.
+In contrast, 50 old Pods that are lost together make only one round, however long their deletion takes. Workers that are
+preempted after they got ready, scale-downs and the retries of a RayJob are no loop either.
 
 `advisor.reasons.sequences` finds the corrections in object changes and logs, and finds out what drives them.
 """
