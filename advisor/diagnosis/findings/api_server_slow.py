@@ -32,7 +32,11 @@ _PAGE = Page(
     code=FindingCode.API_SERVER_SLOW,
     title="The API server is slow or sheds load",
     decisions=(
-        Decision("Writes get slower with more in flight, or 429 responses", "check the API server"),
+        Decision(
+            "Writes get slower with more in flight, or 429 responses",
+            "check the API server",
+            concurrency="keep, or lower if more workers caused it",
+        ),
         Decision("Writes are slow however few are in flight", "check admission webhooks", concurrency="raise"),
     ),
     meaning=(

@@ -21,7 +21,7 @@ from advisor.model.signals import EpisodeKind
 _PAGE = Page(
     code=FindingCode.PRIORITY_STARVATION,
     title="Low-priority objects get no reconcile worker",
-    decisions=(Decision("Only priority -100 waits", "size workers for the changes"),),
+    decisions=(Decision("Only priority -100 waits", "add workers if the waits last"),),
     meaning=(
         "The priority queue (KubeRay 1.7) hands out priority 0 before -100 without ageing. While changes keep the "
         "workers busy, keys of the initial list and of resyncs wait for ever, and no histogram shows their wait until "
