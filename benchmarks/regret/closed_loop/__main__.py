@@ -20,6 +20,7 @@ PUBLISHED_SEEDS: Final = range(132547, 132592)
 
 The advice was developed with these seeds, so they are not unseen: 0 to 599, 370653 to 370682, 398018 to 398047,
 407395 to 407424, 672920 to 672949, 877293 to 877322, 916814 to 916843, and 994675 to 994704.
+The published run with a quiet beginning has used 507528 to 507542.
 """
 
 
