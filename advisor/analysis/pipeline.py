@@ -22,6 +22,7 @@ from advisor.analysis.recovery import mark_recovery
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.advice import Day
 from advisor.model.incident import LoadDelay
+from advisor.model.plain_names import with_plain_names
 from advisor.model.readiness import Costs
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
 from advisor.model.setting_table import SettingName
@@ -64,7 +65,8 @@ def analyse(source: Source, options: Options, progress: Progress = ignore_progre
 
 def make_report(loaded: LoadedInput, options: Options) -> Report:
     """Make the report of an observation that stands alone."""
-    return follow_operator(loaded, options, None)[0]
+    report, _ = follow_operator(loaded, options, None)
+    return with_plain_names(report)
 
 
 def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) -> tuple[Report, "Standing | None"]:
