@@ -5,7 +5,7 @@ A load is a piece of work that settings can be judged by. There are four sorts:
 - the work behind a *run* of late requests, which is an incident or a series of late requests too mild to be one;
 - a burst of creations that has no such run;
 - any other *episode* (a period of the report with one kind of load) in which objects queued, but usually not a start of
-  the operator or a resync (see `LoadFinder._find_queued_windows`);
+  the operator or a resync (see `LoadFinder._find_queued_windows`), and never an ordinary restart;
 - the ordinary work: the window of `MIN_OBSERVED_SECONDS` with most creations apart from all bursts, late requests and
   starts of the operator, unless the operator was idle in it.
 
@@ -38,6 +38,7 @@ from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS
 from advisor.diagnosis import causes
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.incidents import explain_incidents
+from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.advice import HardLoad, LoadKind, Writes
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
@@ -164,7 +165,8 @@ class LoadFinder:
 
         # Two bursts can be fitted to the same episode, which must then be described only once.
         burst_windows = [self._windows.fit_to_episode(burst) for burst in bursts]
-        distinct_windows = dict.fromkeys((*burst_windows, *queued_windows))
+        episode_windows = [window for window in queued_windows if not self._is_ordinary_restart(window)]
+        distinct_windows = dict.fromkeys((*burst_windows, *episode_windows))
         other_loads = [self._reader.describe(window) for window in distinct_windows]
         other_loads += [self._describe_ordinary_work(window) for window in ordinary_windows]
 
@@ -291,6 +293,16 @@ class LoadFinder:
             if is_complete or new_part.seconds >= _MIN_LASTING_SECONDS:
                 windows.append(new_part)
         return windows
+
+    def _is_ordinary_restart(self, episode: Window) -> bool:
+        """Whether all of an episode lies within `USUAL_HANDOVER_SECONDS` of a restart during the observation.
+
+        Its queue then consists of the existing objects, and its requests have waited for the new process. Neither says
+        anything about the settings. The episode's kind cannot tell this: a start-up is recognised only if a scrape
+        happens to show the existing objects in the queue.
+        """
+        restarts = (start for start in self._observed.starts if start in self._whole)
+        return any(max(start - episode.start, episode.end - start) <= USUAL_HANDOVER_SECONDS for start in restarts)
 
     def _find_ordinary_windows(self, since: float) -> list[Window]:
         """Return the window of ordinary work after a Unix time that had most creations, as a list of one window.

@@ -172,6 +172,24 @@ def test_episode_with_a_queue_is_a_load_when_it_is_complete_or_long(episode, giv
     assert (seen.episodes == episode.case.episode.window.end) is bool(times)
 
 
+@pytest.mark.parametrize("kind", [EpisodeKind.LOAD, EpisodeKind.STARTUP])
+@table(
+    "window, start, is_load",
+    {
+        "a minute on both sides": ((1940, 2060), 2000, False),
+        "from the new process's first scrape": ((2010, 2040), 2000, False),
+        "queue from before": ((1930, 2060), 2000, True),
+        "queue that stays": ((1990, 2070), 2000, True),
+        "start before the data": ((1000, 1040), 995, True),
+    },
+)
+def test_queue_of_an_ordinary_restart_is_no_load_now_or_later(kind, window, start, is_load):
+    episode = queued(*window, kind)
+    sightings, seen = find(episodes=[episode], decisive=episode, starts=[start])
+    assert list_times(sightings) == [window] * is_load
+    assert seen.episodes == window[1]
+
+
 @table(
     "since, given, times",
     {
