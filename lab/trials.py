@@ -8,17 +8,18 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from advisor.model.advice import Advice
+from advisor.model.setting_table import SettingName
 from lab.binaries import KUBERAY_RELEASES
 from lab.scenario import OperatorSettings, Scenario
 
 Record = Callable[[Scenario, Path], object]
 """Runs a scenario and leaves its recording in a folder."""
 
-_SETTINGS: Final[dict[str, tuple[str, Callable[[Any], float]]]] = {
-    "concurrency": ("concurrency", round),
-    "qps": ("qps", float),
-    "burst": ("burst", round),
-    "cpu_cores": ("cpu_limit_cores", float),
+_SETTINGS: Final[dict[SettingName, tuple[str, Callable[[Any], float]]]] = {
+    SettingName.CONCURRENCY: ("concurrency", round),
+    SettingName.QPS: ("qps", float),
+    SettingName.BURST: ("burst", round),
+    SettingName.CPU: ("cpu_limit_cores", float),
 }
 """The lab's name and type of each advised setting that it can set."""
 
