@@ -39,10 +39,13 @@ def learn(*observations, **options):
 
 
 def tabulate_bursts(*occurrences):
-    """Return the table of some bursts, each of which filled the workers."""
+    """Return the table of some bursts, each of which filled the workers.
+
+    An outage gives no row, as in `list_pod_spans`.
+    """
     rows = [
         replace(make_row(seen.writes, seen.settings["concurrency"]), since=seen.since, until=seen.until)
         for seen in occurrences
-        if seen.writes is not None and "concurrency" in seen.settings
+        if seen.writes is not None and not seen.writes.has_outage and "concurrency" in seen.settings
     ]
     return add_rows(ServerTable(), rows, now=0.0)

@@ -339,7 +339,8 @@ class Platform(RuleBasedStateMachine):
     def load_meets_an_outage(self):
         self.analyse()
         self.day, before = self.day + 0.1, self.last
-        self.add(replace(occur(self.workers, 2.0, self.day, delay_seconds=300.0, qps=self.qps), is_disturbed=True))
+        seen = occur(self.workers, 2.0, self.day, delay_seconds=300.0, qps=self.qps, has_outage=True)
+        self.add(replace(seen, is_disturbed=True))
         assert summarise(self.last) == summarise(before)
 
     @rule(seats=st.sampled_from([2, 4, 64]))
