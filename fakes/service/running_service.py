@@ -22,6 +22,7 @@ from advisor.service.store.store import Store
 from advisor.service.web.security import AccessPolicy
 from advisor.sources.metrics.scraping import Clock
 from fakes.reports import example
+from fakes.waiting import HANG_SECONDS
 
 NOW = 1_796_000_000.0
 
@@ -82,7 +83,8 @@ class World:
     """Why samples are currently not stored."""
     scrapes: Sequence[ScrapeState] = ()
     objects: ObjectIndex = field(default_factory=ObjectIndex)
-    pastes: PasteRunner = field(default_factory=PasteRunner)
+    pastes: PasteRunner = field(default_factory=lambda: PasteRunner(seconds=HANG_SECONDS))
+    """A paste is analysed at a low priority, so on a busy machine it can take longer than the service allows."""
     playing: str = ""
     """What a demo is playing."""
 

@@ -117,7 +117,9 @@ class _Worker:
                 return
 
     def _outcome(self, place: int) -> TaskOutcome[Any]:
-        """Run a task in the process and return its outcome. Replace the process if it died."""
+        """Run a task in the process and return its outcome. Close the process if it dies or takes too long."""
+        if self._process.answers.closed:
+            self._renew()
         process = self._process
         seconds = self._seconds[place] if self._seconds else None
         try:
@@ -126,21 +128,20 @@ class _Worker:
                 self._is_ready = process.answers.read(len(READY)) == READY
             process.send(pickle.dumps(place))
             if seconds is not None and not process.has_answer_within(seconds):
-                self._renew()
+                process.close()
                 return TaskOutcome(error=TaskTimeoutError.after(seconds))
             outcome: TaskOutcome[Any] = pickle.load(process.answers)  # noqa: S301 - written by our own worker
         except (OSError, EOFError, ValueError, pickle.UnpicklingError):
             code = process.wait()
-            self._renew()
+            process.close()
             return TaskOutcome(error=_make_exit_error(code))
         return outcome
 
     def _renew(self) -> None:
-        """Replace the process, unless the worker has ended."""
+        """Replace the closed process, unless the worker has ended."""
         with self._lock:
             if self._is_ended:
                 return
-            self._process.close()
             self._process = ChildProcess(_WORKER)
             self._is_ready = False
 

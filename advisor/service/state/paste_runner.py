@@ -28,23 +28,17 @@ _MAX_ACCEPTED: Final = 3
 _RETRY_SECONDS: Final = 5.0
 
 
-def _analyse_text(task: tuple[Path, str, Options]) -> Report:
-    """Analyse a text as the file of that path; runs in the worker process."""
-    path, text, options = task
+def _analyse_text(task: tuple[str, Options]) -> Report:
+    """Analyse a text as a file; runs in the worker process."""
+    text, options = task
     os.nice(_NICE)
-    # The parent removes this folder, also if this process is killed.
-    tempfile.tempdir = str(path.parent)
-    with create_unnamed_file(path):
+    with tempfile.TemporaryDirectory() as folder, create_unnamed_file(Path(folder, _NAME)) as path:
+        path.write_text(text, encoding="utf-8", errors="replace")
         try:
-            path.write_text(text, encoding="utf-8", errors="replace")
-        except OSError as error:
-            raise _make_write_error(error) from error
-        return make_report(open_source(SourceSpec(None, (FileSpec(path),), Setup())), options)
-
-
-def _make_write_error(error: OSError) -> OutputError:
-    message = f"the paste cannot be analysed: {error.strerror or error}"
-    return OutputError(message, hint="give the service a writable temporary folder")
+            return make_report(open_source(SourceSpec(None, (FileSpec(path),), Setup())), options)
+        except AdvisorError as error:
+            error.where = error.where.replace(f"{folder}{os.sep}", "")
+            raise
 
 
 class PasteRunner:
@@ -73,16 +67,10 @@ class PasteRunner:
         if not self._accepted.acquire(blocking=False):
             raise BusyError("other pastes are being analysed", _RETRY_SECONDS, is_readers=False)
         try:
-            with self._running, tempfile.TemporaryDirectory(prefix="kuberay-advisor-") as folder:
-                return self._run(Path(folder, _NAME), text, options or Options())
+            with self._running:
+                return run_in_worker(_analyse_text, (text, options or Options()), self._seconds)
         except OSError as error:
-            raise _make_write_error(error) from error
+            message = f"the paste cannot be analysed: {error.strerror or error}"
+            raise OutputError(message, hint="give the service a writable temporary folder") from error
         finally:
             self._accepted.release()
-
-    def _run(self, path: Path, text: str, options: Options) -> Report:
-        try:
-            return run_in_worker(_analyse_text, (path, text, options), self._seconds)
-        except AdvisorError as error:
-            error.where = error.where.replace(f"{path.parent}{os.sep}", "")
-            raise
