@@ -136,7 +136,7 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
     """
     if last is None or last.objective != inputs.objective:
         return inputs
-    unapplied = select_unapplied(list_needed(last), inputs.present)
+    unapplied = _list_unapplied(last, inputs.present)
     applied = _list_earlier_steps(unapplied, inputs)
     for name, value in last.needed.items():
         if name not in unapplied and is_at_least(inputs.present, {name: value}):
@@ -146,6 +146,19 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
         # has ended.
         unapplied = {}
     return dataclasses.replace(inputs, applied=applied, unapplied=unapplied)
+
+
+def _list_unapplied(last: Recommendation, present: SettingValues) -> dict[str, float]:
+    """Return the values that the last recommendation needed, and that the operator does not have yet.
+
+    A setting that cannot be seen is taken to be applied with the step that asked for it. A later step that does not ask
+    for that setting, such as a step back of the workers, leaves it applied.
+    """
+    unapplied = select_unapplied(list_needed(last), present)
+    step = list_moves(last.advice)
+    if not step or get_state(last) is RecommendationState.OFFERED:
+        return unapplied
+    return {name: value for name, value in unapplied.items() if name in step or present.is_known(name)}
 
 
 def _list_earlier_steps(unapplied: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:

@@ -85,10 +85,12 @@ def list_needed(recommendation: Recommendation) -> dict[str, Knob]:
 
     A needed value is usually a minimum, and has the direction `RAISE`: 16 workers satisfy a need for 10. But if the
     recommendation is to come down from 32 to 10 workers, the direction is `LOWER`, and 16 workers are still too many.
+    An offer of 16 workers does not raise a need for 10.
     """
     needed = recommendation.needed
     minimums = {name: Knob(direction=Direction.RAISE, current=None, value=value) for name, value in needed.items()}
-    needed_moves = {name: knob for name, knob in list_moves(recommendation.advice).items() if name in needed}
+    moves = list_moves(recommendation.advice)
+    needed_moves = {name: knob for name, knob in moves.items() if name in needed and knob.value == needed[name]}
     return minimums | needed_moves
 
 

@@ -14,6 +14,7 @@ from advisor.advice.decision import Previous, advise, get_state
 from advisor.advice.loads.kept import KeptLoad, get_last_with
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.results.choice import Choice
+from advisor.advice.server.capacity import find_capacity
 from advisor.advice.states import Trigger, find_next_state
 from advisor.model.advice import DAY_SECONDS, LoadKind, Recommendation, Status
 from advisor.model.advice import RecommendationState as State
@@ -22,6 +23,7 @@ from advisor.model.inputs.change import ChangedSetting
 from advisor.model.signal import Window
 from advisor.report.summary.recommendation_wording import describe_status
 from fakes.paths import ROOT
+from tests.advice.server_rows import tabulate_bursts
 from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_model, make_rulings, occur
 from tests.diagnosis.advising import get_changes, make_previous
 
@@ -117,6 +119,23 @@ def test_doubtful_result_of_a_step_leaves_the_next_to_the_model(first_seconds, i
     assert decide(loads, 4, make_previous(concurrency=4.0).recommendation).state is state
 
 
+def test_outage_does_not_settle_the_doubt_about_a_step():
+    in_time, slower = occur(8, 0.03, 1, delay_seconds=4.0), occur(8, 0.4, 2, delay_seconds=15.0)
+    loads = keep(in_time, slower, kept=LATE)
+    assert loads[0].load.occurrences[-1].is_doubtful
+    doubting = decide(loads, 8, make_previous(concurrency=8.0).recommendation)
+    assert doubting.status is Status.UNKNOWN
+    outage = replace(occur(8, 2.0, 3, has_outage=True), is_disturbed=True)
+    assert decide(keep(outage, kept=loads), 8, doubting).status is Status.UNKNOWN
+
+
+def test_unseen_cpu_limit_that_was_applied_stays_needed_during_a_step_back():
+    loads = keep(occur(1, 0.4), occur(8, 1.2, 1, delay_seconds=22.0))
+    back = decide(loads, 8, make_previous(concurrency=8.0, cpu_cores=0.5).recommendation)
+    assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 4, "cpu_cores": 0.5}, {"concurrency": 4})
+    assert summarise(decide(loads, 8, back)) == summarise(back)
+
+
 def test_step_back_promises_nothing_that_was_not_tried():
     loads = keep(occur(16, 0.05, delay_seconds=0.2), occur(16, 0.2, 1, delay_seconds=0.4, failed_count=9))
     back = decide(loads, 16)
@@ -133,6 +152,15 @@ def test_one_load_in_time_does_not_turn_needed_values_into_an_offer():
 def test_gain_for_a_load_in_time_is_offered():
     offered = decide(keep(occur(1, delay_seconds=9.0)), 1)
     assert (offered.state, offered.status, offered.needed) == (State.OFFERED, Status.CHANGE, {})
+
+
+def test_offer_of_more_workers_leaves_the_applied_ones_needed():
+    loads = keep(occur(4, 0.1, delay_seconds=7.5))
+    offered = decide(loads, 4, make_previous(concurrency=4.0).recommendation)
+    assert (offered.state, offered.needed) == (State.OFFERED, {"concurrency": 4})
+    assert offered.advice.concurrency.value > 4
+    again = decide(loads, 4, offered)
+    assert (summarise(again), again.revision) == (summarise(offered), offered.revision)
 
 
 def test_forbidden_values_are_held_until_the_finding_is_gone():
@@ -288,6 +316,7 @@ class Platform(RuleBasedStateMachine):
     def start(self, seats, work_seconds):
         self.seats, self.work_seconds, self.workers, self.qps, self.day = seats, work_seconds, 1, 100.0, 0.0
         self.loads, self.is_shedding = (), False
+        self.bursts, self.capacity = [], None
         self.running = self.restarted = Previous()
         self.analyse()
 
@@ -297,7 +326,7 @@ class Platform(RuleBasedStateMachine):
 
     def analyse(self, **given):
         now = self.day * DAY_SECONDS + 1000.0
-        inputs = make_inputs(self.loads, self.workers, qps=self.qps, now=now, **given)
+        inputs = make_inputs(self.loads, self.workers, qps=self.qps, now=now, capacity=self.capacity, **given)
         if self.is_shedding:
             episode = replace(shed_load(self.workers), window=inputs.findings.window)
             inputs = dataclasses.replace(inputs, findings=dataclasses.replace(inputs.findings, episode=episode))
@@ -314,7 +343,11 @@ class Platform(RuleBasedStateMachine):
             assert self.last.status is not Status.SUFFICES
 
     def add(self, seen):
-        self.loads = keep(seen, kept=self.loads)
+        # A load keeps only a few of its occurrences, but the server's table does not forget the others.
+        self.bursts.append(seen)
+        server = tabulate_bursts(*self.bursts)
+        self.loads = keep(seen, kept=self.loads, server=server)
+        self.capacity = find_capacity(server.rows)
         self.analyse()
 
     @rule()
@@ -342,6 +375,13 @@ class Platform(RuleBasedStateMachine):
         seen = occur(self.workers, 2.0, self.day, delay_seconds=300.0, qps=self.qps, has_outage=True)
         self.add(replace(seen, is_disturbed=True))
         assert summarise(self.last) == summarise(before)
+
+    @rule()
+    def load_meets_a_slow_spell(self):
+        """Unlike an outage, slow Pods that succeed are evidence on the server's capacity. So the advice may change."""
+        self.day += 0.1
+        seen = occur(self.workers, 2.0, self.day, delay_seconds=300.0, qps=self.qps)
+        self.add(replace(seen, is_disturbed=True))
 
     @rule(seats=st.sampled_from([2, 4, 64]))
     def capacity_changes(self, seats):

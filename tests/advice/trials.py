@@ -63,7 +63,7 @@ def make_model(workers, wait_seconds=20.0, *, qps=100.0, is_slow=False, **client
     return make_load(diagnosis, Policy(), is_late=True)
 
 
-def keep(*occurrences, kept=(), around=(), **model):
+def keep(*occurrences, kept=(), around=(), server=None, **model):
     """Return the loads that are kept after some times of the burst."""
 
     def add_model(pick):
@@ -74,7 +74,8 @@ def keep(*occurrences, kept=(), around=(), **model):
         return KeptLoad(load=pick.load, modelled=seen, model=made)
 
     sightings = (Sighting(make_hard(seen), None, around=around) for seen in occurrences)
-    server = tabulate_bursts(*(seen for known in kept for seen in known.load.occurrences), *occurrences)
+    if server is None:
+        server = tabulate_bursts(*(seen for known in kept for seen in known.load.occurrences), *occurrences)
     picks = hardest.pick_hardest(kept, sightings, server)
     return tuple(hardest.add_capacity(add_model(pick), find_capacity(server.rows)) for pick in picks)
 

@@ -59,12 +59,13 @@ def get_last_with(load: HardLoad, values: Mapping[str, float]) -> Occurrence | N
 def is_doubtful_with(load: HardLoad, values: Mapping[str, float]) -> bool:
     """Whether the last run of a load with these settings leaves open that they are sufficient.
 
-    For example, metrics may be too coarse to prove that the run was late. Runs that a slow API server disturbed count
-    here too. The result is false if the load never ran with these settings.
+    For example, metrics may be too coarse to prove that the run was late. A disturbed run can raise a doubt, but
+    only a trial settles one. The result is false if the load never ran with these settings.
 
     Concurrency, QPS, burst and CPU limit are compared. A setting that is unknown on either side is ignored.
     """
-    last_occurrence = _find_last(load.occurrences, values)
+    evidence = [occurrence for occurrence in load.occurrences if occurrence.is_doubtful or not occurrence.is_disturbed]
+    last_occurrence = _find_last(evidence, values)
     return last_occurrence is not None and last_occurrence.is_doubtful
 
 
