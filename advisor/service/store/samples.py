@@ -352,14 +352,16 @@ class _Assembly:
     def result(self) -> list[Series]:
         """Return all series in order; of duplicate times the last added sample counts."""
         # Most series of an operator have the same times, so each order is computed once.
-        orders: dict[bytes, list[int]] = {}
+        orders: dict[bytes, tuple[array[float], list[int]]] = {}
         for identity in self._unordered:
             series = self._series[identity]
             key = series.times.tobytes()
-            order = orders.get(key)
-            if order is None:
+            if key not in orders:
                 last = {time: place for place, time in enumerate(series.times)}
-                order = orders[key] = [last[time] for time in sorted(last)]
-            times, values = (array("d", map(column.__getitem__, order)) for column in (series.times, series.values))
-            self._series[identity] = Series(series.name, series.labels, times, values)
+                times = array("d", sorted(last))
+                orders[key] = times, [last[time] for time in times]
+            times, places = orders[key]
+            unordered = series.values.tolist()
+            values = array("d", [unordered[place] for place in places])
+            self._series[identity] = Series(series.name, series.labels, times[:], values)
         return [self._series[identity] for identity in sorted(self._series)]

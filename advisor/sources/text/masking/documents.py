@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from itertools import groupby, islice
 from typing import Final
 
@@ -11,6 +12,7 @@ from advisor.sources.text.masking.values import MASK
 
 _MAX_LINES: Final = 10_000
 """Lines of plain text that are masked as one text."""
+_MAX_CACHED_BYTES: Final = 1024
 _STRING: Final = r'"(?:[^"\\]++|\\.)*+"?'
 _SCALAR: Final = re.compile(rf"{_STRING}|[\w.+-]++")
 _NAME: Final = re.compile(r'"?[\w.-]*+=?"?')
@@ -53,9 +55,21 @@ def mask_result(document: bytes) -> bytes:
     """Mask the quotes in a report or another stored result, which an earlier release may have left unmasked."""
 
     def mask_field(field: re.Match[bytes]) -> bytes:
-        return field[1] + _mask_string(field[2].decode(errors="surrogateescape")).encode(errors="surrogateescape")
+        key, quote = field.groups()
+        mask = _mask_repeated_quote if len(quote) <= _MAX_CACHED_BYTES else _mask_quote
+        return key + mask(quote)
 
     return _QUOTING_FIELD.sub(mask_field, document)
+
+
+def _mask_quote(literal: bytes) -> bytes:
+    return _mask_string(literal.decode(errors="surrogateescape")).encode(errors="surrogateescape")
+
+
+@lru_cache(maxsize=512)
+def _mask_repeated_quote(literal: bytes) -> bytes:
+    """Cached, as the service reads a report many times, and the next report repeats most of its sentences."""
+    return _mask_quote(literal)
 
 
 def _find_fields(line: str) -> int:
