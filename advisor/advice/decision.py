@@ -151,14 +151,15 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
 def _list_unapplied(last: Recommendation, present: SettingValues) -> dict[str, float]:
     """Return the values that the last recommendation needed, and that the operator does not have yet.
 
-    A setting that cannot be seen is taken to be applied with the step that asked for it. A later step that does not ask
-    for that setting, such as a step back of the workers, leaves it applied.
+    A setting that cannot be seen is taken to be applied together with the step that asks for it. So the values of an
+    earlier step do not make it applied, and a later step, such as a step back of the workers, does not open it again.
     """
-    unapplied = select_unapplied(list_needed(last), present)
-    step = list_moves(last.advice)
-    if not step or get_state(last) is RecommendationState.OFFERED:
-        return unapplied
-    return {name: value for name, value in unapplied.items() if name in step or present.is_known(name)}
+    needed = list_needed(last)
+    step = {name: knob for name, knob in list_moves(last.advice).items() if needed.get(name) == knob}
+    if not step:
+        return select_unapplied(needed, present)
+    visible = {name: knob for name, knob in needed.items() if present.is_known(name)}
+    return select_unapplied(visible, present) | select_unapplied(step, present)
 
 
 def _list_earlier_steps(unapplied: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:

@@ -136,6 +136,14 @@ def test_unseen_cpu_limit_that_was_applied_stays_needed_during_a_step_back():
     assert summarise(decide(loads, 8, back)) == summarise(back)
 
 
+def test_workers_of_an_earlier_step_do_not_show_that_an_unseen_cpu_limit_is_applied():
+    loads = keep(occur(8))
+    advised = decide(loads, 8, make_previous(cpu_cores=0.5).recommendation, is_quick=True)
+    assert get_changes(advised.advice) == {"cpu_cores": 0.5}
+    second_step = replace(advised, needed={"concurrency": 8.0, "cpu_cores": 0.5})
+    assert summarise(decide(loads, 8, second_step, is_quick=True)) == summarise(second_step)
+
+
 def test_step_back_promises_nothing_that_was_not_tried():
     loads = keep(occur(16, 0.05, delay_seconds=0.2), occur(16, 0.2, 1, delay_seconds=0.4, failed_count=9))
     back = decide(loads, 16)
