@@ -40,6 +40,7 @@ from advisor.advice.values import (
     is_at_least,
     list_moves,
     list_needed,
+    list_needed_moves,
     lowers_workers,
     rank_value,
     select_unapplied,
@@ -155,7 +156,7 @@ def _list_unapplied(last: Recommendation, present: SettingValues) -> dict[str, f
     earlier step do not make it applied, and a later step, such as a step back of the workers, does not open it again.
     """
     needed = list_needed(last)
-    step = {name: knob for name, knob in list_moves(last.advice).items() if needed.get(name) == knob}
+    step = list_needed_moves(last)
     if not step:
         return select_unapplied(needed, present)
     visible = {name: knob for name, knob in needed.items() if present.is_known(name)}

@@ -89,9 +89,14 @@ def list_needed(recommendation: Recommendation) -> dict[str, Knob]:
     """
     needed = recommendation.needed
     minimums = {name: Knob(direction=Direction.RAISE, current=None, value=value) for name, value in needed.items()}
+    return minimums | list_needed_moves(recommendation)
+
+
+def list_needed_moves(recommendation: Recommendation) -> dict[str, Knob]:
+    """Return the changes of settings that lead to needed values. Changes that are only offered are left out."""
+    needed = recommendation.needed
     moves = list_moves(recommendation.advice)
-    needed_moves = {name: knob for name, knob in moves.items() if name in needed and knob.value == needed[name]}
-    return minimums | needed_moves
+    return {name: knob for name, knob in moves.items() if name in needed and knob.value == needed[name]}
 
 
 def lowers_workers(advice: Advice) -> bool:
