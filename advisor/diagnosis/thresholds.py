@@ -31,13 +31,13 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     limiter, the limiter is a cause. The exception is a mean wait below 0.5 ms, if fewer than 2% of the API requests
     wait and none waits long. The limiter is not reported while many writes fail."""
     limiter_noticed_share: float = 0.1
-    """This smaller share of the workers' busy time makes the client's rate limiter a cause if many API requests, by
-    default a quarter, wait in it, because its bucket is then often empty. If the share is not measured, it is enough
+    """This smaller share of the workers' busy time makes the client's rate limiter a cause if `limited_requests_share`
+    of the API requests wait in it, because its bucket is then often empty. If the share is not measured, it is enough
     that a busy operator's log reports such waits for this share of the time."""
     limited_requests_share: float = 0.25
     """If at least this share of the API requests waits more than 5 ms in the client's rate limiter, its bucket counts
-    as often empty. That alone does not make the limiter a cause: the waits must also take a part of the workers' busy
-    time, by default a tenth. Below a fifth of this share, the bucket counts as rarely empty."""
+    as often empty. That alone does not make the limiter a cause: the waits must also take `limiter_noticed_share` of
+    the workers' busy time. Below a fifth of this share, the bucket counts as rarely empty."""
     plateau_tolerance: float = 0.15
     """If objects wait for a worker while the rate of API requests is within this fraction of QPS, the client's rate
     limiter is taken to cap that rate. A rate further below QPS excludes the limiter. Measured waits in the limiter
@@ -45,15 +45,15 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     batch_seconds: float = 60.0
     """If QPS alone makes a batch of objects take at least this long, the client's rate limiter is a cause. This applies
     only if the real duration of the batch is unknown, and API requests are not known to go out more slowly than QPS
-    allows, by default by more than 15%."""
+    allows, by more than `plateau_tolerance`."""
     batch_tolerance: float = 0.4
     """The share of a batch's real duration that QPS may leave unexplained, and still count as the cause. With 0.4, QPS
     must explain at least 60 s of a batch that took 100 s."""
     slow_write_seconds: float = 0.1
     """The operator's writes count as slow if they take at least this long on average. A write usually takes 5 to 30 ms
     in a healthy cluster; Kubernetes' own objective of 1 s is for the 0.99 quantile, not the mean. Slow writes are a
-    cause only if API requests also take much of the workers' busy time, by default half. A poll of a running job counts
-    as slow from the same time."""
+    cause only if API requests also take `api_share` of the workers' busy time. A poll of a running job counts as slow
+    from the same time."""
     usual_write_seconds: Positive = 0.03
     """The mean time of a write at an API server of usual speed. If writes are slow, the time above this counts as lost.
     An admission webhook or a queue in the API server is blamed only if it adds at least this much time."""
@@ -67,11 +67,11 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     time."""
     too_many_requests_ratio: float = 0.05
     """If the API server answers at least this share of the operator's API requests with 429, it sheds load, and is a
-    cause however quick its writes are. The client then waits as long as Retry-After demands. A few such answers, by
-    default fewer than 5, are noise whatever their share is."""
+    cause however quick its writes are. The client then waits as long as Retry-After demands. A few such answers, fewer
+    than `fewest_errors`, are noise whatever their share is."""
     external_share: float = 0.5
     """Calls to other services, such as Ray's dashboard, are a cause if they take at least this share of the busy time
-    of the controllers that make them. These controllers must not be idle: by default, they keep at least half a worker
+    of the controllers that make them. These controllers must not be idle: they keep at least `idle_workers` workers
     busy. The calls are also a cause if they hang, or if there are at least this many timeouts for each reconcile."""
     hot_key_share: float = 0.5
     """One object is hot if, for some time, it takes at least this share of its controller's busy time. A few objects
@@ -92,7 +92,7 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     conflicts, and to answers with 429."""
     conflict_ratio: float = 0.1
     """Write conflicts are reported if at least this share of the operator's PUT and PATCH requests is refused with 409,
-    unless there are so few that they are noise, by default fewer than 5. A few per cent happen in a healthy operator
+    unless there are so few that they are noise, fewer than `fewest_errors`. A few per cent happen in a healthy operator
     that reads its own stale cache."""
     passive_reconciles_per_write: float = 2.0
     """If the operator runs at least this many reconciles for each of its own writes, another client is taken to change
@@ -104,12 +104,12 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     limit a cause."""
     cpu_used_ratio: float = 0.8
     """The CPU limit is a cause if the operator uses at least this share of it, unless the operator is known to be
-    seldom throttled, by default in less than 25% of the CPU periods. The use comes in bursts, so a mean of 100% is
-    never seen."""
+    seldom throttled, in less than `cpu_throttled_ratio` of the CPU periods. The use comes in bursts, so a mean of 100%
+    is never seen."""
     over_provisioned_workers: float = 16.0
     """Unused workers are reported only if one controller has at least this many workers. Fewer do not matter, because
-    an idle worker is only a sleeping goroutine. A number that the advisor may itself recommend, by default any up to
-    32, is never reported, even if it is above this limit."""
+    an idle worker is only a sleeping goroutine. A number that the advisor may itself recommend, any up to
+    `policy.max_workers`, is never reported, even if it is above this limit."""
     over_provisioned_ratio: float = 0.25
     """Unused workers are reported only if no controller ever had more than this share of the largest number of workers
     busy at the same time. So with 0.25 and 16 workers, at most 4 may have been busy. Such a setting is more risk than
@@ -129,7 +129,7 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     not create are reported from the same time, added up over all RayClusters."""
     elsewhere_share: float = 0.5
     """A phase outside the operator is named as the cause of a finished start only if it took at least this share of
-    that start. The phase must also have been unusually slow, and by default have taken at least 60 s."""
+    that start. The phase must also have been unusually slow, and have taken at least `elsewhere_seconds`."""
     blocked_group_seconds: float = 30.0
     """A worker group that an idle operator skips is reported only if one group was skipped, or one RayCluster lacked a
     Pod, for at least this long. KubeRay waits at most 30 s for a created Pod, so a longer wait is for a deleted Pod
@@ -156,7 +156,8 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     late_periods_ratio: float = 0.2
     """A controller is reported as falling behind its resync if the resync needs more reconciles a second than the
     controller runs, by more than this fraction. This applies only if the period is stated, no object waits for a
-    worker, and the controller's workers are not mostly busy, which by default means for 70% of the time or more."""
+    worker, and the controller's workers are not mostly busy, which means for `target_utilisation` of the time or
+    more."""
     initial_list_ratio: float = 0.8
     """If at least this share of a controller's objects is queued together after a restart or a rollout, the queue is
     taken for the initial list. By default, it must also hold at least 10 objects. If the rate of reconciles is unknown,
@@ -164,7 +165,7 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     starved_keys: float = 1.0
     """Objects at priority -100 count as never being served if one controller has, on average, at least this many
     objects waiting at that priority, and at least this many at priority 0. That is not reported during a start-up, or
-    if the controller's workers are often idle, which by default means busy for less than 70% of the time."""
+    if the controller's workers are often idle, which means busy for less than `target_utilisation` of the time."""
     retry_bucket_tolerance: float = 0.15
     """The classic work queue lets each controller retry ten objects a second. That limit is a cause if objects are
     added to the queue at this rate, give or take this fraction. The adds must be retries, and the workers must be less
@@ -175,7 +176,8 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     conflicts for each reconcile."""
     misread_quantile_factor: float = 3.0
     """If the 0.99 quantile of a controller's queue wait is at least this many times the mean, the report notes that
-    wide buckets may have inflated the quantile. The quantile must also be long enough for a warning, by default 1 s."""
+    wide buckets may have inflated the quantile. The quantile must also be long enough for a warning
+    (`wait_warning_seconds`)."""
     fewest_scrapes: int = 4
     """If the whole observation has fewer scrapes than this, rates and means are unreliable, so the figures give no
     diagnosis and no recommendation. The limit does not apply to a facts file, saved scrapes or a log."""
