@@ -10,7 +10,6 @@ a *rule*, which says among other things which setting can fix the finding.
 
 from typing import Final
 
-from advisor.advice.values import rank_value
 from advisor.diagnosis.causes import is_scaling_up
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident
@@ -23,6 +22,7 @@ from advisor.model.phase import PhaseKind
 from advisor.model.reason import KnownBug
 from advisor.model.report import Report
 from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import SettingValues
 
 _MIN_REPEATED_RECONCILES: Final = 10
 """A RayCluster that holds a worker by creating Pods is taken to be scaled again and again from this many reconciles on.
@@ -151,14 +151,12 @@ def find_forbidden_setting(report: Report) -> str:
     """
     if report.recommendation is None or not has_state(report, RecommendationState.HELD):
         return ""
-    needed = report.recommendation.needed
-    for name, present_value in report.advice.present_values.items():
-        if name in needed and rank_value(needed[name]) > rank_value(present_value):
-            return name
-    return ""
+    present = report.advice.present_values
+    lacking = SettingValues(report.recommendation.needed).select_above(present)
+    return next((name for name in present if name in lacking), "")
 
 
-def find_applied_values(report: Report) -> dict[str, float]:
+def find_applied_values(report: Report) -> SettingValues:
     """Return the present values of the settings that were raised since the load that caused the first finding.
 
     Suppose that the first finding is about a burst that was late with 2 workers last night, and 8 workers run now. The
@@ -173,19 +171,13 @@ def find_applied_values(report: Report) -> dict[str, float]:
     first_finding = report.findings[0]
     recommendation = report.recommendation
     if first_finding.until is None or recommendation is None or recommendation.meets_objective is False:
-        return {}
+        return SettingValues()
     if recommendation.status not in (Status.SUFFICES, Status.UNKNOWN):
-        return {}
+        return SettingValues()
     load = next((load for load in recommendation.loads if load.cause is first_finding.code), None)
     if load is None:
-        return {}
-    old_values = load.worst.settings
-    present_values = report.advice.present_values
-    return {
-        name: value
-        for name, value in present_values.items()
-        if rank_value(value) > rank_value(old_values.get(name, value))
-    }
+        return SettingValues()
+    return report.advice.present_values.select_above(load.worst.settings)
 
 
 def find_earlier_late_load(report: Report) -> HardLoad | None:

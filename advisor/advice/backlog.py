@@ -23,6 +23,7 @@ from advisor.advice.loads.backlog import Backlog, Demand
 from advisor.advice.search import choose_at_least, estimate_needs
 from advisor.advice.server.rows import CLEAR_FACTOR
 from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import SettingValues
 
 _WORKERS: Final = tuple(factor * 2.0**power for power in range(2, 20) for factor in (1.0, 1.5))
 """The workers that a backlog needs are rounded up to one of these numbers. Small changes of the work then change no
@@ -31,7 +32,7 @@ advice. The recommended number can still be another one: a backlog that needs mo
 may cut the number."""
 
 
-def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
+def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> SettingValues:
     """Return the settings that have to rise for the present backlog, with their values.
 
     The result is empty without a backlog, and while the effect of a rollout on the backlog is still being measured.
@@ -48,7 +49,7 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     """
     backlog = inputs.backlog
     if backlog is None or backlog.awaits_effect:
-        return {}
+        return SettingValues()
     present = inputs.present
     rulings = backlog.load.rulings
     allowed = list_allowed([LoadModel(backlog.load, inputs)], ceilings, inputs)
@@ -58,7 +59,7 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     workers = present.workers
     if rulings.concurrency.may_help or rulings.concurrency.is_untried:
         workers = min(_choose_workers(backlog, needed_workers, inputs), allowed[SettingName.CONCURRENCY][-1])
-    values: dict[str, float] = {SettingName.CONCURRENCY: workers}
+    values = SettingValues({SettingName.CONCURRENCY: workers})
 
     # Idle workers need neither QPS nor CPU. But a young backlog does not show how much will arrive, so it gets room:
     # until it has been measured for `TRIAL_SECONDS`, QPS and CPU are sized for at least one whole step
@@ -80,8 +81,9 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> d
     raised = {name: value for name, value in values.items() if value != present.get_limit(name)}
     is_only_unknown_limit = raised.keys() == {SettingName.CPU} and is_cpu_unknown
     if is_only_unknown_limit and not inputs.may_be_at_unknown_limit(backlog.used_cores):
-        return {}  # nothing suggests that the limit binds, and the value might even be below the present limit
-    return raised
+        # Nothing suggests that the limit binds, and the value might even be below the present limit.
+        return SettingValues()
+    return SettingValues(raised)
 
 
 def _choose_workers(backlog: Backlog, needed_workers: float, inputs: AdviceInputs) -> float:

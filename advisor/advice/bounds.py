@@ -23,7 +23,6 @@ from advisor.advice.results.upgrade import find_qps_release
 from advisor.advice.search import Model, get_highest, list_values, round_up, search_settings
 from advisor.advice.slow_writes import size_try
 from advisor.advice.step import get_step_qps, get_step_workers
-from advisor.advice.values import rank_value
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.inputs.policy import Policy
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
@@ -154,7 +153,7 @@ def _drop_needless_limit(
     return chosen.with_value(SettingName.CPU, max(chosen.cpu_cores, inputs.applied.get(SettingName.CPU, 0.0)))
 
 
-def raise_to(sizing: Sizing, values: Mapping[str, float]) -> Sizing:
+def raise_to(sizing: Sizing, values: SettingValues) -> Sizing:
     """Return some settings, raised to those of the values that are higher. Lower values change nothing.
 
     A CPU limit that is unknown counts as infinite in a `Sizing`. It is replaced by any value that is given for it. An
@@ -165,7 +164,7 @@ def raise_to(sizing: Sizing, values: Mapping[str, float]) -> Sizing:
         if name not in values:
             continue
         is_unknown_limit = name == SettingName.CPU and sizing.cpu_cores == math.inf
-        value = rank_value(values[name])
+        value = values.get_limit(name)
         if is_unknown_limit or value > sizing.get(name):
             sizing = sizing.with_value(name, value)
     return sizing

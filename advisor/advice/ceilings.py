@@ -19,9 +19,9 @@ from advisor.advice.loads.kept import KeptLoad
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.slow_writes import find_try_ceiling
-from advisor.advice.values import rank_value
 from advisor.advice.webhook_bound import find_webhook_bound
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.setting_values import SettingValues
 
 
 def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
@@ -58,13 +58,10 @@ def list_forbidden(inputs: AdviceInputs) -> dict[str, Ceiling]:
     return ceilings
 
 
-def select_allowed(values: Mapping[str, float], ceilings: Mapping[str, Ceiling]) -> dict[str, float]:
+def select_allowed(values: SettingValues, ceilings: Mapping[str, Ceiling]) -> SettingValues:
     """Return the values that are not above their ceiling. A value above its ceiling is left out, not lowered."""
-    return {
-        name: value
-        for name, value in values.items()
-        if name not in ceilings or rank_value(value) <= ceilings[name].value
-    }
+    forbidden = {name for name, ceiling in ceilings.items() if values.get_limit(name) > ceiling.value}
+    return SettingValues({name: value for name, value in values.items() if name not in forbidden})
 
 
 def _list_ruling_loads(inputs: AdviceInputs) -> list[Load]:

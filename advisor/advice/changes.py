@@ -16,16 +16,16 @@ times are corrected, only the newest `_MAX_CORRECTING_CHANGES` errors count, and
 """
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from advisor.advice.patches import Target, add_patches
-from advisor.advice.values import keep_settings, list_numbers, rank_value
+from advisor.advice.values import keep_settings
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch, Prediction
 from advisor.model.formatting import format_change, format_instant
-from advisor.model.inputs.change import RELEASE, ChangedSetting, format_changed
+from advisor.model.inputs.change import RELEASE, ChangedSetting, format_changed, get_new_values, get_old_values
 from advisor.model.results.comparison import (
     ChangePrediction,
     Comparison,
@@ -34,6 +34,7 @@ from advisor.model.results.comparison import (
     PredictionResult,
 )
 from advisor.model.setting_table import RESOURCE_LIMITS
+from advisor.model.setting_values import SettingValues
 from advisor.model.signal import Unit
 
 _MAX_CORRECTING_CHANGES: Final = 5
@@ -78,7 +79,7 @@ class HarmfulChange(NamedTuple):
         >>> HarmfulChange(time=0.0, settings=settings, is_blamed=True).list_lowered()
         {'qps'}
         """
-        lowered = {name for name, old, new in list_numbers(self.settings) if rank_value(new) < rank_value(old)}
+        lowered = set(get_old_values(self.settings).select_above(get_new_values(self.settings)))
         others = {changed.setting for changed in self.settings} - lowered
         return lowered if others <= set(RESOURCE_LIMITS) else set()
 
@@ -94,7 +95,7 @@ class Ceiling(NamedTuple):
 
 
 def find_ceilings(
-    present: Mapping[str, float], wanted: Mapping[str, float], changes: Sequence[MeasuredChange]
+    present: SettingValues, wanted: SettingValues, changes: Sequence[MeasuredChange]
 ) -> dict[str, Ceiling]:
     """Return the ceilings, by setting, that keep the `wanted` values from repeating an earlier change that did worse.
 
@@ -108,7 +109,7 @@ def find_ceilings(
     A change gives no ceiling if none of its settings is in `wanted`, if it also installed another release, or if a
     later change repeated it and did better.
     """
-    values_after = {**present, **wanted}
+    values_after = present.with_values(wanted)
     ceilings: dict[str, Ceiling] = {}
     for change in _list_worse_changes(changes):
         old_values = get_old_values(change.settings)
@@ -116,22 +117,12 @@ def find_ceilings(
         if shares_a_setting and _is_repeated_by(change, values_after):
             date = format_instant(change.time)[:10]
             reason = f"{format_changed(change.settings)} did worse here on {date}"
-            ceilings |= {name: Ceiling(rank_value(value), reason) for name, value in old_values.items()}
+            ceilings |= {name: Ceiling(old_values.get_limit(name), reason) for name in old_values}
     return ceilings
 
 
-def get_old_values(settings: Iterable[ChangedSetting]) -> dict[str, float]:
-    """Return the value of each changed setting before the change, by name. A changed release is left out."""
-    return {name: before for name, before, _ in list_numbers(settings)}
-
-
-def get_new_values(settings: Iterable[ChangedSetting]) -> dict[str, float]:
-    """Return the value of each changed setting after the change, by name. A changed release is left out."""
-    return {name: after for name, _, after in list_numbers(settings)}
-
-
 def advise_going_back(
-    present: Mapping[str, float], settings: Sequence[ChangedSetting], target: Target, subject: str
+    present: SettingValues, settings: Sequence[ChangedSetting], target: Target, subject: str
 ) -> Advice:
     """Return the advice to undo a change, with its patches.
 
@@ -139,10 +130,13 @@ def advise_going_back(
     change installed another release, the first patch says in words to install the old release again. `subject` is the
     controller whose workers the patches set, for operators with a flag for each controller; "" means all controllers.
     """
+    old, new = get_old_values(settings), get_new_values(settings)
+    raised = new.select_above(old)
+    reason = "its value before the change"
     knobs = {}
-    for name, before, after in list_numbers(settings):
-        direction = Direction.LOWER if rank_value(before) < rank_value(after) else Direction.RAISE
-        knobs[name] = KnobAdvice(direction=direction, current=after, value=before, reason="its value before the change")
+    for name in old:
+        direction = Direction.LOWER if name in raised else Direction.RAISE
+        knobs[name] = KnobAdvice(direction=direction, current=new[name], value=old[name], reason=reason)
     advice = replace(keep_settings(present, "undo the change first, and see what remains"), **knobs)
     advice = add_patches(advice, target, subject)
 
@@ -183,20 +177,20 @@ def _list_worse_changes(changes: Sequence[MeasuredChange]) -> Iterator[MeasuredC
             yield change
 
 
-def _is_repeated_by(change: MeasuredChange, values: Mapping[str, float | None]) -> bool:
+def _is_repeated_by(change: MeasuredChange, values: SettingValues) -> bool:
     """Whether `values` go at least halfway from the old to the new value in every setting of a change.
 
     The result is False if `values` lacks one of these settings. It is also False if the change installed another
     release, since the release may then have caused the change's result.
     """
-    numbers = list(list_numbers(change.settings))
-    has_changed_release = len(numbers) < len(change.settings)
-    if not numbers or has_changed_release:
+    old, new = get_old_values(change.settings), get_new_values(change.settings)
+    has_changed_release = len(old) < len(change.settings)
+    if not old or has_changed_release or not all(map(values.is_known, old)):
         return False
-    return all(_goes_halfway(values.get(name), before, after) for name, before, after in numbers)
+    return all(_goes_halfway(values.get_limit(name), old.get_limit(name), new.get_limit(name)) for name in old)
 
 
-def _goes_halfway(value: float | None, before: float, after: float) -> bool:
+def _goes_halfway(value: float, before: float, after: float) -> bool:
     """Whether a value goes at least halfway from a setting's value `before` a change to its value `after` the change.
 
     Settings act by their ratios, so halfway is the geometric mean:
@@ -204,17 +198,10 @@ def _goes_halfway(value: float | None, before: float, after: float) -> bool:
     >>> [workers for workers in (12, 15, 16, 32, 64) if _goes_halfway(workers, before=8, after=32)]
     [16, 32, 64]
 
-    A value beyond `after` also counts, and None never does. If the client limiter was off on one side, only `after` or
-    a value beyond it counts.
+    A value beyond `after` also counts. If one side is infinite, only `after` or a value beyond it counts.
     """
-    if value is None:
-        return False
-    old = rank_value(before)
-    new = rank_value(after)
-    halfway = new if math.inf in (old, new) else math.sqrt(old * new)
-    if new > old:
-        return rank_value(value) >= halfway
-    return rank_value(value) <= halfway
+    halfway = after if math.inf in (before, after) else math.sqrt(before * after)
+    return value >= halfway if after > before else value <= halfway
 
 
 def _calculate_factor(prediction: Prediction, changes: Iterable[MeasuredChange]) -> float:

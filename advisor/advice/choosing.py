@@ -43,10 +43,10 @@ from advisor.advice.loads.kept import is_minor, list_serving
 from advisor.advice.results.choice import Choice, SizingMethod, make_choice
 from advisor.advice.results.upgrade import find_upgraded_target, upgrade_for_workers
 from advisor.advice.search import size_burst
-from advisor.advice.values import list_moves, rank_value
+from advisor.advice.values import list_moves
 from advisor.advice.webhook_bound import limit_workers
 from advisor.model.setting_table import SettingName
-from advisor.model.setting_values import Sizing
+from advisor.model.setting_values import SettingValues, Sizing
 
 
 def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
@@ -148,17 +148,17 @@ def _find_values(
 
 def _size_backlog_unless_simulated(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
-) -> dict[str, float]:
+) -> SettingValues:
     """Return the values for the present backlog; none if the simulator has reproduced it up to its last scrape.
 
     That happens in the analysis of a recording that ends during a backlog. The search then sizes the same work, and it
     does so more exactly. The result is then an empty dictionary, as it is without a backlog.
     """
     if inputs.backlog is None:
-        return {}
+        return SettingValues()
     now = inputs.backlog.load.window.end
     if any(model.load.window.end >= now and model.simulated for model in deciding):
-        return {}
+        return SettingValues()
     return size_for_backlog(inputs, ceilings)
 
 
@@ -186,7 +186,7 @@ def _find_values_for_loads(
         # A trial does not show a CPU limit that cannot be seen. Such a limit is taken to have been applied together
         # with the other values, so it is recommended together with them again.
         unseen = {name: value for name, value in inputs.unapplied.items() if not inputs.present.is_known(name)}
-        return SizingMethod.MEASURED, raise_to(served, unseen)
+        return SizingMethod.MEASURED, raise_to(served, SettingValues(unseen))
 
     finished = [model for model in sized if not model.is_unfinished]
     # Even a load that cannot be sized is the result of the last step, if it has been late again.
@@ -228,7 +228,7 @@ def _find_missed_burst(sized: Sequence[LoadModel], inputs: AdviceInputs) -> Load
 
 def _list_standing(
     deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
-) -> dict[str, float]:
+) -> SettingValues:
     """Return the values that were recommended before, are not applied yet, and that no ceiling forbids.
 
     There are none once all loads have been in time with the present settings and nothing waits: the values have then
@@ -238,7 +238,7 @@ def _list_standing(
     are_loads_served = all(model.is_served_now and not model.is_doubtful_now for model in deciding)
     is_anything_waiting = inputs.backlog is not None or inputs.findings.is_behind
     if are_loads_served and not is_anything_waiting:
-        return {}
+        return SettingValues()
     return select_allowed(inputs.unapplied, ceilings)
 
 
@@ -260,7 +260,7 @@ def _find_settings_that_served(
     unserved = [model for model in deciding if not model.load.has_just_begun and not model.is_served_now]
     late_loads = [model.kept.load for model in unserved if model.kept is not None and model.misses_objective]
     for values in list_serving(late_loads):
-        raised = {name: value for name, value in values.items() if rank_value(value) > inputs.present.get_limit(name)}
+        raised = values.select_above(inputs.present)
         sizing = raise_to(inputs.present.sizing, raised)
         if sizing != inputs.present.sizing and select_allowed(raised, ceilings) == raised:
             return sizing

@@ -18,14 +18,13 @@ one worker, the recommendation asks for ten again.
 """
 
 import dataclasses
-from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from advisor.advice.ceilings import list_forbidden, select_allowed
-from advisor.advice.changes import HarmfulChange, advise_going_back, get_old_values
+from advisor.advice.changes import HarmfulChange, advise_going_back
 from advisor.advice.choosing import choose_values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
@@ -37,16 +36,15 @@ from advisor.advice.results.recommendation import assign_revision, make_recommen
 from advisor.advice.states import Trigger, find_next_state
 from advisor.advice.values import (
     get_values,
-    is_at_least,
     list_moves,
     list_needed,
     list_needed_moves,
     lowers_workers,
-    rank_value,
     select_unapplied,
 )
 from advisor.advice.webhook_bound import limit_earlier_values
 from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
+from advisor.model.inputs.change import get_old_values
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import SettingValues
 
@@ -140,16 +138,16 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
     unapplied = _list_unapplied(last, inputs.present)
     applied = _list_earlier_steps(unapplied, inputs)
     for name, value in last.needed.items():
-        if name not in unapplied and is_at_least(inputs.present, {name: value}):
+        if name not in unapplied and inputs.present.is_at_least({name: value}):
             applied[name] = value
     if get_state(last) is RecommendationState.GOING_BACK:
         # Each analysis decides anew whether to go back. Otherwise the old values would be asked for after the harm
         # has ended.
-        unapplied = {}
+        unapplied = SettingValues()
     return dataclasses.replace(inputs, applied=applied, unapplied=unapplied)
 
 
-def _list_unapplied(last: Recommendation, present: SettingValues) -> dict[str, float]:
+def _list_unapplied(last: Recommendation, present: SettingValues) -> SettingValues:
     """Return the values that the last recommendation needed, and that the operator does not have yet.
 
     A setting that cannot be seen is taken to be applied together with the step that asks for it. So the values of an
@@ -160,10 +158,10 @@ def _list_unapplied(last: Recommendation, present: SettingValues) -> dict[str, f
     if not step:
         return select_unapplied(needed, present)
     visible = {name: knob for name, knob in needed.items() if present.is_known(name)}
-    return select_unapplied(visible, present) | select_unapplied(step, present)
+    return select_unapplied(visible, present).with_values(select_unapplied(step, present))
 
 
-def _list_earlier_steps(unapplied: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:
+def _list_earlier_steps(unapplied: SettingValues, inputs: AdviceInputs) -> SettingValues:
     """Return the present value of each setting that has been raised once, and is now asked to rise further.
 
     Suppose that a load was late with 1 worker, the user has set 10, and the recommendation now asks for 16. The 16 have
@@ -173,14 +171,9 @@ def _list_earlier_steps(unapplied: Mapping[str, float], inputs: AdviceInputs) ->
     A setting counts as raised once if any kept load was late with a lower value than the present one.
     """
     late_settings = [trial.settings for kept in inputs.loads for trial in kept.load.trials if trial.is_late]
-    earlier_steps = {}
-    for name, value in inputs.present.items():
-        rank = rank_value(value)
-        is_to_rise = rank < rank_value(unapplied.get(name, value))
-        was_late_with_less = any(rank_value(settings.get(name, value)) < rank for settings in late_settings)
-        if is_to_rise and was_late_with_less:
-            earlier_steps[name] = value
-    return earlier_steps
+    raised = {name for settings in late_settings for name in inputs.present.select_above(settings)}
+    to_rise = unapplied.select_above(inputs.present)
+    return SettingValues({name: value for name, value in inputs.present.items() if name in raised and name in to_rise})
 
 
 def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
@@ -233,11 +226,11 @@ def _rests_on_forecast(choice: Choice, inputs: AdviceInputs) -> bool:
         return False
     present = inputs.present
     trials = (trial for kept in inputs.loads for trial in kept.load.trials)
-    was_late = any(trial.is_late and is_at_least(trial.settings, present) for trial in trials)
+    was_late = any(trial.is_late and trial.values.is_at_least(present) for trial in trials)
     return not was_late and not any(is_doubtful_with(kept.load, present) for kept in inputs.loads)
 
 
-def _list_next_needed(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> dict[str, float]:
+def _list_next_needed(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> SettingValues:
     """Return the values that the recommendation needs in its next state.
 
     Values that have been applied stay needed, so that the next load is known to be their trial. Values that are not
@@ -248,7 +241,7 @@ def _list_next_needed(state: RecommendationState, advice: Advice, inputs: Advice
     In every state but `OFFERED`, the new values of ``advice`` are needed too, and replace earlier values of the same
     settings. The memory limit is never among the needed values.
     """
-    needed = dict(inputs.applied)
+    needed = SettingValues(inputs.applied)
     if state is RecommendationState.HELD or not inputs.present.is_known(SettingName.CONCURRENCY):
         needed |= inputs.unapplied
     if state is not RecommendationState.OFFERED:
@@ -275,15 +268,15 @@ def _must_go_back(choice: Choice, advice: Advice, last: Recommendation | None, i
     old_values = get_old_values(change.settings)
     if _overloads_server(old_values, inputs) or _has_fixed_shortage(change, inputs):
         return False
-    needed = dict(inputs.applied)
+    needed = SettingValues(inputs.applied)
     if not inputs.is_in_time:
         needed |= get_values(list_moves(choice.advice))
     if not change.is_blamed:
-        return not advice.changes_settings and is_at_least(old_values, needed)
+        return not advice.changes_settings and old_values.is_at_least(needed)
     return not _is_undone_by_standing_values(change, advice, needed, last)
 
 
-def _overloads_server(values: Mapping[str, float], inputs: AdviceInputs) -> bool:
+def _overloads_server(values: SettingValues, inputs: AdviceInputs) -> bool:
     """Whether some settings have at least as many workers as have done harm at the API server.
 
     That number is the workers with which the latest known capacity was met. The result is False if no capacity is
@@ -296,7 +289,7 @@ def _overloads_server(values: Mapping[str, float], inputs: AdviceInputs) -> bool
 
 
 def _is_undone_by_standing_values(
-    change: HarmfulChange, advice: Advice, needed: Mapping[str, float], last: Recommendation | None
+    change: HarmfulChange, advice: Advice, needed: SettingValues, last: Recommendation | None
 ) -> bool:
     """Whether values that were recommended before a harmful change would raise what that change has lowered.
 
@@ -320,8 +313,7 @@ def _has_fixed_shortage(change: HarmfulChange, inputs: AdviceInputs) -> bool:
     back the shortage of workers, so it is better to raise only the CPU limit. Only the concurrency, QPS and the CPU
     limit count here, not Burst or the memory limit.
     """
-    old_values = inputs.present | get_old_values(change.settings)
-    before = SettingValues(old_values).sizing
+    before = inputs.present.with_values(get_old_values(change.settings)).sizing
     has_lowered_any = not inputs.present.sizing.is_at_least(before)
     if not has_lowered_any:
         return False

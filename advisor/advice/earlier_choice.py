@@ -18,7 +18,7 @@ from advisor.advice.ceilings import list_forbidden
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.kept import is_late_with, is_served_with
 from advisor.advice.results.choice import Choice
-from advisor.advice.values import get_values, is_same, list_moves
+from advisor.advice.values import get_values, list_moves
 from advisor.model.setting_table import SettingName
 
 
@@ -77,7 +77,7 @@ def _is_applied(choice: Choice, inputs: AdviceInputs) -> bool:
     Only the concurrency, QPS, Burst and the CPU limit are compared. A value above the chosen one gives False.
     """
     chosen_values = choice.advice.present_values | get_values(list_moves(choice.advice))
-    return is_same(chosen_values, inputs.present)
+    return inputs.present.is_same(chosen_values)
 
 
 def make_basis(inputs: AdviceInputs) -> str:

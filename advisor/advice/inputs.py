@@ -64,8 +64,8 @@ class AdviceInputs:
     # `applied` has the 10 and `unapplied` has the 16. A setting that cannot be seen counts as applied once the needed
     # values that can be seen are all reached, provided that there is such a value. Both fields stay empty if the
     # objective has changed since the last recommendation, and `unapplied` stays empty if that was to go back.
-    applied: dict[str, float] = field(default_factory=dict)
-    unapplied: dict[str, float] = field(default_factory=dict)
+    applied: SettingValues = field(default_factory=SettingValues)
+    unapplied: SettingValues = field(default_factory=SettingValues)
     # The work that fills the reconcile workers now: late requests queue behind it, or it has nearly filled the workers
     # for several minutes. It is None without such work, and also while requests are late because the operator is down
     # or its writes fail. If nothing is late, `advise` keeps the backlog only if it is rising, or if a needed value is

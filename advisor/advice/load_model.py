@@ -37,7 +37,7 @@ from advisor.model.advice import DelayForecast, Occurrence, Prediction, Writes, 
 from advisor.model.formatting import format_value
 from advisor.model.incident import Category
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
-from advisor.model.setting_values import SettingValues, Sizing
+from advisor.model.setting_values import Sizing
 from advisor.model.signal import Unit
 
 if TYPE_CHECKING:
@@ -367,7 +367,7 @@ class LoadModel:
         """
         if self.only_polls:
             return False
-        tried_sizings = [self.measured, *(_get_sizing(trial) for trial in self._trials)]
+        tried_sizings = [self.measured, *(trial.values.sizing for trial in self._trials)]
         if any(tried.is_at_least(sizing) for tried in tried_sizings):
             return False
         return sizing.concurrency >= SAME_FACTOR * self.parallel_writes
@@ -615,8 +615,3 @@ class LoadModel:
             if queue.controller == prediction.controller:
                 measured_waits[QUEUE_WAIT] = queue.wait_seconds_mean
         return replace(prediction, now=measured_waits.get(prediction.quantity) or prediction.now)
-
-
-def _get_sizing(occurrence: Occurrence) -> Sizing:
-    """Return the concurrency, QPS and CPU limit that a load ran with. An unknown value is infinite."""
-    return SettingValues(occurrence.settings).sizing

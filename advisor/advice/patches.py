@@ -34,6 +34,7 @@ from advisor.model.advice import Advice, Patch
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Installer, Placement
 from advisor.model.inputs.settings import Settings
 from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, RESOURCE_LIMITS, SETTINGS, SettingName
+from advisor.model.setting_values import SettingValues
 
 _MEBIBYTE: Final = 1024.0**2
 _KEEP_SIDECAR_COMMENT: Final = (
@@ -131,7 +132,7 @@ def _mark_preferred(patches: Sequence[Patch], installer: Installer | None) -> tu
     return tuple(replace(patch, is_preferred=patch.kind not in unfitting_kinds) for patch in patches)
 
 
-def _add_caveat(patch: Patch, new_values: Mapping[str, float], version: KubeRayVersion | None) -> Patch:
+def _add_caveat(patch: Patch, new_values: SettingValues, version: KubeRayVersion | None) -> Patch:
     """Add a warning to the title of a plain list of arguments or of a kustomization, if its flags may cause trouble.
 
     If the release is unknown (`version` is None) and QPS or Burst changes, the warning says that old releases do not
@@ -149,7 +150,7 @@ def _add_caveat(patch: Patch, new_values: Mapping[str, float], version: KubeRayV
     return replace(patch, title=title)
 
 
-def _name_charts_for_unknown_release(new_values: Mapping[str, float], args: tuple[str, ...]) -> str:
+def _name_charts_for_unknown_release(new_values: SettingValues, args: tuple[str, ...]) -> str:
     """Say which releases of KubeRay's chart read the Helm values, as the end of the patch's title.
 
     Every chart reads resource limits, so with only these the result is "of any release". The concurrency, QPS and Burst
@@ -200,7 +201,7 @@ def format_advised_values(advice: Advice) -> dict[str, str]:
 
 
 def _make_kuberay_patches(
-    new_values: Mapping[str, float],
+    new_values: SettingValues,
     version: KubeRayVersion,
     chart: str,
     command_line: tuple[str, ...],
@@ -246,7 +247,7 @@ def _make_kuberay_patches(
 
 
 def _make_kuberay_helm_patch(
-    new_values: Mapping[str, float],
+    new_values: SettingValues,
     version: KubeRayVersion,
     chart: str,
     command_line: tuple[str, ...],
@@ -339,7 +340,7 @@ def profile_patches(
 
 
 def _make_profile_patches(
-    new_values: Mapping[str, float], profile: Profile, args: tuple[str, ...], subject: str, placement: Placement
+    new_values: SettingValues, profile: Profile, args: tuple[str, ...], subject: str, placement: Placement
 ) -> Iterator[Patch]:
     """Yield a patch for each way in which the profile can set the new values, and last one in words for the rest.
 
@@ -480,7 +481,7 @@ def _list_yaml_lines(values: Mapping[str, str]) -> list[str]:
     return lines
 
 
-def _list_limits(new_values: Mapping[str, float]) -> list[tuple[str, str]]:
+def _list_limits(new_values: SettingValues) -> list[tuple[str, str]]:
     """Return the CPU and memory limits among the new values as Kubernetes spells them: ("cpu", "500m"), for example.
 
     The CPU limit comes first. It is always in whole millicores, and the memory limit in whole MiB:

@@ -1,7 +1,7 @@
-"""Compares and converts the values of the operator's settings.
+"""Converts between advice and the values of the operator's settings.
 
-*Values* are a dictionary by the name of the setting, as in `SettingValues`. *Moves* are a dictionary of the settings
-that should change, each with a `Knob` that has the direction, the present value and the new value.
+*Moves* are a dictionary of the settings that should change, each with a `Knob` that has the direction, the present
+value and the new value.
 
 Suppose that the recommendation raises the concurrency from 1 to 10 and QPS from 100 to 200. `list_moves` returns these
 two moves. If the user then sets only the concurrency, QPS is still to be applied:
@@ -10,62 +10,23 @@ two moves. If the user then sets only the concurrency, QPS is still to be applie
 ...     "concurrency": Knob(direction=Direction.RAISE, current=1.0, value=10.0),
 ...     "qps": Knob(direction=Direction.RAISE, current=100.0, value=200.0),
 ... }
->>> select_unapplied(moves, {"concurrency": 10.0, "qps": 100.0})
+>>> select_unapplied(moves, SettingValues(concurrency=10.0, qps=100.0))
 {'qps': 200.0}
 """
 
-import math
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Any
 
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.model.advice import Advice, Direction, Knob, Recommendation, keep_setting
-from advisor.model.inputs.change import ChangedSetting
-from advisor.model.setting_table import SIZING_SETTINGS, SettingName
-
-_LOAD_SETTINGS: Final = (*SIZING_SETTINGS, SettingName.BURST)
-"""The settings whose values are chosen for the loads. The memory limit is not among them: it follows from the number of
-objects in the cluster, which each analysis sees anew."""
+from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import LOAD_SETTINGS, SettingValues
 
 
-def rank_value(value: float) -> float:
-    """Return a number by which two values of a setting can be compared.
-
-    A negative QPS turns the client limiter off, which allows more than any positive QPS. So a negative value is
-    returned as infinity, and any other value is returned unchanged.
-    """
-    return value if value >= 0 else math.inf
-
-
-def list_likely_cpu_limits(recommended: Mapping[str, float]) -> list[float]:
+def list_likely_cpu_limits(recommended: SettingValues) -> list[float]:
     """Return the cores that an unknown CPU limit probably has: the chart's, or those that were recommended."""
     recommended_cores = recommended.get(SettingName.CPU)
     return [CHART_CPU_LIMIT_CORES, recommended_cores] if recommended_cores else [CHART_CPU_LIMIT_CORES]
-
-
-def list_numbers(settings: Iterable[ChangedSetting]) -> Iterator[tuple[str, float, float]]:
-    """Yield the name, the old value and the new value of each changed setting, such as `("qps", 100, 200)`.
-
-    A change of the operator's release has strings as its values, and is left out.
-    """
-    for changed in settings:
-        if not isinstance(changed.before, str) and not isinstance(changed.after, str):
-            yield changed.setting, changed.before, changed.after
-
-
-def is_at_least(values: Mapping[str, float], others: Mapping[str, float]) -> bool:
-    """Whether concurrency, QPS, burst and CPU limit are each at least as high in ``values`` as in ``others``.
-
-    A setting that is missing on either side is not compared, so the result is true if the two have no setting in
-    common. A negative QPS means no limit, and counts as the highest value.
-    """
-    shared_names = [name for name in _LOAD_SETTINGS if name in values and name in others]
-    return all(rank_value(values[name]) >= rank_value(others[name]) for name in shared_names)
-
-
-def is_same(values: Mapping[str, float], others: Mapping[str, float]) -> bool:
-    """Whether concurrency, QPS, burst and CPU limit are equal. A setting that is missing on either side is ignored."""
-    return is_at_least(values, others) and is_at_least(others, values)
 
 
 def list_moves(advice: Advice) -> dict[str, Knob]:
@@ -76,7 +37,7 @@ def list_moves(advice: Advice) -> dict[str, Knob]:
     return {
         name: Knob(direction=knob.direction, current=knob.current, value=knob.value)
         for name, knob in advice.after_upgrade().knobs()
-        if name in _LOAD_SETTINGS and knob.moves
+        if name in LOAD_SETTINGS and knob.moves
     }
 
 
@@ -109,12 +70,12 @@ def leaves_setting_open(advice: Advice) -> bool:
     return any(knob.direction is Direction.NO_NUMBER for _, knob in advice.knobs())
 
 
-def get_values(moves: Mapping[str, Knob]) -> dict[str, float]:
+def get_values(moves: Mapping[str, Knob]) -> SettingValues:
     """Return the new value of each setting by name. A move that has only a direction and no value is left out."""
-    return {name: knob.value for name, knob in moves.items() if knob.value is not None}
+    return SettingValues({name: knob.value for name, knob in moves.items() if knob.value is not None})
 
 
-def select_unapplied(moves: Mapping[str, Knob], values: Mapping[str, float]) -> dict[str, float]:
+def select_unapplied(moves: Mapping[str, Knob], values: SettingValues) -> SettingValues:
     """Return the new values of the ``moves`` that an operator with the present ``values`` has not reached yet.
 
     A value is also reached if the user went further in the same direction, such as to 16 workers instead of 10.
@@ -126,8 +87,8 @@ def select_unapplied(moves: Mapping[str, Knob], values: Mapping[str, float]) -> 
     new_values = get_values(moves)
 
     def is_reached(name: str) -> bool:
-        new_value = rank_value(new_values[name])
-        present_value = rank_value(values[name])
+        new_value = new_values.get_limit(name)
+        present_value = values.get_limit(name)
         if moves[name].direction is Direction.LOWER:
             return present_value <= new_value
         return present_value >= new_value
@@ -135,11 +96,11 @@ def select_unapplied(moves: Mapping[str, Knob], values: Mapping[str, float]) -> 
     known_names = {name for name in new_values if name in values}
     reached_names = {name for name in known_names if is_reached(name)}
     if known_names and reached_names == known_names:
-        return {}
-    return {name: value for name, value in new_values.items() if name not in reached_names}
+        return SettingValues()
+    return SettingValues({name: value for name, value in new_values.items() if name not in reached_names})
 
 
-def keep_settings(values: Mapping[str, float], reason: str) -> Advice:
+def keep_settings(values: SettingValues, reason: str) -> Advice:
     """Return the advice to leave every setting at its present value, with the same reason for each setting."""
     knobs: dict[str, Any] = {name: keep_setting(values.get(name), reason) for name in SettingName}
     return Advice(**knobs)

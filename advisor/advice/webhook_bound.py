@@ -8,11 +8,12 @@ limit is not found by trying. Suppose that a backlog needs 12 workers, and the w
 import dataclasses
 from typing import NamedTuple
 
-from advisor.advice.changes import get_old_values
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.webhook_rates import count_allowed_workers, estimate_rate
+from advisor.model.inputs.change import get_old_values
 from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import SettingValues
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook
 
 
@@ -72,4 +73,4 @@ def limit_earlier_values(inputs: AdviceInputs) -> AdviceInputs:
     if harmful is not None and get_old_values(harmful.settings).get(SettingName.CONCURRENCY, 0.0) > bound.workers:
         others = [changed for changed in harmful.settings if changed.setting != SettingName.CONCURRENCY]
         harmful = harmful._replace(settings=others) if others else None
-    return dataclasses.replace(inputs, unapplied=unapplied, harmful=harmful)
+    return dataclasses.replace(inputs, unapplied=SettingValues(unapplied), harmful=harmful)

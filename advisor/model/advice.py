@@ -188,14 +188,14 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
         return SettingValues({name: knob.current for name, knob in self.knobs() if knob.current is not None})
 
     @property
-    def new_values(self) -> dict[str, float]:
+    def new_values(self) -> SettingValues:
         """The values to set. Those that need an upgrade are only in the advice that `after_upgrade` returns."""
-        return {name: knob.value for name, knob in self.knobs() if knob.moves and knob.value is not None}
+        return SettingValues({name: knob.value for name, knob in self.knobs() if knob.moves and knob.value is not None})
 
     @property
     def sizing(self) -> Sizing:
         """The limits on throughput once the `new_values` are set."""
-        return SettingValues(self.present_values | self.new_values).sizing
+        return self.present_values.with_values(self.new_values).sizing
 
     def after_upgrade(self) -> "Advice":
         """Return the advice with the values that the upgrade allows."""
@@ -322,6 +322,11 @@ class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
     is_doubtful: bool = False
     writes: Writes | None = None  # null if it had too few creations
     is_disturbed: bool = False  # whether an outage or a slow API server may have made it late; it then refutes nothing
+
+    @property
+    def values(self) -> SettingValues:
+        """Its ``settings``, to compare them with others."""
+        return SettingValues(self.settings)
 
 
 class HardLoad(msgspec.Struct, frozen=True, kw_only=True):

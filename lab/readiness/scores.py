@@ -12,6 +12,7 @@ from advisor.analysis import Options, analyse
 from advisor.model.advice import Recommendation
 from advisor.model.incident import Objective
 from advisor.model.readiness import Readiness
+from advisor.model.setting_values import SettingValues
 from advisor.sources.recordings.recording import RecordingSource
 from lab.readiness.platforms import Platform
 from lab.scenario import OperatorSettings
@@ -112,4 +113,4 @@ def score_trial(folder: Path) -> Iterator[str]:
 def _forecast_seconds(readiness: Readiness, count: int) -> float:
     if count == readiness.burst_count:
         return readiness.present.delay_seconds
-    return forecast_burst(readiness.costs, count, readiness.present.settings, Objective()).seconds
+    return forecast_burst(readiness.costs, count, SettingValues(readiness.present.settings), Objective()).seconds

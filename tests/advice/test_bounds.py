@@ -16,7 +16,7 @@ from advisor.knowledge.profiles import FLUX, KUBERAY
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.setting_table import SIZING_SETTINGS
-from advisor.model.setting_values import Sizing
+from advisor.model.setting_values import SettingValues, Sizing
 from tests.advice.trials import (
     make_inputs,
     make_kept,
@@ -96,13 +96,13 @@ def test_ceiling_of_the_findings_gives_way_to_a_load_that_knows_better(seen, rep
 def test_values_are_allowed_up_to_their_ceiling():
     values = {"concurrency": 8.0, "qps": 200.0, "cpu_cores": 1.0, "burst": 400.0}
     ceilings = {"concurrency": Ceiling(8.0, ""), "qps": Ceiling(100.0, ""), "cpu_cores": Ceiling(2.0, "")}
-    assert forbidding.select_allowed(values, ceilings).keys() == {"concurrency", "cpu_cores", "burst"}
+    assert forbidding.select_allowed(SettingValues(values), ceilings).keys() == {"concurrency", "cpu_cores", "burst"}
 
 
 @pytest.mark.parametrize(("cores", "then_cores"), [(0.25, 0.5), (1.0, 1.0), (INF, 0.5)])
 def test_raising_lowers_nothing_but_sets_an_unknown_cpu_limit(cores, then_cores):
     values = {"concurrency": 4.0, "qps": 50.0, "cpu_cores": 0.5}
-    assert bounds.raise_to(Sizing(8.0, INF, cores), values) == Sizing(8.0, INF, then_cores)
+    assert bounds.raise_to(Sizing(8.0, INF, cores), SettingValues(values)) == Sizing(8.0, INF, then_cores)
 
 
 def search(known, *, ceilings=None, standing=None, **given):

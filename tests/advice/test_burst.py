@@ -10,6 +10,7 @@ from advisor.advice.readiness.burst import estimate_capability
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.model.readiness import Costs
+from advisor.model.setting_values import SettingValues
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Workload
@@ -19,7 +20,7 @@ TEN = CHART | {"concurrency": 10, "cpu_cores": 0.5}
 
 
 def estimate(costs, settings):
-    return estimate_capability(costs, 100, settings, Objective(), Policy())
+    return estimate_capability(costs, 100, SettingValues(settings), Objective(), Policy())
 
 
 def run_burst(costs, count, settings):

@@ -11,13 +11,14 @@ from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import DAY_SECONDS, Direction, Prediction
 from advisor.model.inputs.change import RELEASE, ChangedSetting
 from advisor.model.results.comparison import ChangePrediction, Outcome, PredictionCheck, PredictionResult
+from advisor.model.setting_values import SettingValues
 from tests.advice.trials import make_change, make_settings
 
 MORE_WORKERS, LESS_QPS, UPGRADE = ("concurrency", 8, 32), ("qps", 200, 50), (RELEASE, "1.5.1", "1.7.0")
 
 
 def find_ceilings(wanted, *measured):
-    ceilings = changes.find_ceilings({"concurrency": 8.0, "qps": 200.0}, wanted, measured)
+    ceilings = changes.find_ceilings(SettingValues(concurrency=8.0, qps=200.0), wanted, measured)
     return {name: ceiling.value for name, ceiling in ceilings.items()}
 
 
@@ -79,7 +80,9 @@ def test_later_gain_with_the_same_values_lifts_the_ceiling(newest_first, has_cei
 
 
 def test_ceiling_names_the_day_of_the_change():
-    (ceiling,) = changes.find_ceilings({}, {"concurrency": 32}, [WORSE._replace(time=30.5 * DAY_SECONDS)]).values()
+    (ceiling,) = changes.find_ceilings(
+        SettingValues(), {"concurrency": 32}, [WORSE._replace(time=30.5 * DAY_SECONDS)]
+    ).values()
     assert "1970-01-31" in ceiling.reason.split()
 
 

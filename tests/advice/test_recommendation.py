@@ -11,6 +11,7 @@ from advisor.model.advice import DAY_SECONDS, DelayForecast, Status
 from advisor.model.advice import RecommendationState as State
 from advisor.model.incident import Objective
 from advisor.model.inputs.change import ChangedSetting
+from advisor.model.setting_values import SettingValues
 from tests.advice.built_loads import (
     PRESENT,
     build_advice,
@@ -134,7 +135,9 @@ def test_recommendation_dates_from_what_calls_for_it(advice, loads, since, fact)
 
 
 def test_going_back_needs_the_old_values_beside_those_that_are_applied():
-    made = recommend_going_back(FEWER, HARM, build_inputs(LATE, now=NOW, applied={"concurrency": 2.0, "qps": 100.0}))
+    made = recommend_going_back(
+        FEWER, HARM, build_inputs(LATE, now=NOW, applied=SettingValues(concurrency=2.0, qps=100.0))
+    )
     assert (made.needed, made.since, made.loads) == ({"concurrency": 1.0, "qps": 100.0}, NOW, (LATE.load,))
 
 

@@ -11,6 +11,7 @@ from advisor.analysis.standing.outages import cut_request, find_inherited, mark_
 from advisor.analysis.standing.sightings import Sighting
 from advisor.model.advice import DAY_SECONDS, LoadKind
 from advisor.model.incident import DelayOrigin, Incident, LoadDelay, Request, RequestKind
+from advisor.model.setting_values import SettingValues
 from advisor.model.signal import Window
 from tests.advice.trials import keep, make_hard, make_kept, make_model, make_rulings, occur
 
@@ -40,7 +41,7 @@ def disturbed(seen):
     ],
 )
 def test_trials_decide_whether_settings_serve_a_load(occurrences, is_served, is_late):
-    load, values = make_hard(*occurrences), {"concurrency": 8.0, "qps": 100.0}
+    load, values = make_hard(*occurrences), SettingValues(concurrency=8.0, qps=100.0)
     assert (kept.is_served_with(load, values), kept.is_late_with(load, values)) == (is_served, is_late)
 
 

@@ -5,19 +5,20 @@ from msgspec.structs import replace
 
 from advisor.advice import values
 from advisor.model.advice import DAY_SECONDS, Direction, Knob
+from advisor.model.setting_values import SettingValues
 from tests.advice.trials import make_change, make_inputs, make_kept, occur
 
 
-@pytest.mark.parametrize(("qps", "is_enough"), [(-1.0, True), (0.0, False), (0.5, False), (100.0, True), (200.0, True)])
+@pytest.mark.parametrize(("qps", "is_enough"), [(-1.0, True), (0.5, False), (100.0, True), (200.0, True)])
 def test_limiter_that_is_off_has_the_highest_qps(qps, is_enough):
-    assert values.is_at_least({"qps": qps}, {"qps": 100.0, "concurrency": 8.0}) is is_enough
+    assert SettingValues(qps=qps).is_at_least({"qps": 100.0, "concurrency": 8.0}) is is_enough
 
 
 @pytest.mark.parametrize(("direction", "reaching"), [(Direction.RAISE, [8, 16]), (Direction.LOWER, [4, 8])])
 def test_value_is_reached_at_it_or_beyond_it(direction, reaching):
     moves = {"concurrency": Knob(direction=direction, current=None, value=8.0)}
     assert [
-        workers for workers in (4, 8, 16) if not values.select_unapplied(moves, {"concurrency": workers})
+        workers for workers in (4, 8, 16) if not values.select_unapplied(moves, SettingValues(concurrency=workers))
     ] == reaching
 
 

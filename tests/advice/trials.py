@@ -28,6 +28,7 @@ from advisor.model.inputs.change import ChangedSetting
 from advisor.model.inputs.policy import Policy
 from advisor.model.results.comparison import Outcome
 from advisor.model.setting_table import SIZING_SETTINGS
+from advisor.model.setting_values import SettingValues
 from advisor.model.signal import Window
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
@@ -137,6 +138,7 @@ def make_inputs(loads, workers, *, now=0.0, qps=100.0, cores=None, episode=None,
     findings = Findings(window=Window(now - 300.0, now), episode=episode, is_behind=is_behind)
     defaults = {"target": target, "findings": findings, "objective": Objective(), "policy": Policy()}
     defaults["capacity"] = next((known.load.capacity for known in loads if known.load.capacity), None)
+    given |= {name: SettingValues(given.get(name, {})) for name in ("applied", "unapplied")}
     return AdviceInputs(loads=loads, random=random.Random, **defaults | given)
 
 

@@ -11,6 +11,7 @@ from advisor.advice.readiness.burst import forecast_burst
 from advisor.analysis import analyse
 from advisor.model.incident import Objective
 from advisor.model.readiness import Costs
+from advisor.model.setting_values import SettingValues
 from advisor.report.summary.readiness_wording import describe_capability, format_delay
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.reports import UNSIMULATED
@@ -25,7 +26,7 @@ def test_quiet_minutes_predict_the_first_burst():
     readiness = report_on(QUIET).recommendation.readiness
     assert (readiness.costs.kind, readiness.costs.pod_count, readiness.costs.assumed) == ("RayJob", 4, ())
     clusters = replace(readiness.costs, kind="RayCluster")
-    forecast = forecast_burst(clusters, 100, readiness.present.settings, Objective())
+    forecast = forecast_burst(clusters, 100, SettingValues(readiness.present.settings), Objective())
     assert 1 / 1.5 < forecast.seconds / REAL_DELAY_SECONDS < 1.5
 
 

@@ -11,24 +11,24 @@ workers, and served with 8 or 16. For 4 workers it is neither, and the model has
 >>> monday = Occurrence(since=0.0, until=300.0, settings={"concurrency": 2.0}, is_late=True)
 >>> tuesday = Occurrence(since=86_400.0, until=86_500.0, settings={"concurrency": 8.0}, is_late=False)
 >>> burst = HardLoad(kind=LoadKind.RAYJOBS, size=700.0, occurrences=(monday, tuesday))
->>> [workers for workers in (2, 4, 8, 16) if is_late_with(burst, {"concurrency": workers})]
+>>> [workers for workers in (2, 4, 8, 16) if is_late_with(burst, SettingValues(concurrency=workers))]
 [2]
->>> [workers for workers in (2, 4, 8, 16) if is_served_with(burst, {"concurrency": workers})]
+>>> [workers for workers in (2, 4, 8, 16) if is_served_with(burst, SettingValues(concurrency=workers))]
 [8, 16]
 
 Two runs have the *same settings* if concurrency, QPS, burst and CPU limit are equal. A setting that is unknown on
-either side is ignored, and so is the memory limit (`values.is_same`). Only `is_minor` compares more strictly.
+either side is ignored, and so is the memory limit (`SettingValues.is_same`). Only `is_minor` compares more strictly.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 import msgspec
 
 from advisor.advice.loads.load import Load
-from advisor.advice.values import is_at_least, is_same, rank_value
 from advisor.model.advice import HardLoad, LoadKind, Occurrence
 from advisor.model.setting_table import SIZING_SETTINGS
+from advisor.model.setting_values import SettingValues
 
 _MINOR_FACTOR: Final = 2.0
 """A load is minor if another load with the same settings lost more than this many times as much time. The lost time is
@@ -48,7 +48,7 @@ class KeptLoad(msgspec.Struct, frozen=True, kw_only=True):
         return f"{self.load.kind} {self.modelled.since}"
 
 
-def get_last_with(load: HardLoad, values: Mapping[str, float]) -> Occurrence | None:
+def get_last_with(load: HardLoad, values: SettingValues) -> Occurrence | None:
     """Return the last time that a load ran undisturbed with these settings; None if it never did.
 
     Concurrency, QPS, burst and CPU limit are compared. A setting that is unknown on either side is ignored.
@@ -56,7 +56,7 @@ def get_last_with(load: HardLoad, values: Mapping[str, float]) -> Occurrence | N
     return _find_last(load.trials, values)
 
 
-def is_doubtful_with(load: HardLoad, values: Mapping[str, float]) -> bool:
+def is_doubtful_with(load: HardLoad, values: SettingValues) -> bool:
     """Whether the last run of a load with these settings leaves open that they are sufficient.
 
     For example, metrics may be too coarse to prove that the run was late. A disturbed run can raise a doubt, but
@@ -69,15 +69,15 @@ def is_doubtful_with(load: HardLoad, values: Mapping[str, float]) -> bool:
     return last_occurrence is not None and last_occurrence.is_doubtful
 
 
-def _find_last(occurrences: Sequence[Occurrence], values: Mapping[str, float]) -> Occurrence | None:
+def _find_last(occurrences: Sequence[Occurrence], values: SettingValues) -> Occurrence | None:
     """Return the last of the occurrences that ran with these settings; None if none did."""
     for occurrence in reversed(occurrences):
-        if is_same(occurrence.settings, values):
+        if occurrence.values.is_same(values):
             return occurrence
     return None
 
 
-def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
+def is_late_with(load: HardLoad, values: SettingValues) -> bool:
     """Whether any undisturbed run of a load missed the objective with these settings.
 
     One late run is enough, even if a later run with the same settings was in time. A late run with higher or lower
@@ -85,10 +85,10 @@ def is_late_with(load: HardLoad, values: Mapping[str, float]) -> bool:
 
     Concurrency, QPS, burst and CPU limit are compared. A setting that is unknown on either side is ignored.
     """
-    return any(trial.is_late and is_same(trial.settings, values) for trial in load.trials)
+    return any(trial.is_late and trial.values.is_same(values) for trial in load.trials)
 
 
-def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
+def is_served_with(load: HardLoad, values: SettingValues) -> bool:
     """Whether the undisturbed runs of a load prove that it meets the objective with these settings.
 
     The load must never have been late with these settings. And it must have been in time with these settings or with
@@ -104,15 +104,15 @@ def is_served_with(load: HardLoad, values: Mapping[str, float]) -> bool:
     timely_trials = [trial for trial in load.trials if not trial.is_late]
 
     def is_proof(timely_trial: Occurrence) -> bool:
-        if is_same(values, timely_trial.settings):
+        if timely_trial.values.is_same(values):
             return True
-        was_luck = any(is_at_least(late_trial.settings, timely_trial.settings) for late_trial in late_trials)
-        return is_at_least(values, timely_trial.settings) and not was_luck
+        was_luck = any(late_trial.values.is_at_least(timely_trial.settings) for late_trial in late_trials)
+        return values.is_at_least(timely_trial.settings) and not was_luck
 
     return any(is_proof(trial) for trial in timely_trials)
 
 
-def list_serving(loads: Sequence[HardLoad]) -> list[dict[str, float]]:
+def list_serving(loads: Sequence[HardLoad]) -> list[SettingValues]:
     """Return the settings that any of the loads has run with, and that are proven to serve all of the loads in time.
 
     Only the settings of undisturbed runs are considered. Settings are left out if the last run of any load with them
@@ -123,13 +123,13 @@ def list_serving(loads: Sequence[HardLoad]) -> list[dict[str, float]]:
     list is empty if there are no such settings, or no loads.
     """
 
-    def can_serve_all(values: Mapping[str, float]) -> bool:
+    def can_serve_all(values: SettingValues) -> bool:
         return all(is_served_with(load, values) and not is_doubtful_with(load, values) for load in loads)
 
-    def rank_settings(values: Mapping[str, float]) -> list[float]:
-        return [rank_value(values.get(name, 0.0)) for name in SIZING_SETTINGS]
+    def rank_settings(values: SettingValues) -> list[float]:
+        return [values.get_limit(name) if values.is_known(name) else 0.0 for name in SIZING_SETTINGS]
 
-    tried_settings = [trial.settings for load in loads for trial in load.trials]
+    tried_settings = [trial.values for load in loads for trial in load.trials]
     serving_settings = [values for values in tried_settings if can_serve_all(values)]
     return sorted(serving_settings, key=rank_settings)
 

@@ -13,7 +13,6 @@ Every analysis asks for dozens of such forecasts, so they are not simulated. Tes
 
 import math
 from bisect import bisect_left
-from collections.abc import Mapping
 from statistics import fmean
 from typing import Final, NamedTuple
 
@@ -48,7 +47,7 @@ class _Rounds(NamedTuple):
     reporting: _Work  # the status says that the Pods run, and an owner submits its work
 
 
-def forecast_burst(costs: Costs, count: int, settings: Mapping[str, float], objective: Objective) -> Outcome:
+def forecast_burst(costs: Costs, count: int, settings: SettingValues, objective: Objective) -> Outcome:
     """Return the mean operator delay and the strain of ``count`` usual objects that arrive at the same time."""
     rounds = _list_rounds(costs)
     accepting, creating, reporting = (max(_time_limits(work, costs, count, settings).values()) for work in rounds)
@@ -68,7 +67,7 @@ def forecast_burst(costs: Costs, count: int, settings: Mapping[str, float], obje
 
 
 def estimate_capability(
-    costs: Costs, count: int, settings: Mapping[str, float], objective: Objective, policy: Policy
+    costs: Costs, count: int, settings: SettingValues, objective: Objective, policy: Policy
 ) -> Capability:
     """Return what an operator with these settings can take, and how a burst of ``count`` objects goes."""
 
@@ -97,9 +96,9 @@ def _list_rounds(costs: Costs) -> _Rounds:
     return _Rounds(_Work(owner_writes=2), creating._replace(owner_writes=2), _Work(cluster_writes=1, owner_writes=3))
 
 
-def _time_limits(work: _Work, costs: Costs, count: int, settings: Mapping[str, float]) -> dict[str, float]:
+def _time_limits(work: _Work, costs: Costs, count: int, settings: SettingValues) -> dict[str, float]:
     """Return for each limit the seconds that it alone would need for the work of ``count`` objects."""
-    sizing = SettingValues(settings).sizing
+    sizing = settings.sizing
     polls_per_second = costs.running_count / (_get_pause_seconds(costs) + costs.poll_seconds)
     polling_workers = polls_per_second * costs.poll_seconds if costs.polled_kind == costs.kind else 0.0
     owner_workers = _subtract_polls(sizing.concurrency, polling_workers)
@@ -138,7 +137,7 @@ def _wait_behind_polls(costs: Costs, started_count: float, workers: float) -> fl
     return max(0.0, round_seconds - _get_pause_seconds(costs))
 
 
-def _time_steady_start(costs: Costs, settings: Mapping[str, float]) -> float:
+def _time_steady_start(costs: Costs, settings: SettingValues) -> float:
     """Return the seconds between two starts at which the tightest limit is full.
 
     Without a queue, the changes of a cluster's Pods do not merge, so each Pod costs a further update of the status.
@@ -147,9 +146,9 @@ def _time_steady_start(costs: Costs, settings: Mapping[str, float]) -> float:
     return max(_time_limits(whole, costs, MAX_PLANNED_BURST, settings).values()) / MAX_PLANNED_BURST
 
 
-def _count_pollable(costs: Costs, settings: Mapping[str, float]) -> float:
+def _count_pollable(costs: Costs, settings: SettingValues) -> float:
     """Return the running objects whose polls fill the workers or the CPU quota."""
-    sizing = SettingValues(settings).sizing
+    sizing = settings.sizing
     per_second = min(sizing.concurrency / costs.poll_seconds, sizing.cpu_cores / _get_poll_cpu_seconds(costs))
     return per_second * (_get_pause_seconds(costs) + costs.poll_seconds)
 

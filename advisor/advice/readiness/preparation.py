@@ -6,7 +6,6 @@ therefore hold once the costs are measured, and only a bound that falls lowers t
 decide every further step.
 """
 
-from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -38,7 +37,7 @@ from advisor.knowledge.versions import latest
 from advisor.model.advice import Advice, Recommendation, RecommendationState, raise_setting
 from advisor.model.readiness import REFERENCE_BURST, Costs, Readiness
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
-from advisor.model.setting_values import Sizing
+from advisor.model.setting_values import SettingValues, Sizing
 
 _WORKERS: Final = (1.0, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0, 10.0, 12.0, 16.0, 24.0, 32.0, 48.0, 64.0, 96.0, 128.0)
 """A bound is rounded down to one of these, so that it seldom falls by chance."""
@@ -67,7 +66,7 @@ def prepare(state: RecommendationState, advice: Advice, last: Recommendation | N
         return Prepared(readiness)
 
     safe = find_safe_workers(readiness.costs, inputs)
-    values = _limit_workers(readiness.values, safe.value) or _search(readiness, safe.value, inputs)
+    values = _limit_workers(SettingValues(readiness.values), safe.value) or _search(readiness, safe.value, inputs)
     is_measured = readiness.costs.measured_pods >= MIN_MEASURED_PODS
     readiness = replace(readiness, values=values, is_final=readiness.is_final or (is_measured and bool(values)))
     raised = _select_raised(values, inputs)
@@ -80,7 +79,7 @@ def prepare(state: RecommendationState, advice: Advice, last: Recommendation | N
     for name, offered in get_values(list_moves(advice)).items():
         raised[name] = max(offered, raised.get(name, offered))
     preparation = _make_advice(raised, readiness, inputs)
-    settings = inputs.present | get_values(list_moves(preparation))
+    settings = inputs.present.with_values(get_values(list_moves(preparation)))
     prepared = estimate_capability(readiness.costs, readiness.burst_count, settings, inputs.objective, inputs.policy)
     return Prepared(replace(readiness, prepared=prepared), preparation)
 
@@ -100,7 +99,7 @@ def _assess(costs: Costs, inputs: AdviceInputs) -> Readiness:
 def _hold_values(readiness: Readiness, earlier: Readiness, inputs: AdviceInputs) -> Readiness:
     """Add the earlier values if they are for the same burst, and rest on measured costs or have been applied."""
     is_same_plan = (earlier.burst_count, earlier.is_stated) == (readiness.burst_count, readiness.is_stated)
-    is_applied = bool(earlier.values) and not _select_raised(earlier.values, inputs)
+    is_applied = bool(earlier.values) and not _select_raised(SettingValues(earlier.values), inputs)
     if is_same_plan and (earlier.is_final or is_applied):
         return replace(readiness, values=earlier.values, is_final=True)
     return readiness
@@ -125,10 +124,10 @@ def _round_down(workers: float) -> float:
     return max((value for value in _WORKERS if value <= workers), default=1.0)
 
 
-def _limit_workers(values: Mapping[str, float], safe_workers: float) -> dict[str, float]:
+def _limit_workers(values: SettingValues, safe_workers: float) -> SettingValues:
     if values.get(SettingName.CONCURRENCY, 0.0) > safe_workers:
-        return {**values, SettingName.CONCURRENCY: _round_down(safe_workers)}
-    return dict(values)
+        return values.with_values({SettingName.CONCURRENCY: _round_down(safe_workers)})
+    return values
 
 
 def _needs_preparation(readiness: Readiness, inputs: AdviceInputs) -> bool:
@@ -142,14 +141,14 @@ def _needs_preparation(readiness: Readiness, inputs: AdviceInputs) -> bool:
     return readiness.is_stated or has_low_qps or not has_taken_step
 
 
-def _search(readiness: Readiness, safe_workers: float, inputs: AdviceInputs) -> dict[str, float]:
+def _search(readiness: Readiness, safe_workers: float, inputs: AdviceInputs) -> SettingValues:
     """Return the lowest values with which the burst is in time, or else comes nearest; none without a clear gain."""
     current, policy = inputs.present.sizing, inputs.policy
     if not _needs_preparation(readiness, inputs):
-        return {}
+        return SettingValues()
 
     def predict(sizing: Sizing) -> Outcome:
-        settings = inputs.present | {name: sizing.get(name) for name in SIZING_SETTINGS}
+        settings = inputs.present.with_values({name: sizing.get(name) for name in SIZING_SETTINGS})
         if sizing.qps != current.qps:
             settings[SettingName.BURST] = max(settings.get(SettingName.BURST, 0.0), size_burst(sizing.qps, 0.0, policy))
         outcome = forecast_burst(readiness.costs, readiness.burst_count, settings, inputs.objective)
@@ -158,7 +157,7 @@ def _search(readiness: Readiness, safe_workers: float, inputs: AdviceInputs) -> 
 
     chosen = search_settings([predict], list_candidates(readiness.burst_count, safe_workers, inputs), policy)
     if not is_noticed_gain(predict(current), predict(chosen), policy):
-        return {}
+        return SettingValues()
     return chosen.select_changed(current)
 
 
@@ -192,22 +191,22 @@ def list_candidates(
     }
 
 
-def _select_raised(values: Mapping[str, float], inputs: AdviceInputs) -> dict[str, float]:
+def _select_raised(values: SettingValues, inputs: AdviceInputs) -> SettingValues:
     """Return the values that are still worth a restart. A CPU limit that cannot be seen goes with the others."""
-    raised = {name: value for name, value in values.items() if value > inputs.present.get_limit(name)}
+    raised = values.select_above(inputs.present)
     if not any(value >= CLEAR_FACTOR * inputs.present.get_limit(name) for name, value in raised.items()):
-        return {}
-    return raised | {name: value for name, value in values.items() if not inputs.present.is_known(name)}
+        return SettingValues()
+    return raised.with_values({name: value for name, value in values.items() if not inputs.present.is_known(name)})
 
 
-def _is_forbidden(raised: Mapping[str, float], inputs: AdviceInputs) -> bool:
+def _is_forbidden(raised: SettingValues, inputs: AdviceInputs) -> bool:
     """Whether a finding says that one of the values would do harm, or such a change has done worse before."""
     loads = (inputs.findings.episode, *(kept.model for kept in inputs.loads))
     is_harmful = any(load.rulings.get(name).effect is Effect.HARMFUL for load in loads for name in raised)
     return is_harmful or bool(find_ceilings(inputs.present, raised, inputs.valid_changes))
 
 
-def _make_advice(raised: Mapping[str, float], readiness: Readiness, inputs: AdviceInputs) -> Advice:
+def _make_advice(raised: SettingValues, readiness: Readiness, inputs: AdviceInputs) -> Advice:
     """Return the values as an advice, with the Burst and the memory that go with them, their risk and their patches."""
     present = inputs.present
     reason = f"for {readiness.burst_count:,} {readiness.costs.kind}s at the same time"

@@ -26,7 +26,7 @@ from advisor.advice.results.explanation import make_knob
 from advisor.advice.results.resources import advise_burst, advise_memory, advise_memory_after_kill
 from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
-from advisor.model.setting_values import Sizing
+from advisor.model.setting_values import SettingValues, Sizing
 
 
 def make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Advice:
@@ -135,7 +135,7 @@ def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
             if current_workers <= policy.max_workers and not policy.cautious:
                 unchanged = keep_setting(knob.current, "idle reconcile workers cost nothing, and a burst needs them")
                 continue
-        worse_changes = find_ceilings(inputs.present, {SettingName.CONCURRENCY: lower_workers}, inputs.changes)
+        worse_changes = find_ceilings(inputs.present, SettingValues(concurrency=lower_workers), inputs.changes)
         if worse_changes:
             return keep_setting(knob.current, worse_changes[SettingName.CONCURRENCY].reason)
         return KnobAdvice(direction=Direction.LOWER, current=knob.current, value=lower_workers, reason=ruling.reason)

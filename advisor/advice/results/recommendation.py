@@ -14,7 +14,7 @@ change. `assign_revision` has the rules. For example:
     Thursday    a larger burst needs 16                revision 2   change     A load missed the objective: ...
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -28,7 +28,6 @@ from advisor.advice.results.curve import add_measured
 from advisor.advice.server.capacity import describe_capacity
 from advisor.advice.values import (
     get_values,
-    is_at_least,
     leaves_setting_open,
     list_moves,
     lowers_workers,
@@ -44,6 +43,7 @@ from advisor.model.advice import (
 )
 from advisor.model.inputs.change import format_changed
 from advisor.model.setting_table import SettingName
+from advisor.model.setting_values import SettingValues
 
 _WOULD_MISS: Final = "A forecast showed that a load which has come before would miss the objective."
 _NEVER_MISSED: Final = "No load has missed the objective."
@@ -53,7 +53,7 @@ that are stored already."""
 
 
 def make_recommendation(
-    state: RecommendationState, advice: Advice, choice: Choice, needed: Mapping[str, float], inputs: AdviceInputs
+    state: RecommendationState, advice: Advice, choice: Choice, needed: SettingValues, inputs: AdviceInputs
 ) -> Recommendation:
     """Return the recommendation of one analysis, with its status, its loads and their forecasts.
 
@@ -201,7 +201,7 @@ def _add_forecast(kept: KeptLoad, choice: Choice, inputs: AdviceInputs) -> HardL
     keeps_settings = not new_values
     has_fewer_workers = lowers_workers(choice.advice)
     present = inputs.present
-    recommended = present | new_values
+    recommended = present.with_values(new_values)
 
     forecast = choice.delays.get(kept.name)
     if forecast is not None:
@@ -346,6 +346,6 @@ def _explain_withdrawal(previous: Recommendation, inputs: AdviceInputs) -> str:
     if not is_served_with(late_load, inputs.present):
         return "No other values within the limits of the advice would gain noticeably."
     timely_trials = [trial for trial in late_load.trials if not trial.is_late]
-    lower_trials = [trial for trial in timely_trials if is_at_least(inputs.present, trial.settings)]
+    lower_trials = [trial for trial in timely_trials if inputs.present.is_at_least(trial.settings)]
     timely_run = describe_occurrence(late_load, lower_trials[-1])
     return f"The present settings suffice, since this load was served in time: {timely_run}."

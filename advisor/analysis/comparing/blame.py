@@ -7,7 +7,6 @@ from msgspec.structs import replace
 
 from advisor.advice.changes import advise_going_back
 from advisor.advice.patches import Target
-from advisor.advice.values import list_numbers, rank_value
 from advisor.diagnosis.engine import is_cause
 from advisor.diagnosis.phases import BACKLOG_CAUSES, LASTING_SECONDS
 from advisor.knowledge.profile import Profile
@@ -17,7 +16,7 @@ from advisor.model.finding import Finding, Severity, get_highest_severity
 from advisor.model.finding import FindingCode as Code
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
-from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, Rollout
+from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, Rollout, get_new_values, get_old_values
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.reason import State
 from advisor.model.report import Report
@@ -126,8 +125,10 @@ def can_fix(settings: Sequence[ChangedSetting], code: Code) -> bool:
     """Whether a change can fix a finding: that is so if the opposite change can cause it, or a release ends a crash."""
     if code in _CRASHES and any(changed.setting == RELEASE for changed in settings):
         return True
-    for name, before, after in list_numbers(settings):
-        fixed = _AFTER_LOWERING if rank_value(after) > rank_value(before) else _AFTER_RAISING
+    new_values = get_new_values(settings)
+    raised = new_values.select_above(get_old_values(settings))
+    for name in new_values:
+        fixed = _AFTER_LOWERING if name in raised else _AFTER_RAISING
         if code in fixed.get(name, ()):
             return True
     return False
@@ -142,8 +143,10 @@ def _list_possible(change: CausingChange, *, ran_well: bool) -> set[Code]:
     possible: set[Code] = set()
     if not ran_well and any(changed.setting == RELEASE for changed in change.settings):
         possible.update(Code)
-    for name, before, after in list_numbers(change.settings):
-        if rank_value(after) < rank_value(before):
+    old_values = get_old_values(change.settings)
+    lowered = old_values.select_above(get_new_values(change.settings))
+    for name in old_values:
+        if name in lowered:
             possible.update(_AFTER_LOWERING.get(name, ()))
         elif not ran_well:
             possible.update(_AFTER_RAISING.get(name, ()))

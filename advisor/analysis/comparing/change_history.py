@@ -7,14 +7,20 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.advice.changes import HarmfulChange, MeasuredChange, get_old_values
+from advisor.advice.changes import HarmfulChange, MeasuredChange
 from advisor.analysis.comparing.blame import find_caused, get_own_severity, lead_with_change
 from advisor.analysis.comparing.setting_changes import ChangeRules, judge_change, remember_loads
 from advisor.knowledge.versions import is_other_release
 from advisor.model.advice import Recommendation
 from advisor.model.finding import FindingCode
 from advisor.model.incident import LoadDelay
-from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, list_changed_values
+from advisor.model.inputs.change import (
+    RELEASE,
+    CausingChange,
+    ChangedSetting,
+    get_old_values,
+    list_changed_values,
+)
 from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 

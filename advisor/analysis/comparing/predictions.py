@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 from typing import Final
 
-from advisor.advice.values import rank_value
 from advisor.analysis.comparing.report_pair import ReportPair
 from advisor.model.advice import Advice, KnobAdvice, Prediction
 from advisor.model.formatting import get_setting_name
 from advisor.model.inputs.settings import Settings
 from advisor.model.results.comparison import DelayChange, PredictionCheck, PredictionResult
+from advisor.model.setting_values import SettingValues
 
 _FIGURES: Final = {
     "queue_wait_seconds_mean": "controllers.{controller}.queue_wait_seconds_mean",
@@ -103,21 +103,23 @@ def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = Fals
     if advised and all(value is not None and value == knob.current for knob, value in advised):
         yield "none of the advised values was set"
     for name, knob in advice.knobs():
-        text = _describe_deviation(knob, after.get(name), is_exact=is_exact)
+        text = _describe_deviation(name, knob, after, is_exact=is_exact)
         if text:
             yield f"{get_setting_name(name)} {text}"
 
 
-def _describe_deviation(knob: KnobAdvice, actual: float | None, *, is_exact: bool) -> str:
+def _describe_deviation(name: str, knob: KnobAdvice, after: SettingValues, *, is_exact: bool) -> str:
+    actual = after.get(name)
     if knob.value is None:
         return ""
     if actual is None:
         # A limit that was not known before is no part of the forecast either.
         is_forecast = knob.should_change and knob.current is not None
         return f"is not known after the change (advised: {knob.value:g})" if is_forecast else ""
-    accepted = [rank_value(knob.value)]
+    accepted = [knob.value]
     if not is_exact and knob.current is not None:
-        accepted.append(rank_value(knob.current))
-    if min(accepted) <= rank_value(actual) <= max(accepted):
+        accepted.append(knob.current)
+    limits = [SettingValues({name: value}).get_limit(name) for value in accepted]
+    if min(limits) <= after.get_limit(name) <= max(limits):
         return ""
     return f"is {actual:g} instead of the advised {knob.value:g}"

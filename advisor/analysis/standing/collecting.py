@@ -14,18 +14,17 @@ Suppose that requests are late behind a burst from 02:00 to 02:04:
   last came undisturbed, unless harder loads take its place sooner (see `hardest.py`).
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.changes import get_new_values
 from advisor.advice.loads.kept import KeptLoad, is_minor
 from advisor.advice.results.choice import Choice
 from advisor.advice.server.rows import NEAR_SECONDS
 from advisor.advice.server.table import ServerTable, add_rows
-from advisor.advice.values import get_values, is_at_least, list_likely_cpu_limits
+from advisor.advice.values import get_values, list_likely_cpu_limits
 from advisor.analysis.diagnosing import diagnose_input
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import Options
@@ -34,7 +33,9 @@ from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import LoadFinder, Seen
 from advisor.model.advice import Knob
 from advisor.model.incident import Objective
+from advisor.model.inputs.change import get_new_values
 from advisor.model.inputs.settings import Settings
+from advisor.model.setting_values import SettingValues
 from advisor.signals.observations import Observations
 from advisor.signals.settings import get_measured_values
 
@@ -140,7 +141,7 @@ def add_provisional(standing: Standing, finder: LoadFinder, since: float) -> tup
     return tuple(hardest.make_kept(pick, may_simulate=False) for pick in picks)
 
 
-def _simulate_only_deciding(picks: Sequence[hardest.Pick], present: Mapping[str, float]) -> tuple[KeptLoad, ...]:
+def _simulate_only_deciding(picks: Sequence[hardest.Pick], present: SettingValues) -> tuple[KeptLoad, ...]:
     """Return all picked loads with their models, but fit the simulator only to those that can decide the values.
 
     Fitting takes seconds for each load. `present` has the settings that run now. `_list_deciding` says which loads can
@@ -154,7 +155,7 @@ def _simulate_only_deciding(picks: Sequence[hardest.Pick], present: Mapping[str,
     )
 
 
-def _list_deciding(loads: Sequence[KeptLoad], present: Mapping[str, float]) -> list[KeptLoad]:
+def _list_deciding(loads: Sequence[KeptLoad], present: SettingValues) -> list[KeptLoad]:
     """Return the loads that can decide which values are recommended, given the `present` settings.
 
     These are the late loads, except one that lost much less time than another late load with the same settings
@@ -167,10 +168,10 @@ def _list_deciding(loads: Sequence[KeptLoad], present: Mapping[str, float]) -> l
     if not deciding_loads:
         queued_loads = [kept for kept in loads if kept.model.queued_seconds and not kept.model.is_cleanup]
         # A load that queued only with lower settings than the present ones is no reason to raise them further.
-        queued_loads = [kept for kept in queued_loads if is_at_least(kept.modelled.settings, present)]
+        queued_loads = [kept for kept in queued_loads if kept.modelled.values.is_at_least(present)]
         if queued_loads:
             deciding_loads.append(max(queued_loads, key=lambda kept: kept.model.queued_seconds))
-    deciding_loads += [kept for kept in loads if not is_at_least(present, kept.modelled.settings)]
+    deciding_loads += [kept for kept in loads if not present.is_at_least(kept.modelled.settings)]
     return deciding_loads
 
 

@@ -7,7 +7,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from advisor.advice.server.rows import CLEAR_FACTOR, FAR_FACTOR, SAME_FACTOR, has_more_failures
-from advisor.advice.values import is_same
 from advisor.model.advice import OUTAGE_RATIO, Occurrence, Writes
 
 _SLOW_SPELL_SECONDS: Final = 3600.0
@@ -84,7 +83,7 @@ def _get_usual_seconds(comparable_writes: Sequence[Writes], trials: Iterable[Occ
 
 def _was_disturbed_before(burst: Occurrence, earlier: Iterable[Occurrence], min_gap_seconds: float) -> bool:
     """Whether a disturbed burst with the same settings ended at least ``min_gap_seconds`` before this burst began."""
-    excused_bursts = (other for other in earlier if other.is_disturbed and is_same(other.settings, burst.settings))
+    excused_bursts = (other for other in earlier if other.is_disturbed and other.values.is_same(burst.settings))
     return any(other.until + min_gap_seconds <= burst.since for other in excused_bursts)
 
 
@@ -97,7 +96,7 @@ def _select_comparable_writes(burst: Occurrence, others: Iterable[Occurrence]) -
         return []
     comparable_writes = []
     for other in others:
-        if other.writes is None or not is_same(other.settings, burst.settings):
+        if other.writes is None or not other.values.is_same(burst.settings):
             continue
         fewer, more = sorted((burst.writes.parallel, other.writes.parallel))
         if more < SAME_FACTOR * fewer:

@@ -28,7 +28,6 @@ from advisor.advice.loads.kept import KeptLoad
 from advisor.advice.server.capacity import find_capacity
 from advisor.advice.server.rows import Row
 from advisor.advice.server.table import EMPTY_TABLE, ServerTable
-from advisor.advice.values import is_same
 from advisor.analysis.standing.disturbance import mark_disturbed
 from advisor.analysis.standing.sightings import Sighting
 from advisor.delay.measure import CALM_SECONDS
@@ -190,7 +189,7 @@ def list_close_windows(coarse_picks: Sequence[Pick]) -> list[Window]:
             continue
         occurrences.append(pick.modelled)
         last_trial = pick.load.trials[-1]
-        if not is_same(last_trial.settings, pick.modelled.settings):
+        if not last_trial.values.is_same(pick.modelled.settings):
             occurrences.append(last_trial)
     return [Window(each.since - _MARGIN_SECONDS, each.until + _MARGIN_SECONDS) for each in occurrences]
 
@@ -373,7 +372,7 @@ def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
     latest_seconds = latest.delay_seconds or 0.0
     modelled_seconds = modelled.delay_seconds or math.inf
     is_much_later = latest_seconds > _MAX_MODEL_DELAY_FACTOR * modelled_seconds
-    return is_much_later or not is_same(latest.settings, modelled.settings)
+    return is_much_later or not latest.values.is_same(modelled.settings)
 
 
 def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
@@ -444,7 +443,7 @@ def _find_begin_of_spell(load: HardLoad, latest: Occurrence) -> Occurrence | Non
     if not latest.is_disturbed:
         return None
     for earlier in load.occurrences:
-        if earlier.is_disturbed and is_same(earlier.settings, latest.settings) and not _overlap(earlier, latest):
+        if earlier.is_disturbed and earlier.values.is_same(latest.settings) and not _overlap(earlier, latest):
             return earlier
     return None
 
@@ -456,7 +455,7 @@ def _is_superseded(earlier: Occurrence, latest: Occurrence) -> bool:
     both were late or both in time, or if the earlier one was only the timely beginning of the latest, which was late.
     So a load keeps its last late and its last timely trial for each set of settings.
     """
-    if not is_same(earlier.settings, latest.settings):
+    if not earlier.values.is_same(latest.settings):
         return False
     if earlier.is_disturbed:
         return True

@@ -8,6 +8,7 @@ import msgspec
 
 from advisor.model.finding import Severity
 from advisor.model.formatting import format_setting, format_setting_change, mention_setting
+from advisor.model.setting_values import SettingValues
 
 RELEASE: Final = "version"
 """The name under which a change of the release is listed among the settings."""
@@ -36,6 +37,16 @@ class ChangedSetting(msgspec.Struct, frozen=True):
 def list_changed_values(before: Mapping[str, float], after: Mapping[str, float]) -> tuple[ChangedSetting, ...]:
     """Return the settings that are known on both sides, and differ."""
     return tuple(ChangedSetting(name, old, after[name]) for name, old in before.items() if after.get(name, old) != old)
+
+
+def get_old_values(settings: Iterable[ChangedSetting]) -> SettingValues:
+    """Return the value of each changed setting before the change. A changed release is left out."""
+    return SettingValues({each.setting: each.before for each in settings if not isinstance(each.before, str)})
+
+
+def get_new_values(settings: Iterable[ChangedSetting]) -> SettingValues:
+    """Return the value of each changed setting after the change. A changed release is left out."""
+    return SettingValues({each.setting: each.after for each in settings if not isinstance(each.after, str)})
 
 
 def format_changed(settings: Iterable[ChangedSetting]) -> str:

@@ -13,6 +13,7 @@ from advisor.advice.readiness.burst import forecast_burst
 from advisor.model.advice import HardLoad, LoadKind, Recommendation
 from advisor.model.incident import LoadDelay
 from advisor.model.readiness import Capability, Readiness
+from advisor.model.setting_values import SettingValues
 from advisor.report.chart_axes import LogScale, log_ticks
 from advisor.report.charts import draw_swatch
 from advisor.report.rendering.markup import Markup, blocks, element
@@ -49,7 +50,10 @@ def draw_burst_curve(recommendation: Recommendation, readiness: Readiness, recen
     counts = sorted({readiness.burst_count, *(round(last_count ** (step / _STEPS)) for step in range(_STEPS + 1))})
 
     def predict(name: str, style: str, capability: Capability) -> _Line:
-        delays = {count: forecast_burst(costs, count, capability.settings, objective).seconds for count in counts}
+        delays = {
+            count: forecast_burst(costs, count, SettingValues(capability.settings), objective).seconds
+            for count in counts
+        }
         return _Line(name, format_delay(capability.delay_seconds, costs), style, capability, delays)
 
     lines = [predict("now", "second", readiness.present)]

@@ -13,7 +13,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.changes import MeasuredChange, get_old_values
+from advisor.advice.changes import MeasuredChange
 from advisor.analysis.comparing.blame import Installation, list_patches_back
 from advisor.analysis.comparing.change_history import ChangeHistory, LastChange, add_earlier_loads, can_show_change
 from advisor.analysis.comparing.setting_changes import (
@@ -29,7 +29,7 @@ from advisor.analysis.comparing.setting_changes import (
 from advisor.analysis.fleet import summarise_report
 from advisor.model.advice import Recommendation
 from advisor.model.incident import LoadDelay
-from advisor.model.inputs.change import RELEASE, ChangedSetting, Rollout, format_changed
+from advisor.model.inputs.change import RELEASE, ChangedSetting, Rollout, format_changed, get_old_values
 from advisor.model.inputs.settings import Settings
 from advisor.model.report import Report
 from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement, ChangePrediction, ChangeState, Outcome

@@ -8,6 +8,7 @@ from advisor.advice.loads.kept import is_served_with
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import Sighting
 from advisor.model.advice import DAY_SECONDS, HardLoad, LoadKind, Occurrence
+from advisor.model.setting_values import SettingValues
 
 
 def sight(day, size, *, workers=1, delay=40.0, kind=LoadKind.RAYJOBS, seconds=100.0):
@@ -61,13 +62,13 @@ def test_loads_of_a_past_time_join_the_kept_ones_once():
 
 def test_timely_repeat_shows_that_settings_serve_it_unless_it_came_more_slowly():
     quick, slow = (keep(sight(0, 700), sight(1, 700, workers=4, delay=3, seconds=length))[0] for length in (40, 600))
-    assert [is_served_with(quick.load, {"concurrency": workers}) for workers in (1, 2, 4, 9)] == [0, 0, 1, 1]
-    assert not is_served_with(slow.load, {"concurrency": 4})
+    assert [is_served_with(quick.load, SettingValues(concurrency=workers)) for workers in (1, 2, 4, 9)] == [0, 0, 1, 1]
+    assert not is_served_with(slow.load, SettingValues(concurrency=4))
 
 
 def test_load_at_the_limit_stays_late_when_it_is_timely_once():
     (known,) = keep(sight(0, 700, delay=12), sight(1, 700, delay=8))
-    assert [is_served_with(known.load, {"concurrency": workers}) for workers in (1, 2, 32)] == [0, 0, 0]
+    assert [is_served_with(known.load, SettingValues(concurrency=workers)) for workers in (1, 2, 32)] == [0, 0, 0]
 
 
 @pytest.mark.parametrize(("day", "count"), [(18, 1), (20, 0)])
