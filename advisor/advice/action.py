@@ -425,9 +425,8 @@ def _add_details(action: Action, report: Report) -> Action:
             action = replace(action, applied=find_applied_values(report))
         case Situation.STATED_FAILURE:
             reason = report.reasons[0]
-            may_settings_help = reason.is_operator or reason.is_vague or reason.may_need_setting
             action = replace(
-                action, instruction=reason.fix, command=reason.next_step, is_beyond_settings=not may_settings_help
+                action, instruction=reason.fix, command=reason.next_step, is_beyond_settings=is_beyond_settings(report)
             )
         case Situation.CAUSE_IS_OPEN:
             action = replace(action, question=get_question(report))

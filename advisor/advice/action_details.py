@@ -12,7 +12,7 @@ from typing import Final
 
 from advisor.diagnosis.causes import is_scaling_up
 from advisor.diagnosis.engine import is_cause, rule_for
-from advisor.diagnosis.leading import get_leading_incident
+from advisor.diagnosis.leading import get_leading_incident, get_leading_reason
 from advisor.model.action import Action, ActionKind, Holding, OtherSettings
 from advisor.model.advice import Direction, HardLoad, RecommendationState, Status
 from advisor.model.finding import Severity
@@ -122,24 +122,26 @@ def must_explain_setting(report: Report) -> bool:
 def is_beyond_settings(report: Report) -> bool:
     """Whether it is known that no setting of the operator helps against the report's first finding.
 
-    That is so for a problem that no setting fixes by its rule, such as failing writes. The result is False if the
-    finding names no problem, or if its fix is a setting for which the advisor gives no value, such as the period of the
-    resync.
+    This function alone decides that claim, and the result is False wherever the report does not show it.
 
-    If the report has a recommendation, there are two more exceptions. More workers may help behind a slow API server,
-    as long as its capacity has not been measured; only a step can show that. And while the recommendation asks for
-    values that loads need, the result is False whatever the finding.
+    A stated failure must be independent of the operator's load, as a quota or a dead webhook is. So must the ongoing
+    failures of its kind: a webhook that refuses some connections and times out on others may be dying of its load.
+
+    A finding from figures needs a rule that says so. Nothing else in the report may point to a setting: no other
+    problem that a setting fixes, no objects that keep the workers from others, and no values that a load needs.
     """
+    reason = get_leading_reason(report)
+    if reason is not None:
+        alike = [other for other in report.reasons if other.is_ongoing and other.kind is reason.kind]
+        return not any(failure.may_need_setting for failure in (reason, *alike))
+
     first_finding = report.findings[0]
-    rule = rule_for(first_finding.code)
-    if not is_cause(first_finding) or rule.fixed_by is not None or rule.has_own_setting:
+    if not is_cause(first_finding) or not rule_for(first_finding.code).is_beyond_settings:
         return False
-    recommendation = report.recommendation
-    if recommendation is None:
-        return True
-    may_more_workers_help = rule.is_about_capacity and recommendation.met_capacity is None
-    asks_for_needed_values = bool(recommendation.needed) and report.advice.changes_settings
-    return not may_more_workers_help and not asks_for_needed_values
+    has_fixable_problem = any(is_cause(finding) and rule_for(finding.code).fixed_by for finding in report.findings)
+    needs_values = report.recommendation is not None and bool(report.recommendation.needed)
+    asks_for_needed_values = needs_values and report.advice.changes_settings
+    return not has_fixable_problem and not asks_for_needed_values and find_holding(report) is None
 
 
 def find_forbidden_setting(report: Report) -> str:

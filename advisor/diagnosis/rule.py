@@ -72,7 +72,7 @@ class Titles:
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """How one finding is detected, ranked and acted on. The defaults describe a cause that no setting fixes."""
+    """How one finding is detected, ranked and acted on. The defaults describe a cause without a known setting."""
 
     page: Page
     examine: Callable[[Case], Finding | None] = lambda _case: None
@@ -131,9 +131,9 @@ class Rule:
     fixed_by: SettingName | None = None
     """The setting whose value can fix the problem; None if none of the settings that the advisor recommends can.
     QPS stands for the whole client limiter, since the burst follows from it."""
-    has_own_setting: bool = False
-    """Whether the fix is a setting for which the advisor recommends no value, such as the period of the resync. The
-    finding's instructions name that setting, so the report must not say that no setting helps."""
+    is_beyond_settings: bool = False
+    """Whether the finding itself shows that no setting of the operator helps. That is more than a lack of ``fixed_by``:
+    no setting fixes a slow API server, but more or fewer workers can change how long objects wait behind it."""
     is_bottleneck: bool = False
     """Whether the finding means that the load needs a higher value of the setting in ``fixed_by``."""
     is_latency: Callable[[Case], bool] = lambda _case: False

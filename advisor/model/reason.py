@@ -224,6 +224,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     namespaces: dict[str, int] = {}  # objects by namespace, for those with most
     loops: tuple[Loop, ...] = ()  # those that it drives, of the first few objects
     is_slowdown: bool = False  # whether the operator only works later, although other reasons of its kind stop it
+    is_independent_of_load: bool = False  # whether it is known that no number of workers, QPS or CPU changes it
 
     @property
     def meaning(self) -> str:
@@ -237,8 +238,8 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def may_need_setting(self) -> bool:
-        """Whether a setting of the operator may help."""
-        return self.kind.may_follow_from_load or SCOPE_FLAG in self.fix or OPERATOR_ENVIRONMENT in self.fix
+        """Whether a setting of the operator may help; False only if that is ruled out."""
+        return not self.is_independent_of_load or SCOPE_FLAG in self.fix or OPERATOR_ENVIRONMENT in self.fix
 
 
 class KnownBug(msgspec.Struct, frozen=True, kw_only=True):

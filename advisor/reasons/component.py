@@ -35,6 +35,7 @@ class Circumstance(enum.StrEnum):
     PINNED = "the work asks for one node by its address"
     PINNED_AND_FREE = "the work asks for one node by its address, and Ray has free all else that it asks for"
     PINNED_TO_HEAD = "the work asks for the head"
+    INTERMITTENT = "Pods are created between the failed calls of a webhook"
 
 
 class Stage(enum.IntEnum):
@@ -126,6 +127,7 @@ class Pattern:
     is_generic: bool = False  # says how a call failed but not why, so a cause that the figures prove comes first
     is_routine: bool = False  # means nothing before it has lasted longer than usual, even if it was pasted
     is_last_word: bool = False  # supersedes its object's other statements of the same kind
+    is_independent_of_load: bool = False  # although its kind is not in `kinds.INDEPENDENT_OF_LOAD`
     is_node_loss: bool = False  # the Pod went with its node, which is no loop however often it happens
     is_unexplained: bool = False  # only our model of KubeRay says that the object waits
     ended_by: frozenset[str] | None = None

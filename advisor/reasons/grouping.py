@@ -131,6 +131,7 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
         is_recognised=match.kind.is_vague and not match.is_vague,
         is_unexplained=match.pattern.is_unexplained,
         is_slowdown=match.pattern.slows_operator,
+        is_independent_of_load=all(blocked.hold.is_independent_of_load for blocked in group),
         has_failed=match.has_failed,
         retry_by=None if shown.retry_by is None else format_instant(shown.retry_by),
         resumed_at=None if shown.resumed_at is None else format_instant(shown.resumed_at),

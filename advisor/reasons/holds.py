@@ -13,7 +13,7 @@ from advisor.model.reason import FINISHED_STATES, OPERATOR_KIND, Loop, ObjectId,
 from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Circumstance, Stage
 from advisor.reasons.components import kubelet, kueue, node_autoscalers
-from advisor.reasons.kinds import is_queueing
+from advisor.reasons.kinds import INDEPENDENT_OF_LOAD, is_queueing
 from advisor.reasons.matching import Match, find_explanation, match_statement
 
 REPLACED_PHASE: Final = "Replaced"
@@ -22,6 +22,12 @@ HEAD_CONDITION: Final = "HeadPodReady"
 """A RayCluster's copy of a part of its head Pod's status."""
 RETRY_SECONDS: Final = 1060.0
 """A failed reconcile is retried after at most 1000 s."""
+SKEW_SECONDS: Final = 2.0
+"""Kubernetes truncates its times to whole seconds, and a watch lags slightly."""
+INTERMITTENT_SECONDS: Final = 120.0
+"""A webhook that has let no Pod through for this long before its last failure counts as down."""
+_MAX_MISSED_FAILURES: Final = 5
+"""A failure that strikes at random stays away for five of its mean intervals less than once in a hundred times."""
 _OOM_SECONDS: Final = 600.0
 """How long an OOM kill counts as ongoing: the kubelet resets its back-off after this time."""
 _CRASH_SECONDS: Final = 120.0
@@ -78,6 +84,13 @@ class Hold:
         return may_queue and is_queueing(self.match.kind, self.match.pattern.owner)
 
     @property
+    def is_independent_of_load(self) -> bool:
+        """Whether it is known that no number of reconcile workers, QPS or CPU of the operator changes it."""
+        if self.subject.kind == OPERATOR_KIND or self.circumstance is Circumstance.INTERMITTENT:
+            return False
+        return self.match.kind in INDEPENDENT_OF_LOAD or self.match.pattern.is_independent_of_load
+
+    @property
     def lasting_seconds(self) -> float:
         """After how long it is a finding.
 
@@ -118,6 +131,8 @@ def list_holds(change: ObjectChange, operator_container: str | None = None) -> I
     for statement, match in _list_pod_statements(change) if is_pod else _list_ray_statements(change):
         first, expires = min(change.t, statement.since or change.t), _get_expiry(change, statement, match)
         hold = Hold(subject, statement, match, first, expires, _get_role(change, statement))
+        if _find_success_between(change, statement, match) is not None:
+            hold = replace(hold, circumstance=Circumstance.INTERMITTENT)
         if change.kind != OPERATOR_KIND:
             if not _is_single_exit(change, statement):
                 yield hold
@@ -269,6 +284,8 @@ def _continue_earlier(pair: _Pair, pairs: Iterable[_Pair]) -> Statement:
 
 def _is_over(change: ObjectChange, event: Statement, match: Match) -> bool:
     """Whether the object's status or a Normal Event shows that the step of an Event has succeeded since."""
+    if _find_success_between(change, event, match) is not None:
+        return False
     is_pod = change.kind in ("Pod", OPERATOR_KIND)
     if any(_ends(success, event, match, is_pod=is_pod) for success in change.statements if success.is_normal):
         return True
@@ -282,6 +299,33 @@ def _is_over(change: ObjectChange, event: Statement, match: Match) -> bool:
     return match.kind is ReasonKind.DASHBOARD_UNREACHABLE and has_answered and is_past
 
 
+def _find_success_between(change: ObjectChange, event: Statement, match: Match) -> Statement | None:
+    """Return the Normal Event which shows that a step succeeds between the failed calls of a webhook.
+
+    A repeated Event has only its first and its last time. If nine of ten Pods get through, the last Event is usually a
+    success. So where both have repeated side by side, the failure goes on until it is overdue.
+    """
+    if match.kind is not ReasonKind.WEBHOOK_UNREACHABLE or event.count <= 1 or event.since is None or event.at is None:
+        return None
+    mean_interval = (event.at - event.since) / (event.count - 1)
+    is_overdue = change.t - event.at > min(_MAX_MISSED_FAILURES * mean_interval, INTERMITTENT_SECONDS)
+    recent_since = max(event.since + SKEW_SECONDS, event.at - INTERMITTENT_SECONDS)
+    for success in change.statements:
+        if success.reason != _name_success(event) or not success.is_normal or success.at is None:
+            continue
+        if recent_since < success.at <= event.at:
+            return success
+        if (success.since or success.at) < event.at < success.at and not is_overdue:
+            return success
+    return None
+
+
+def _name_success(event: Statement) -> str:
+    """Return the reason of the Event that a failed step has when it succeeds; the same reason if there is none."""
+    achieved = event.reason.replace("FailedToCreate", "Created").replace("FailedCreate", "SuccessfulCreate")
+    return achieved.replace("FailedToUpdate", "Updated").replace("FailedToDelete", "Deleted")
+
+
 def _ends(success: Statement, event: Statement, match: Match, *, is_pod: bool) -> bool:
     at, failed_at = success.at or 0.0, event.at or 0.0
     if success.subject != event.subject or (success.about and event.about and success.about != event.about):
@@ -290,8 +334,7 @@ def _ends(success: Statement, event: Statement, match: Match, *, is_pod: bool) -
         # A Pod is bound only once.
         is_bound = is_pod and "Scheduled" in match.ended_by and success.reason not in ("TriggeredScaleUp", "Nominated")
         return is_bound or at > failed_at or (at == failed_at and match.stage not in _WITH_CONTAINER)
-    achieved = event.reason.replace("FailedToCreate", "Created").replace("FailedCreate", "SuccessfulCreate")
-    achieved = achieved.replace("FailedToUpdate", "Updated").replace("FailedToDelete", "Deleted")
+    achieved = _name_success(event)
     if achieved == event.reason or success.reason != achieved:
         return False
     # A reconcile with a stale cache creates an object again, and the first retry of a failure follows after 5 ms.
@@ -358,4 +401,6 @@ def _is_later_refusal(pair: _Pair, promise: Statement) -> bool:
 def drop_superseded(change: ObjectChange) -> tuple[Statement, ...]:
     """Return an object's statements without superseded and uneventful Normal Events; harmless ones stay."""
     harmless = (statement for statement in change.statements if not (statement.is_normal or match_statement(statement)))
-    return (*(statement for statement, _ in _list_standing(change)), *harmless)
+    standing = _list_standing(change)
+    successes = (_find_success_between(change, *pair) for pair in standing)
+    return (*(statement for statement, _ in standing), *filter(None, successes), *harmless)

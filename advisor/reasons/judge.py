@@ -31,6 +31,7 @@ from advisor.reasons.holds import (
     BACKOFF_SECONDS,
     HEAD_CONDITION,
     RETRY_SECONDS,
+    SKEW_SECONDS,
     Hold,
     get_owner_id,
     is_settled,
@@ -38,6 +39,7 @@ from advisor.reasons.holds import (
 )
 from advisor.reasons.matching import match_statement
 from advisor.reasons.ranking import rank_hold
+from advisor.reasons.sequences.intermittence import Intermittence, mark_intermittent
 from advisor.reasons.sequences.loops import Loops
 from advisor.reasons.sequences.retries import Retries
 
@@ -51,8 +53,6 @@ _RECONCILE_SECONDS: Final = 30.0
 """A reconcile that has been silent for that long has ended."""
 _NEW_LEADER: Final = "new leader"
 """Stands for the ID of the reconcile with which a new leader begins, which may log nothing."""
-_SKEW_SECONDS: Final = 2.0
-"""Kubernetes truncates its times to whole seconds, and a watch lags slightly."""
 _PAST_FACTOR: Final = 5.0
 """A hold that has ended is reported if it lasted this many times as long as usual."""
 _PAST_SECONDS: Final = 3600.0
@@ -106,6 +106,7 @@ class Judge:
         self._logged: dict[tuple[ObjectId, ReasonKind], Hold] = {}
         self.loops = Loops()
         self._retries = Retries()
+        self._intermittence = Intermittence()
         self._admissions = Admissions()
         self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
 
@@ -130,7 +131,7 @@ class Judge:
             self._holds[subject] = (held, holds)
         if change.event == "DELETED" and change.kind in RAY_KINDS:
             key = (change.kind.lower(), change.namespace, change.name)
-            if key in self._failures and self._failures[key].hold.get_last(change.t + 60) <= change.t + _SKEW_SECONDS:
+            if key in self._failures and self._failures[key].hold.get_last(change.t + 60) <= change.t + SKEW_SECONDS:
                 self._end_failure(key, change.t)
             del self._objects[subject]
             self._deleted[subject] = change.t
@@ -152,6 +153,8 @@ class Judge:
         if change.kind == "Pod" and change.cluster:
             cluster = ObjectId("RayCluster", change.namespace, change.cluster)
             self._note_creation(cluster, change)
+            if change.event in ("ADDED", "EXISTING") and change.created_at is not None:
+                self._intermittence.add_pod(change.namespace, change.created_at)
             if change.node_type == "head" and cluster in self._objects:
                 self._objects[cluster].is_head_ready = None if change.event == "DELETED" else bool(change.ready)
             return cluster if change.statements or subject in self._holds else None
@@ -166,7 +169,7 @@ class Judge:
         key = (change.kind.lower(), change.namespace, change.name)
         failure = self._failures.get(key)
         has_become_ready = known.is_settled and not was_settled and change.event == "MODIFIED"
-        if failure is not None and has_become_ready and (failure.hold.statement.at or 0.0) < change.t - _SKEW_SECONDS:
+        if failure is not None and has_become_ready and (failure.hold.statement.at or 0.0) < change.t - SKEW_SECONDS:
             self._end_failure(key, change.t)
 
     def _note_creation(self, owner: ObjectId | None, change: ObjectChange) -> None:
@@ -176,6 +179,8 @@ class Judge:
 
     def add_record(self, record: LogRecord) -> None:
         """Add one record of the operator's log."""
+        if record.subject is Subject.POD_CREATED:
+            self._intermittence.add_pod(record.namespace, record.time)
         if record.subject is Subject.POD_DELETED and record.detail:
             self.loops.deletions.add_deletion(_get_subject(record), record)
         if record.subject is Subject.FAILURE or record.subject is Subject.LEADER_LOST:
@@ -261,11 +266,23 @@ class Judge:
     ) -> list[tuple[ObjectId, Hold, bool]]:
         """Return each hold that was not withdrawn, with the object that it holds up, and whether it still applies."""
         stated = list(self._list_stated(now, get_usual))
+        if webhooks := self._find_intermittent_webhooks():
+            stated = [(held, mark_intermittent(hold, webhooks), applies) for held, hold, applies in stated]
         retried = self._retries.mark((hold for _, hold, applies in stated if applies and not hold.loop), now)
         if not retried:
             return stated
         marked = ((held, retried.get(hold, hold), applies) for held, hold, applies in stated)
         return [(held, hold, applies and now < hold.expires) for held, hold, applies in marked]
+
+    def _find_intermittent_webhooks(self) -> set[str]:
+        stated = (hold for _, holds in self._holds.values() for hold in holds)
+        logged = (failure.hold for failure in self._failures.values())
+        ended = (
+            replace(blocked.hold, first=blocked.first)
+            for blocked in self._past.values()
+            if blocked.hold.match.kind is ReasonKind.WEBHOOK_UNREACHABLE
+        )
+        return self._intermittence.find_webhooks((*stated, *logged, *ended))
 
     def _list_stated(self, now: float, get_usual: _UsualSeconds) -> Iterator[tuple[ObjectId, Hold, bool]]:
         explained: set[Hold] = set()
@@ -313,7 +330,7 @@ class Judge:
 
     def _find_crash_cause(self, crash: Hold) -> Hold | None:
         """Return the most specific failure that the operator logged shortly before it exited."""
-        ended = (crash.statement.at or 0.0) + _SKEW_SECONDS
+        ended = (crash.statement.at or 0.0) + SKEW_SECONDS
         fatal = (hold for hold in self._logged.values() if hold.match.stops_operator)
         causes = [hold for hold in fatal if hold.first <= ended <= hold.expires]
         return min(causes, key=lambda hold: hold.match.rank, default=None)
@@ -368,8 +385,12 @@ class Judge:
         self, start: float, end: float, get_usual: _UsualSeconds = _get_usual_seconds
     ) -> tuple[Reason, ...]:
         """Return the reasons of an observation, the lasting ones first; they count after ``get_usual`` seconds."""
+        webhooks = self._find_intermittent_webhooks()
         # The log may have been read before the changes that name a RayCluster's owner.
-        past = (replace(blocked, top=self.get_top(blocked.top)) for blocked in self._past.values())
+        past = (
+            replace(blocked, top=self.get_top(blocked.top), hold=mark_intermittent(blocked.hold, webhooks))
+            for blocked in self._past.values()
+        )
         candidates = (*self._list_blocked(end, get_usual), *past)
         return group_reasons(
             blocked for blocked in candidates if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS
@@ -380,6 +401,7 @@ class Judge:
         self._past = {key: blocked for key, blocked in self._past.items() if blocked.last >= time}
         self.loops.forget_before(time)
         self._retries.forget_before(time)
+        self._intermittence.forget_before(time)
         oldest = time - RETRY_SECONDS
         self._failures = {
             key: failure
@@ -454,8 +476,10 @@ def _is_outdated(hold: Hold, known: _RayObject) -> bool:
         return known.is_head_ready is False  # then it is the head that needs a reason
     if statement.about == HEAD_CONDITION:
         return known.is_head_ready is not None
+    if hold.circumstance is Circumstance.INTERMITTENT:
+        return False  # a new Pod is only one more that got through
     is_event = statement.source is StatementSource.EVENT and hold.subject.kind in RAY_KINDS
-    return is_event and (statement.at or 0.0) + _SKEW_SECONDS < known.progress
+    return is_event and (statement.at or 0.0) + SKEW_SECONDS < known.progress
 
 
 def _awaits_replica(hold: Hold, top: ObjectId, owner: _RayObject) -> bool:

@@ -14,6 +14,31 @@ OUTAGES: Final = frozenset(
     {ReasonKind.WEBHOOK_UNREACHABLE, ReasonKind.API_UNREACHABLE, ReasonKind.RBAC_DENIED, ReasonKind.CRD_MISSING}
 )
 """These refuse every request alike. A quota or a policy can accept one object and still refuse another."""
+INDEPENDENT_OF_LOAD: Final = frozenset(
+    {
+        ReasonKind.RBAC_DENIED,
+        ReasonKind.CRD_MISSING,
+        ReasonKind.QUOTA_EXCEEDED,
+        ReasonKind.ADMISSION_DENIED,
+        ReasonKind.INVALID_SPEC,
+        ReasonKind.DASHBOARD_REJECTS,
+        ReasonKind.SERVE_DEPLOY_FAILED,
+        ReasonKind.QUEUED,
+        ReasonKind.UNSCHEDULABLE,
+        ReasonKind.IMAGE_PULL_FAILED,
+        ReasonKind.CONTAINER_CONFIG,
+        ReasonKind.VOLUME_FAILED,
+        ReasonKind.SANDBOX_FAILED,
+        ReasonKind.CONTAINER_CRASHES,
+        ReasonKind.CONTAINER_OOM_KILLED,
+        ReasonKind.PROBE_FAILS,
+        ReasonKind.WAITS_FOR_HEAD,
+        ReasonKind.EVICTED,
+    }
+)
+"""No number of reconcile workers, QPS or CPU of the operator changes these: a rule refuses the request, or the fault
+is in a Pod that exists already. Any other kind can follow from an operator that is too slow or sends too much. For
+example, Ray's work may wait or time out because its workers have not been created yet."""
 MANY_NAMESPACES: Final = 3
 """Teams do not make the same mistake at the same time: a fault in that many namespaces is the platform's."""
 

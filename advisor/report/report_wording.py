@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from itertools import takewhile
 from typing import Final, NamedTuple
 
+from advisor.advice.action_details import is_beyond_settings
 from advisor.diagnosis.engine import rule_for
 from advisor.knowledge.profile import KUBERAY_NAME
 from advisor.model.advice import Advice, Direction, Prediction
@@ -144,11 +145,12 @@ def summarise_advice(report: Report) -> str:
         moved = format_setting_changes(report.advice)
         return f"U{report.advice.upgrade.summary[1:]}." + (f" Also set {moved}." if moved else "")
     if changed and first.until is None and rule_for(first.code).is_about_stuck_objects:
-        return f"No operator setting helps this. For the load on the operator, set {', '.join(changed)}."
+        lead = "No operator setting helps this." if is_beyond_settings(report) else "Fix the cause first."
+        return f"{lead} For the load on the operator, set {', '.join(changed)}."
     if changed:
         return f"Set {', '.join(changed)}; keep the rest."
-    if first.is_stated and not any(reason.may_need_setting for reason in report.reasons[:1]):
-        return "No operator setting helps."
+    if first.is_stated:
+        return "No operator setting helps." if is_beyond_settings(report) else "Follow the fix of the stated failure."
     if report.ask:
         return f"Before you change a setting, find out {report.ask[0].text or report.ask[0].figure}."
     if report.preparation is not None:

@@ -3,13 +3,14 @@
 import contextlib
 import io
 import json
-import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import msgspec
 
+from advisor.advice.action import decide_action
 from advisor.cli import main
+from advisor.model.action import Situation
 from advisor.model.reason import KnownBug
 from advisor.model.report import Report
 from advisor.report.summary.action_wording import describe_action
@@ -32,7 +33,10 @@ def list_faults(name: str, release: str, out: Path, inputs: Sequence[str] = INPU
         else:
             report = _analyse(folder / ("recording" if source == "cluster" else "paste.txt.gz"))
             bugs, step = report.known_bugs, describe_action(report)
-            if bugs and not re.search(r"^Upgrade KubeRay|No operator setting helps", step.text):
+            action = decide_action(report)
+            is_fix_of_cause = action.situation is Situation.STATED_FAILURE and not report.reasons[0].is_vague
+            needs_no_tuning = action.is_beyond_settings or (is_fix_of_cause and not action.changes_settings)
+            if bugs and not step.text.startswith("Upgrade KubeRay") and not needs_no_tuning:
                 yield f"{source}: the next step is {step.text!r}"
         links = [bug.link for bug in bugs]
         allowed = [[case.bug.link], *([] if source in case.inputs else [[]])] if has_bug else [[]]

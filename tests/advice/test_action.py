@@ -132,6 +132,22 @@ def test_hot_object_is_not_called_beyond_settings_while_a_load_needs_other_setti
     assert (action.situation, action.is_beyond_settings) == (Situation.FINDING_HAS_INSTRUCTION, False)
 
 
+@pytest.mark.parametrize(
+    "code",
+    [FindingCode.API_SERVER_SLOW, FindingCode.ERROR_RETRIES, FindingCode.NOT_LEADER, FindingCode.OPERATOR_FAILS],
+)
+def test_problem_that_workers_or_cpu_can_change_is_not_called_beyond_settings(code):
+    report = make_report(code, "look at it", state=State.AT_CAPACITY)
+    assert not decide_action(report).is_beyond_settings
+    assert not decide_action(replace(report, recommendation=None)).is_beyond_settings
+
+
+def test_hot_object_is_not_called_beyond_settings_beside_a_cpu_limit_that_binds():
+    report = make_report(FindingCode.HOT_KEY, "split the group")
+    throttled = replace(report.findings[0], code=FindingCode.CPU_LIMITED)
+    assert not decide_action(replace(report, findings=(*report.findings, throttled))).is_beyond_settings
+
+
 def test_settings_for_the_present_backlog_follow_the_fix_of_a_stated_cause():
     report = make_report(FindingCode.HOT_KEY, "stop the loop", MORE_WORKERS, is_provisional=True, **ASKING)
     step = describe_action(replace(report, findings=(replace(report.findings[0], is_stated=True),)))

@@ -366,5 +366,6 @@ RULE = Rule(
     has_unrelated_waits=True,
     is_about_stuck_objects=True,
     lists_unready_clusters=True,
+    is_beyond_settings=True,
     keep_workers="clusters wait for something other than the operator",
 )

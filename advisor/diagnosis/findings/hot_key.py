@@ -456,5 +456,6 @@ RULE = Rule(
     causal_order=90,
     yields_to_bottleneck=True,
     has_unrelated_waits=True,
+    is_beyond_settings=True,
     keep_workers="one object takes the time, and its reconciles cannot run in parallel",
 )

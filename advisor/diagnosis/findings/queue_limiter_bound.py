@@ -123,5 +123,6 @@ RULE = Rule(
     suspect=_suspect,
     causal_order=100,
     has_unrelated_waits=True,
+    is_beyond_settings=True,
     keep_workers="the queue's own retry bucket is the limit",
 )

@@ -385,7 +385,6 @@ RULE = Rule(
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=110,
-    has_own_setting=True,
     yields_to_bottleneck=True,
     has_unrelated_waits=True,
     keep_workers="the load of a start or a resync drains by itself; judge the setting under a load of changes",

@@ -9,11 +9,8 @@ from advisor.model.finding import FindingCode
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
 from advisor.reasons.component import Component, KindPage, Pattern, Stage
+from advisor.reasons.components import webhooks
 
-_FAILED_CALL: Final = (
-    r'failed calling (?:admission )?webhook "(?P<webhook>[^"]+)"'
-    r"(?:.*?https://(?P<service>[^\s./]+)\.(?P<service_namespace>[^\s./]+)\.svc)?"
-)
 _BINDING: Final = r"(?: with binding '(?P<binding>[^']+)')?"
 _MUTATING_POLICY: Final = rf"""\bpolicy ['"](?P<policy>[^'"\s]+)['"]{_BINDING}"""
 _VALIDATING_POLICY: Final = rf"ValidatingAdmissionPolicy '(?P<policy>[^']+)'{_BINDING}"
@@ -37,8 +34,8 @@ _KINDS: Final = {
         finding=_FAILS,
     ),
     Kind.WEBHOOK_UNREACHABLE: KindPage(
-        "the API server's call to an admission webhook fails",
-        "Bring the webhook's server back, or delete its configuration if it was uninstalled.",
+        webhooks.CALL_FAILS,
+        webhooks.CHECK_WEBHOOK,
         Stage.REQUEST,
         Owner.PLATFORM,
         commands=(
@@ -117,16 +114,7 @@ _PATTERNS: Final = {
         ),
     ),
     "kubernetes/apiserver pkg/admission/plugin/{webhook,policy}": (
-        Pattern(
-            Kind.WEBHOOK_UNREACHABLE,
-            # A call that got no connection says "dial tcp", or "while waiting for connection".
-            _FAILED_CALL + r".*: (?:context deadline exceeded|net/http: request canceled \(Client)",
-            detail=5,
-            meaning="an admission webhook does not answer within its timeout",
-            fix="If it answers at other times, it is overloaded: give it more replicas or CPU, or send it fewer "
-            "requests at a time. If it never does, check the network from the API server to its Pods.",
-        ),
-        Pattern(Kind.WEBHOOK_UNREACHABLE, _FAILED_CALL, detail=5),
+        *webhooks.list_patterns(),
         Pattern(Kind.WEBHOOK_UNREACHABLE, r"conversion webhook for .* failed", detail=4),
         Pattern(Kind.ADMISSION_DENIED, r'admission webhook "(?P<webhook>[^"]+)" denied the request', detail=4),
         *_list_setup_faults("ValidatingAdmissionPolicy", _VALIDATING_POLICY),

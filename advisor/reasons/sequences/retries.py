@@ -20,13 +20,11 @@ from advisor.knowledge.defaults import FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECOND
 from advisor.model.formatting import format_clock, format_instant
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
-from advisor.reasons.holds import Hold
+from advisor.reasons.holds import SKEW_SECONDS, Hold
 from advisor.reasons.kinds import OUTAGES
 from advisor.reasons.matching import match_statement
 
 _MAX_DOUBLINGS: Final = 18
-_SKEW_SECONDS: Final = 2.0
-"""Kubernetes truncates its times to whole seconds, and a watch lags slightly."""
 _FAILED_CREATION: Final = re.compile(r"Failed(?:To)?Create(?:Head|Worker)?(?P<kind>Pod|RayCluster)")
 """The reason of KubeRay's Event or condition."""
 _NO_CLUSTER: Final = re.compile(r"RayClusterNotFound|cluster ?[sS]elector mode")
@@ -122,9 +120,9 @@ class Retries:
         following = []
         for namespace in {hold.subject.namespace for hold in holds}:
             times = self._created.get((created, namespace), [])
-            if bisect_right(times, first + _SKEW_SECONDS) < bisect_left(times, last - _SKEW_SECONDS):
+            if bisect_right(times, first + SKEW_SECONDS) < bisect_left(times, last - SKEW_SECONDS):
                 return None
-            later = bisect_right(times, last + _SKEW_SECONDS)
+            later = bisect_right(times, last + SKEW_SECONDS)
             following += times[later : later + 1]
         return min(following, default=None)
 
@@ -155,7 +153,7 @@ def _find_next_retry(holds: Sequence[Hold], resumed: float, now: float) -> float
     else:
         last = logged.statement.at or logged.first
         delay = FIRST_BACKOFF_SECONDS * 2 ** min(logged.statement.count - 1, _MAX_DOUBLINGS)
-        is_whole_run = logged.first <= min(hold.first for hold in holds) + _SKEW_SECONDS
+        is_whole_run = logged.first <= min(hold.first for hold in holds) + SKEW_SECONDS
         candidates = [last + min(delay, MAX_BACKOFF_SECONDS)] if is_whole_run else []
         candidates.append(last + MAX_BACKOFF_SECONDS)
     return next((time for time in candidates if time > now), None)
@@ -174,7 +172,7 @@ def _describe(hold: Hold, change: str, resumed: float, due: float, now: float) -
         ("change", change),
         ("stamp", f"{now:.0f}"),
     )
-    pattern = replace(hold.match.pattern, meaning=_MEANING, fix=_FIX, commands=(_ONE_OBJECT,))
+    pattern = replace(hold.match.pattern, meaning=_MEANING, fix=_FIX, commands=(_ONE_OBJECT,), places={})
     return replace(hold, match=hold.match._replace(pattern=pattern, values=values), retry_by=due, resumed_at=resumed)
 
 

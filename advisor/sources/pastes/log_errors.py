@@ -221,11 +221,8 @@ class LogErrors:
         """Pass an error on, unless it only repeats or follows from one that its reconcile has logged."""
         key = _Key(record.controller, record.namespace, record.name)
         before = self._stated.get(key)
-        if before is not None and (key.controller or before.match.kind is match.kind is ReasonKind.OTHER):
-            is_near = abs(record.time - before.time) < _SAME_RECONCILE_SECONDS
-            is_same = before.reconcile_id == record.reconcile_id if record.reconcile_id else is_near
-            if (is_same and match.rank >= before.match.rank) or (before.match.is_known and not match.is_known):
-                return
+        if before is not None and _adds_nothing(record, match, before):
+            return
         self._stated[key] = _Stated(record.reconcile_id, record.time, match)
         if match.is_routine:
             self._count_harmless(ROUTINE, record.detail)
@@ -274,6 +271,17 @@ class LogErrors:
                 break
         self._keys[controller] = latest
         return latest
+
+
+def _adds_nothing(record: LogRecord, match: Match, before: _Stated) -> bool:
+    """Whether an error only repeats or follows from the previous one of its key."""
+    is_near = abs(record.time - before.time) < _SAME_RECONCILE_SECONDS
+    if record.controller or before.match.kind is match.kind is ReasonKind.OTHER:
+        is_same = before.reconcile_id == record.reconcile_id if record.reconcile_id else is_near
+        return (is_same and match.rank >= before.match.rank) or (before.match.is_known and not match.is_known)
+    # After "failing open", the API server logs the error of the same webhook again without those words.
+    is_same_webhook = match.kind is ReasonKind.WEBHOOK_UNREACHABLE and match.values == before.match.values
+    return is_near and is_same_webhook and match.rank > before.match.rank
 
 
 def _is_failure(text: str, match: Match, level: str, *, has_error: bool) -> bool:

@@ -818,7 +818,7 @@ groups:
             {{- else if eq $labels.reason "client-limited" }}The operator's own rate limit (QPS) refuses a request, which would wait beyond its deadline. Raise QPS and burst. If it is the renewal of the lease, the operator exits when that fails for long.
             {{- else if eq $labels.reason "quota-exceeded" }}A ResourceQuota refuses what the operator creates. Raise the quota, free some of it, or change the resources in the Pod template as the message says.
             {{- else if eq $labels.reason "admission-denied" }}An admission check refuses what the operator writes. Change the object as the message demands, or exempt it from the check.
-            {{- else if eq $labels.reason "webhook-unreachable" }}The API server's call to an admission webhook fails. Bring the webhook's server back, or delete its configuration if it was uninstalled.
+            {{- else if eq $labels.reason "webhook-unreachable" }}The API server's call to an admission webhook fails. Check that the webhook's Pods are ready and keep up, and look for the error in their log.
             {{- else if eq $labels.reason "invalid-spec" }}The spec is invalid. Correct the field that the message names.
             {{- else if eq $labels.reason "dashboard-unreachable" }}The operator cannot reach Ray's dashboard. Check that the dashboard runs, and that network policies let the operator reach its port (usually 8265).
             {{- else if eq $labels.reason "dashboard-rejects" }}Ray's dashboard answers with an error. Correct what the answer names. A 404 for Serve means that the image lacks ray[serve], or that its Ray does not fit this KubeRay.
