@@ -17,6 +17,7 @@ class UncheckedCalls(msgspec.Struct, frozen=True, kw_only=True):
     is_immediate: bool = False  # most failed too quickly for a timeout, as when the webhook has no ready Pod
     # An estimate of the operator's creations among the timeouts. Null if the calls' times cannot show whose they were.
     own_count: int | None = None
+    is_lower_bound: bool = False  # an API server may not have been read, so `count` can be too low
 
     @property
     def can_be_own(self) -> bool:
@@ -32,3 +33,4 @@ class LevelRejections(msgspec.Struct, frozen=True, kw_only=True):
     until: float
     count: int  # of all clients
     own_count: int  # the operator's answers 429
+    is_lower_bound: bool = False  # an API server may not have been read, so `count` can be too low

@@ -57,6 +57,7 @@ from advisor.signals.requests.stops import (
 from advisor.signals.samples.curves import Gauge, merge_times, select_scrapes
 from advisor.signals.samples.instances import Instances
 from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VANISHED_LABEL
+from advisor.signals.samples.server_targets import drop_counters, find_mixed_targets
 from advisor.signals.samples.signal_factory import SignalFactory
 from advisor.signals.settings import apply_pod_values, fill_cpu_limit, get_flag_concurrency, resolve_settings
 from advisor.signals.work.history import KeyTotals, namespace_loads, sum_totals
@@ -86,6 +87,10 @@ class Observations:
         chosen: ProfileChoice | None = None,
     ) -> None:
         self.downtimes: Sequence[tuple[float, float]] = ()
+        self.mixed_targets = find_mixed_targets(store)
+        """The addresses of API servers whose counters are not used."""
+        if self.mixed_targets:
+            store = drop_counters(store, self.mixed_targets)
         self._store = store
         self._digest = digest
         self._objects = timeline
@@ -104,7 +109,7 @@ class Observations:
         self._process = ProcessSeries(store, self._instances)
         self.pod_settings = PodSettings(store if self._profile.is_kuberay else SeriesStore())
         self._demand = DemandSeries(store, timeline, self._instances, digest, setup.unwatched)
-        self._api_server = ApiServerSeries(store, self._client)
+        self._api_server = ApiServerSeries(store, self._client, lacks_targets=bool(self.mixed_targets))
         self.activity = ActivitySeries(store, self._instances, self.controllers, self._client)
         self.unwatched = [Window(start, end) for start, end in sorted(setup.unwatched) if start < end]
         self._up = self._instances.gauge(store.get("up"))
@@ -410,7 +415,7 @@ class Observations:
         server = self._api_server
         if not server.failed_open:
             return ()
-        return tuple(find_unchecked_calls(server.failed_open, self._own_creations, server.last_read))
+        return tuple(find_unchecked_calls(server.failed_open, self._own_creations, server.coverage))
 
     def list_level_rejections(self) -> tuple[LevelRejections, ...]:
         """Return when priority levels rejected the operator, also in the time that `since_rollout` has cut off."""

@@ -13,7 +13,7 @@ from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, describe_other_program
 from advisor.model.chain import Chain
-from advisor.model.formatting import format_clock, format_instant
+from advisor.model.formatting import format_clock, format_instant, format_names
 from advisor.model.inputs.facts import Facts
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
@@ -304,7 +304,15 @@ def _format_window(window: Window) -> str:
 
 
 def _list_omissions(observed: "Observations", origin: str) -> Iterator[ReadNote]:
-    """Note controllers beyond the limit, and gaps of several scrape intervals."""
+    """Note controllers beyond the limit, API servers that cannot be told apart, and gaps of several intervals."""
+    if observed.mixed_targets:
+        addresses = format_names(observed.mixed_targets, most=3)
+        message = (
+            f"the counters of {addresses} jump as if several API servers answer there, so "
+            "they are not used: slow webhooks, skipped calls and rejections are not known. Scrape each server as its "
+            "own target, keep its process_start_time_seconds, or analyse with the watcher"
+        )
+        yield ReadNote(where=origin, message=message)
     if observed.controllers_left_out:
         message = f"controllers left out, those with the fewest samples: {observed.controllers_left_out}"
         yield ReadNote(where=origin, message=message)

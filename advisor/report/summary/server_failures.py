@@ -53,8 +53,7 @@ def group_by_webhook(runs: Iterable[UncheckedCalls]) -> list[list[UncheckedCalls
 
 def describe_unchecked(runs: Sequence[UncheckedCalls], now: float) -> str:
     """Say how many calls skipped one webhook in some runs, when, and whether they can have been the operator's."""
-    count = sum(run.count for run in runs)
-    calls = "1 call" if count == 1 else f"{count:,} calls"
+    calls = _describe_count(runs, "call")
     sentences = [
         f"{_describe_time(runs, now)}, {calls} skipped the admission webhook {runs[0].webhook}, which fails open."
     ]
@@ -75,9 +74,15 @@ def _describe_levels(rejections: Iterable[LevelRejections], now: float) -> list[
         by_level.setdefault(run.level, []).append(run)
     return [
         f"{_describe_time(runs, now)}, the API server's priority level {level} rejected "
-        f"{sum(run.count for run in runs):,} API requests, while the operator's were refused with 429."
+        f"{_describe_count(runs, 'API request')}, while the operator's were refused with 429."
         for level, runs in list(by_level.items())[:_MAX_NAMED]
     ]
+
+
+def _describe_count(runs: Sequence[_Run], noun: str) -> str:
+    count = sum(run.count for run in runs)
+    text = f"1 {noun}" if count == 1 else f"{count:,} {noun}s"
+    return f"at least {text}" if any(run.is_lower_bound for run in runs) else text
 
 
 def _count_own(runs: Iterable[UncheckedCalls]) -> int:

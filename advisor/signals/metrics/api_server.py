@@ -9,7 +9,7 @@ from advisor.model.signal import Quality, Signal, Unit, Window, divide
 from advisor.model.signals import UNSTATED, ApiServerSignals, Webhook
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.congestion import measure_queueing_seconds
-from advisor.signals.metrics.server_events import Rise, find_rejections, list_rises
+from advisor.signals.metrics.server_events import Coverage, Rise, find_rejections, list_rises
 from advisor.signals.metrics.server_parts import (
     CREATE,
     OPERATIONS,
@@ -31,6 +31,7 @@ from advisor.signals.samples.series_names import (
     SERVICE_ACCOUNT_LEVEL,
     WEBHOOK_TYPES,
 )
+from advisor.signals.samples.server_targets import can_share_address
 from advisor.signals.samples.signal_factory import SignalFactory
 
 _SERVER_DURATION = "apiserver_request_duration_seconds"
@@ -103,10 +104,10 @@ class ApiServerSeries:
     is the peak of one second, and stops growing once requests queue (pkg/server/filters/priority-and-fairness.go).
 
     Webhooks and priority levels are compared with the client's request times. Without those, the server's writes of
-    Pods, Services and Ray objects stand in for them.
+    Pods, Services and Ray objects stand in for them. ``lacks_targets`` says that some servers were left out.
     """
 
-    def __init__(self, store: SeriesStore, client: ClientSeries | None = None) -> None:
+    def __init__(self, store: SeriesStore, client: ClientSeries | None = None, *, lacks_targets: bool = False) -> None:
         self._client = client if client is not None and client.exposes_durations else None
         self._origin = store.origin
         sampled: dict[str, list[Sequence[float]]] = {}
@@ -130,10 +131,12 @@ class ApiServerSeries:
         self._rejected = group(_SERVER_REQUESTS, lambda labels: labels.get("code")).get("429", [])
         self._executing = combine_gauges([Gauge(series.times, series.values) for series in store.get(_EXECUTING)])
         self.failed_open = [failure for series in store.get(FAILED_OPEN) for failure in self._list_failed_open(series)]
-        self.last_read = max((times[-1] for times in scrapes.values() if times), default=0.0)
-        self.rejections = (
-            () if client is None else tuple(find_rejections(self._list_rejections(store), client.count_rejected))
+        self.coverage = Coverage(
+            spans=[Window(times[0], times[-1]) for times in scrapes.values() if times],
+            can_lack_servers=lacks_targets or any(map(can_share_address, scrapes)),
         )
+        rises = self._list_rejections(store)
+        self.rejections = () if client is None else tuple(find_rejections(rises, client.count_rejected, self.coverage))
 
     def signals(self, window: Window) -> ApiServerSignals | None:
         """Return the signals of one window; None without two samples for it."""

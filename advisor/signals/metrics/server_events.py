@@ -4,7 +4,7 @@ Such a counter covers all clients. Suppose that two priority levels reject 300 a
 280 answers 429. Only the first can account for those, so only it is named. Without any such answer, neither is.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
@@ -43,6 +43,23 @@ class Run(NamedTuple):
         return sum(rise.number for rise in self.rises)
 
 
+class Coverage(NamedTuple):
+    """When the API servers were read."""
+
+    spans: Sequence[Window]  # from the first to the last read of each
+    can_lack_servers: bool
+
+    @property
+    def last_read(self) -> float:
+        """When any server was last read."""
+        return max((span.end for span in self.spans), default=0.0)
+
+    def is_complete(self, run: Run) -> bool:
+        """Whether every server was read both before and after a run, so that none of its events can be missing."""
+        is_enclosed = all(span.start <= run.span.start and run.span.end <= span.end for span in self.spans)
+        return is_enclosed and not self.can_lack_servers
+
+
 def list_rises(name: str, curve: Curve) -> Iterator[Rise]:
     """Yield the intervals between samples in which a counter has risen."""
     for (start, end), (before, after) in zip(pairwise(curve.times), pairwise(curve.totals), strict=True):
@@ -64,7 +81,9 @@ def list_runs(rises: Iterable[Rise]) -> Iterator[Run]:
         yield Run(name, Window(members[0].span.start, end), members)
 
 
-def find_rejections(rises: Iterable[Rise], count_own: Callable[[Window], float]) -> Iterator[LevelRejections]:
+def find_rejections(
+    rises: Iterable[Rise], count_own: Callable[[Window], float], coverage: Coverage
+) -> Iterator[LevelRejections]:
     """Yield the runs of rejections that fit the operator's answers 429, which ``count_own`` counts in a window."""
     for run in list_runs(rise for rise in rises if count_own(rise.span)):
         own_count = count_own(run.span)
@@ -75,4 +94,5 @@ def find_rejections(rises: Iterable[Rise], count_own: Callable[[Window], float])
                 until=run.span.end,
                 count=round(run.number),
                 own_count=round(own_count),
+                is_lower_bound=not coverage.is_complete(run),
             )

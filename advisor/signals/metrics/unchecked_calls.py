@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.server_failures import UncheckedCalls
 from advisor.model.signal import Window
-from advisor.signals.metrics.server_events import MAX_PAUSE_SECONDS, Rise, Run, list_runs
+from advisor.signals.metrics.server_events import MAX_PAUSE_SECONDS, Coverage, Rise, Run, list_runs
 from advisor.signals.metrics.server_parts import CREATE, Calls, attribute_to_creations, sum_calls
 
 _MIN_TIMED_OUT_SECONDS: Final = 0.8 * MIN_WEBHOOK_TIMEOUT_SECONDS
@@ -62,8 +62,8 @@ def count_own_timeouts(failures: Iterable[Rise], own: OwnCreations) -> dict[floa
     }
 
 
-def find_unchecked_calls(failures: Iterable[Rise], own: OwnCreations, last_read: float) -> Iterator[UncheckedCalls]:
-    """Yield each webhook's runs of calls that failed open; ``last_read`` is when any API server was last read."""
+def find_unchecked_calls(failures: Iterable[Rise], own: OwnCreations, coverage: Coverage) -> Iterator[UncheckedCalls]:
+    """Yield each webhook's runs of calls that failed open."""
     for run in list_runs(failures):
         immediate_count = sum(failure.number for failure in run.rises if _is_immediate(failure))
         yield UncheckedCalls(
@@ -71,9 +71,10 @@ def find_unchecked_calls(failures: Iterable[Rise], own: OwnCreations, last_read:
             since=run.span.start,
             until=run.span.end,
             count=math.ceil(run.number),
-            is_over=last_read - run.span.end >= MAX_PAUSE_SECONDS,
+            is_over=coverage.last_read - run.span.end >= MAX_PAUSE_SECONDS,
             is_immediate=immediate_count > run.number / 2.0,
             own_count=_count_own(run, own),
+            is_lower_bound=not coverage.is_complete(run),
         )
 
 

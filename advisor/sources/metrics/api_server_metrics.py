@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from advisor.knowledge.recognition import FIND_OPERATOR
+from advisor.signals.samples.server_targets import name_process
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
 SERVER_ALONE: Final = "these are the metrics of the Kubernetes API server, not of an operator"
@@ -27,7 +28,7 @@ def keep_server_series(exposition: Exposition) -> Exposition:
     samples = [
         Sample(
             name,
-            tuple((label, f"{text}@{started:.0f}" if label == "instance" else text) for label, text in labels),
+            tuple((label, name_process(text, started) if label == "instance" else text) for label, text in labels),
             value,
         )
         for name, labels, value in exposition.samples

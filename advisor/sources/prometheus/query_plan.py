@@ -16,6 +16,7 @@ from advisor.model.signal import Window
 from advisor.signals.metrics.process import OPERATOR_CONTAINERS
 from advisor.signals.samples.series_names import (
     FAMILIES,
+    LEASES,
     OPERATOR_NAMESPACE_LABEL,
     OPERATOR_POD_LABEL,
     SERIES,
@@ -123,6 +124,21 @@ def make_copies_pass(operator: Operator, span: Window, interval: float) -> Pass:
     return Pass(query, None if is_short(span, interval) else coarse_step(span, interval))
 
 
+def make_server_starts_query(operator: Operator, instances: Collection[str]) -> Query:
+    """Return the query for the start times of the processes at some targets of API servers."""
+    targets = (*_select_cluster(operator), Matcher.one_of("instance", sorted(instances)))
+    # Another program can have the same instance, such as a node's name. Each API server renews a lease of its own.
+    lease_writes = equal([("resource", LEASES), ("verb", "PUT")])
+    servers = selector(["apiserver_request_duration_seconds_count"], (*targets, *lease_writes))
+    kept = ", ".join(map(format_label, sorted({"__name__", "instance", *operator.copy_labels})))
+    text = f"max by ({kept}) ({selector([CLOCK], targets)} and on (job, instance) {servers})"
+    return Query(text, "which API server has answered each scrape")
+
+
+def _select_cluster(operator: Operator) -> list[Matcher]:
+    return [matcher for matcher in operator.place() if matcher.label != "namespace"]
+
+
 def is_short(span: Window, interval: float) -> bool:
     """Return whether a range is read whole as raw samples."""
     return span.seconds <= _WHOLE_POINTS * interval
@@ -196,7 +212,7 @@ class _Queries:
         own = equal([(OPERATOR_NAMESPACE_LABEL, operator.namespace)])
         if operator.pods:
             own += (Matcher.one_of(OPERATOR_POD_LABEL, operator.pods),)
-        matchers = (*(matcher for matcher in operator.place() if matcher.label != "namespace"), *own)
+        matchers = (*_select_cluster(operator), *own)
         # Several sidecars, or copies of one, state the same of a Pod.
         kept = f"__name__, {OPERATOR_POD_LABEL}, setting, version"
         names = self._names[Scope.OPERATOR_PODS] if own else ()
@@ -204,7 +220,7 @@ class _Queries:
 
     def api_server(self) -> Query:
         """Return the query for the API server's series, each with its declared matchers."""
-        cluster = [matcher for matcher in self._operator.place() if matcher.label != "namespace"]
+        cluster = _select_cluster(self._operator)
         texts, parts = [], []
         for family, group in groupby(self._names[Scope.API_SERVER], key=SERIES.__getitem__):
             names, matchers = list(group), [*starmap(Matcher.one_of, family.matchers), *cluster]

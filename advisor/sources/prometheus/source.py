@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.errors import NothingToAnalyseError, StoreError
-from advisor.model.formatting import format_instant
+from advisor.model.formatting import format_instant, format_names
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
@@ -19,8 +19,10 @@ from advisor.signals.episodes import CutRules, cut_episodes
 from advisor.signals.metrics.controllers import ControllerSeries, controller_series
 from advisor.signals.metrics.process import OPERATOR_CONTAINERS
 from advisor.signals.samples.curves import get_usual_pause
-from advisor.signals.samples.instances import Instances
+from advisor.signals.samples.instances import Instances, get_instance
+from advisor.signals.samples.server_targets import SERVER_SERIES
 from advisor.sources.prometheus.absences import read_absences
+from advisor.sources.prometheus.api_servers import is_shared, split_by_process
 from advisor.sources.prometheus.client import PrometheusClient, Result
 from advisor.sources.prometheus.copies import Copies, check_leaders, choose_copies
 from advisor.sources.prometheus.http.query_result import make_series_key, merge_native_histograms
@@ -37,6 +39,7 @@ from advisor.sources.prometheus.query_plan import (
     make_copies_pass,
     make_plan,
     make_query,
+    make_server_starts_query,
     probe_query,
     select_spans,
 )
@@ -177,7 +180,7 @@ class PrometheusSource:
         pods = {series.labels["pod"] for series in samples if series.name == CLOCK and "pod" in series.labels}
         self._operator = replace(self._operator, pods=tuple(sorted(pods.union(self._operator.pods))))
         further = make_plan(self._operator, selection, self._span, interval, self._labels).further
-        samples += self._read(further, self._span)
+        samples += self._separate_api_servers(self._read(further, self._span), plan.coarse_step or plan.interval)
         if plan.fine is None:
             self._note_interval_change(samples, plan.interval)
         else:
@@ -230,6 +233,24 @@ class PrometheusSource:
         except StoreError as error:
             self._add_note(f"not known whether the operator was down where it has no samples: {error}")
             return []
+
+    def _separate_api_servers(self, samples: list[Series], step_seconds: float) -> list[Series]:
+        """Give each API server its own series, where a target has reached several."""
+        targets = {get_instance(series.labels) for series in samples if series.name in SERVER_SERIES}
+        if not targets or self._labels:  # a down-sampled value is of many scrapes
+            return samples
+        query = make_server_starts_query(self._operator, targets)
+        try:
+            start_times = self._read((Pass(query, step_seconds),), self._span)
+        except StoreError as error:
+            self._add_note(f"not known whether several API servers answer at one address: {error}")
+            return samples
+        if shared := sorted(get_instance(series.labels) for series in start_times if is_shared(series)):
+            self._add_note(
+                f"several API servers answer at {format_names(shared, most=3)}, and each scrape reads only one, "
+                "so skipped webhook calls and rejections can be missing"
+            )
+        return list(split_by_process(samples, start_times))
 
     def _find_samples(self) -> tuple[Series, ...]:
         """Return scrape times near the end of the range; none if the range has no samples."""
