@@ -3,6 +3,8 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from msgspec import inspect
+
 from advisor.service.configuration.keys import ALL_KEYS, SECTIONS, SettingKey
 from scripts.chart.commented import Value
 from scripts.rules import ALERTS
@@ -441,18 +443,31 @@ def _tables() -> Iterator[tuple[str, Shape]]:
 
 
 def _setting(key: SettingKey) -> Shape:
-    """Return the schema of a setting by unit and default. The service checks its bounds."""
+    """Return the schema of a setting by unit and type. The service checks its bounds."""
     about = {"description": key.about}
     if key.name == "notify.severities":
         return {**_SEVERITIES, **about}
     if key.unit == "_seconds":
         return {**DURATION, **about}
-    if isinstance(key.default, tuple):
-        return {**TEXTS, **about}
-    if isinstance(key.default, bool):
-        return {**BOOLEAN, **about}
-    if isinstance(key.default, int):
-        return {"type": "integer", **about}
-    if isinstance(key.default, float):
-        return {"type": "number", **about}
-    return {**TEXT, **about}
+    match inspect.type_info(key.annotation or type(key.default)):
+        case inspect.VarTupleType():
+            shape = TEXTS
+        case inspect.BoolType():
+            shape = BOOLEAN
+        case inspect.IntType():
+            shape = {"type": "integer"}
+        case inspect.UnionType(types=(inspect.IntType(), inspect.NoneType())):
+            shape = _number_or_text("integer")
+        case inspect.FloatType() | inspect.UnionType(types=(inspect.FloatType(), inspect.NoneType())):
+            shape = _number_or_text("number")
+        case _:
+            shape = TEXT
+    return {**shape, **about}
+
+
+def _number_or_text(kind: str) -> Shape:
+    """Return the schema of a number that may be a string, which the service reads too.
+
+    Helm's --set makes a string of 0.5, and earlier charts took a number without a default only as a string.
+    """
+    return {"type": [kind, "string"], "pattern": r"^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?|inf)$"}

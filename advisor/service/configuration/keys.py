@@ -160,6 +160,8 @@ class SettingKey:
     """Suffix of its field name in the section's class, such as ``_seconds``."""
     needs_restart: bool = False
     """Whether a change needs a restart instead of a reload."""
+    annotation: object = None
+    """The declared type of a setting of the analysis, which its default need not have."""
 
     @property
     def section(self) -> str:
@@ -359,7 +361,7 @@ def _list_analysis_keys() -> Iterator[SettingKey]:
             name = f"{section.name}.{setting.name}"
             is_list = isinstance(setting.default, tuple)
             parser = list_parser("a list of names", text_parser("")) if is_list else option_parser(setting.type)
-            yield SettingKey(name, setting.default, parser, "see docs/settings.md")
+            yield SettingKey(name, setting.default, parser, "see docs/settings.md", annotation=setting.type)
 
 
 ANALYSIS_KEYS: Final = tuple(_list_analysis_keys())
