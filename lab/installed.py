@@ -112,7 +112,7 @@ def commands() -> list[str]:
     """
     blocks = BLOCK.findall(read_section("install", "helm-chart"))
     lines = [line for _, language, block in blocks if language != "text" for line in block.splitlines()]
-    return [line.replace(" --set persistence.enabled=true", "") for line in lines]
+    return [f"{line} --set persistence.enabled=false" if line.startswith("helm install") else line for line in lines]
 
 
 @contextmanager

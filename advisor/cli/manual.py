@@ -1,5 +1,6 @@
 """The command that shows the manual, which is included in the wheel."""
 
+from collections.abc import Collection
 from pathlib import Path
 
 import click
@@ -24,6 +25,8 @@ _NOT_INSTALLED = {
     "turns": "lab/turns/README.md",
 }
 """The pages on methods that only a checkout has, with their paths in it."""
+CONTRIBUTOR_PAGES = frozenset({"architecture", "conformance", "fidelity", "walkthroughs/new-finding"})
+"""CONTRIBUTING.md lists these. The command shows them by name, but neither offers nor searches them."""
 _OLD_NAMES = {
     "access": "analyze#authentication",
     "chart": "install#helm-chart",
@@ -47,6 +50,7 @@ _OLD_NAMES = {
 }
 """Where the pages and folders are now that earlier builds name in messages and charts."""
 _OLD_SECTIONS = {
+    "README#validation": "accuracy",
     "incidents#the-cause": "incidents#phases",
     "incidents#where-the-time-went": "incidents#phases",
     "incidents#which-phases-send-a-notice": "incidents#phases",
@@ -79,6 +83,18 @@ def find_pages() -> dict[str, Path]:
     return {_to_page_name(path.relative_to(folder).as_posix()): path for path in sorted(folder.rglob("*.md"))}
 
 
+def find_user_pages() -> dict[str, Path]:
+    """Return the pages without those for contributors."""
+    return {name: path for name, path in find_pages().items() if name not in CONTRIBUTOR_PAGES}
+
+
+def _add_folder(name: str, pages: Collection[str]) -> str:
+    """Return the whole name of the page whose file has this name; any other name as it is."""
+    if name in pages:
+        return name
+    return next((page for page in pages if page.endswith(f"/{name}")), name)
+
+
 def _to_page_name(path: str) -> str:
     return path.removeprefix("docs/").removeprefix(_VALIDATION).removesuffix(".md").removesuffix(f"/{_INDEX}")
 
@@ -91,7 +107,7 @@ def _select(kind: str, name: str, known: list[str]) -> str:
 
 
 def _complete_page(_context: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
-    return [CompletionItem(name) for name in find_pages() if name.startswith(prefix)]
+    return [CompletionItem(name) for name in find_user_pages() if name.startswith(prefix)]
 
 
 @click.command()
@@ -104,7 +120,8 @@ def docs(page: str, section: str | None) -> None:
     does not exist, such as rbac, is looked up in the glossary and in the headings of all pages.
     """
     path, _, anchor = page.partition("#")
-    pages, name, title = find_pages(), _to_page_name(path), section or anchor
+    pages, title = find_pages(), section or anchor
+    name = _add_folder(_to_page_name(path), pages)
     if moved := _OLD_SECTIONS.get(f"{name}#{to_anchor(title)}") or _OLD_NAMES.get(name.partition("/")[0]):
         name, _, title = moved.partition("#")
     if path_in_checkout := _NOT_INSTALLED.get(name):
@@ -112,9 +129,11 @@ def docs(page: str, section: str | None) -> None:
         if not pages[name].is_file():
             click.echo(f"This page is not installed. It is {path_in_checkout} in the repository and the sdist.")
             return
-    if name not in pages and not title and (found := search_manual(page, pages)):
-        show_markdown(found)
-        return
+    if name not in pages:
+        pages = find_user_pages()
+        if not title and (found := search_manual(page, pages)):
+            show_markdown(found)
+            return
     text = pages[_select("page", name, list(pages))].read_text(encoding="utf-8")
     if title:
         sections = split_sections(text)

@@ -5,7 +5,7 @@ from typing import Literal
 import click
 from click.shell_completion import BashComplete, CompletionItem, FishComplete, ShellComplete, ZshComplete
 
-from advisor.cli.manual import find_pages
+from advisor.cli.manual import find_user_pages
 from advisor.cli.manual_search import list_topics, search_manual, to_anchor
 from advisor.cli.options.option_types import output_option
 from advisor.cli.output import show_markdown
@@ -47,7 +47,7 @@ def explain(code: str | None) -> None:
     if slug in findings:
         show_markdown(render_finding_page(rule_for(slug)))
         return
-    pages = find_pages()
+    pages = find_user_pages()
     found = search_manual(code, pages)
     if not found:
         overview = f"findings are {', '.join(findings)}; for the terms, run kuberay-advisor docs concepts glossary"

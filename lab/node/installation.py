@@ -94,7 +94,7 @@ def _try_readme(node: Node, say: Callable[[str], None]) -> list[str]:
     """Run README's commands; without a StorageClass, README says to leave out the volume."""
     _uninstall(node)
     commands = read_readme_installation().replace("registry.example.com", REGISTRY)
-    say(commands := commands.replace(" --set persistence.enabled=true", ""))
+    say(commands := f"{commands} --set persistence.enabled=false")
     _run_in_checkout(node, commands)
     monitoring = dict.fromkeys(("scrape", "rules", "alertmanager", "dashboards"), "off")
 

@@ -146,4 +146,4 @@ BROKEN: Final = {
 def list_value_options(command):
     """Return the options of a helm command that set values."""
     words = shlex.split(command)
-    return words[next(place for place, word in enumerate(words) if word.startswith("--set")) :]
+    return words[next(place for place, word in enumerate(words) if word.startswith(("--set", "--values"))) :]

@@ -7,6 +7,7 @@ import time
 import pytest
 
 from advisor.model.results.checks import Link
+from scripts.manual_pages import read_readme_installation
 from tests.chart.broken_installations import (
     BROKEN,
     SIDECAR,
@@ -28,6 +29,7 @@ from tests.chart.checked_cluster import (
     select,
     use_openshift,
 )
+from tests.chart.containers import deployments, get_main_container
 
 
 def test_working_installation_passes_every_link(install, check):
@@ -167,14 +169,28 @@ def add_storage_class(cluster, name, *, is_default=True, **fields):
     cluster.objects.append({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": metadata, **fields})
 
 
+def test_usual_cluster_gets_the_commands_of_the_readme(helm, check):
+    cluster = CheckedCluster([], time.time())
+    operator = get_main_container(cluster.get("Deployment", OPERATOR))
+    operator["args"] = []  # so it watches all namespaces
+    add_storage_class(cluster, "standard")
+    checks = check(cluster, "--image-registry", "registry.example.com", code=1, unserved=("/apis/monitoring.",))
+    (missing,) = select(checks, "failed")
+    assert missing["command"] == read_readme_installation()
+    (watcher,) = deployments(helm.rendered({}, list_value_options(missing["command"])), "watcher")
+    assert {"--api-server-metrics", "--webhook-configurations"} <= set(get_main_container(watcher)["args"])
+
+
 @pytest.mark.parametrize(("is_default", "status"), [(True, None), (False, None), (True, 403)])
-def test_install_line_keeps_the_history_where_a_claim_will_bind(check, is_default, status):
+def test_install_line_keeps_the_history_where_a_claim_will_bind(helm, check, is_default, status):
     cluster = CheckedCluster([], time.time())
     add_storage_class(cluster, "standard", is_default=is_default)
     checks = check(cluster, code=1, refuse=lambda request: status if "storageclasses" in request.path else None)
     (missing,) = select(checks, "failed")
     will_bind = is_default and status is None
-    assert ("persistence.enabled=true" in missing["command"]) is will_bind
+    kinds = {manifest["kind"] for manifest in helm.rendered({}, list_value_options(missing["command"]))}
+    assert ("PersistentVolumeClaim" in kinds) is will_bind
+    assert "ClusterRole" not in kinds  # this operator watches only some namespaces
     assert ("StorageClass" in missing["fix"]) is not will_bind
 
 
@@ -203,7 +219,7 @@ def test_install_line_keeps_no_history_on_a_network_file_system(check, provision
     add_storage_class(cluster, "standard", provisioner=provisioner, **more)
     add_storage_class(cluster, "fast-disk", is_default=False, provisioner="pd.csi.storage.gke.io")
     (missing,) = select(check(cluster, code=1), "failed")
-    assert ("persistence" in missing["command"]) is is_disk
+    assert ("persistence.enabled=false" in missing["command"]) is not is_disk
     assert provisioner in missing["fix"]
     assert ("fast-disk" in missing["fix"]) is not is_disk
 

@@ -75,12 +75,15 @@ def test_readme_and_check_create_the_secret_that_they_name(helm: Helm, check, tm
 
 @pytest.mark.parametrize("form", ["text", "markdown"])
 @pytest.mark.parametrize("is_installed", [False, True])
-def test_printed_commands_create_the_secret_and_then_run_helm(install, check, form: str, *, is_installed: bool) -> None:
+def test_printed_commands_create_the_secret_and_then_run_helm(
+    helm: Helm, install, check, tmp_path: Path, form: str, *, is_installed: bool
+) -> None:
     cluster = install(NO_LOGIN) if is_installed else CheckedCluster([], time.time())
     creation, helm_command = copy_commands(check(cluster, code=0 if is_installed else 1, form=form), form)
     assert list(list_created_secrets(creation)) == [(NAMESPACE, "advisor-watcher", "token")]
     assert shlex.split(helm_command)[:2] == ["helm", "upgrade" if is_installed else "install"]
-    assert "watcher.login.existingSecret=advisor-watcher" in list_value_options(helm_command)
+    manifests = helm.rendered({}, list_value_options(helm_command))
+    assert find_tokens(manifests, tmp_path) == [("advisor-watcher", "token")] * 2
 
 
 def test_line_break_in_an_option_does_not_become_another_command(check) -> None:

@@ -58,7 +58,15 @@ def test_package_excludes_ci_values(helm: Helm, tmp_path: Path) -> None:
     wanted = {path.relative_to(CHART).as_posix() for path in CHART.rglob("*") if path.is_file()}
     assert names | {".helmignore"} == {name for name in wanted if not name.startswith("ci/")}
     folders = {name.partition("/")[0] for name in names} - {".helmignore"}
-    assert folders == {"Chart.yaml", "README.md", "values.yaml", "values.schema.json", "templates", "files"}
+    assert folders == {
+        "Chart.yaml",
+        "README.md",
+        "values.yaml",
+        "values-recommended.yaml",
+        "values.schema.json",
+        "templates",
+        "files",
+    }
 
 
 @pytest.mark.parametrize("name", ["everything", "default", "sidecar"])

@@ -27,6 +27,21 @@ def test_every_page_is_there_outside_a_checkout(
         assert capsys.readouterr().out == page.read_text(encoding="utf-8")
 
 
+def test_every_page_is_found_by_the_name_of_its_file(capsys: Capture) -> None:
+    for page in find_pages().values():
+        if page.stem == "README":
+            continue
+        for name in (page.stem, page.name):
+            assert run("docs", name) == 0
+            assert capsys.readouterr().out == page.read_text(encoding="utf-8"), name
+
+
+@pytest.mark.parametrize("command", ["docs", "explain"])
+def test_pages_for_contributors_are_not_searched(command: str) -> None:
+    assert run("docs", "architecture", "packages-and-layers") == 0
+    assert run(command, "packages-and-layers") == 2
+
+
 @pytest.mark.parametrize("name", VALIDATION_PAGES)
 @pytest.mark.parametrize("address", ["{}", "docs/{}.md", "docs/validation/{}.md"])
 def test_validation_page_is_shown_in_a_checkout(name, address, capsys, monkeypatch):

@@ -8,6 +8,7 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from advisor.cli.manual import CONTRIBUTOR_PAGES
 from fakes.paths import ROOT
 from scripts.manual_pages import read_section
 from tests.browser.pictures import LARGEST_BYTES, PICTURES, SHOWN
@@ -26,10 +27,12 @@ def linked(page: Path) -> list[Path]:
     return [(page.parent / link).resolve() for link in found]
 
 
-def test_every_page_is_in_the_index_once() -> None:
+def test_every_page_is_listed_once_for_users_or_for_contributors() -> None:
     listed = [DOCS / target for target in LINE.findall(INDEX.read_text(encoding="utf-8"))]
     pages = {page for page in DOCS.rglob("*.md") if page.parent.name != "findings"}
-    assert sorted(listed) == sorted(pages - {INDEX} | {DOCS / "findings" / "README.md"})
+    contributing = [ROOT / target for target in LINE.findall((ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8"))]
+    assert {page.stem for page in contributing} == {Path(name).name for name in CONTRIBUTOR_PAGES}
+    assert sorted(listed + contributing) == sorted(pages - {INDEX} | {DOCS / "findings" / "README.md"})
 
 
 def test_manual_quotes_the_measured_noise_of_equal_runs() -> None:
@@ -40,7 +43,7 @@ def test_manual_quotes_the_measured_noise_of_equal_runs() -> None:
 
 def test_index_goes_from_start_to_reference() -> None:
     parts = re.findall(r"^## (.+)", INDEX.read_text(encoding="utf-8"), re.MULTILINE)
-    assert parts == ["Start", "Tasks", "Explanation", "Reference", "Validation"]
+    assert parts == ["Start", "Tasks", "Explanation", "Reference"]
 
 
 def test_readme_and_index_link_to_each_other() -> None:

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final
 
 from advisor.analysis.installation import delivery_checks, pod_checks
-from advisor.analysis.installation.commands import LOGIN_VALUES, Commands, Values
+from advisor.analysis.installation.commands import Commands, Values
 from advisor.analysis.installation.installation import Installation, make_operator_values
 from advisor.analysis.installation.monitoring import make_monitoring_values
 from advisor.analysis.installation.release import Release, find_release
@@ -127,10 +127,9 @@ def _suggest_installation(
         note = f" It has no alerts, because the cluster's monitoring is not known. {error.message}"
     storage, storage_note = make_storage_values(reader)
     values = {"image.registry": registry or "REGISTRY", **make_operator_values(operator), **monitoring, **storage}
-    if not operator.watched_namespaces:  # otherwise the chart needs no ClusterRole, and its user may have no such right
-        values["watcher.apiServerMetrics.enabled"] = True
-        values["watcher.webhookConfigurations.enabled"] = True
-    values |= LOGIN_VALUES
+    if operator.watched_namespaces:  # the chart then needs no ClusterRole, and its user may have no such right
+        values["watcher.apiServerMetrics.enabled"] = False
+        values["watcher.webhookConfigurations.enabled"] = False
     placeholder = "" if registry else ", with the registry of your image for REGISTRY"
     fix = f"Run these commands in a checkout{placeholder}.{note} {storage_note}"
     command = f"{commands.create_login_secret(operator.namespace)}\n{commands.install(operator.namespace, values)}"

@@ -13,6 +13,7 @@ Values = Mapping[str, str | bool | list[str] | dict[str, str]]
 """Values of the chart by path."""
 _CHART: Final = "helm/kuberay-advisor"
 """In a checkout, since no chart is published."""
+_RECOMMENDED_VALUES: Final = f"{_CHART}/values-recommended.yaml"
 _DRAW_TOKEN: Final = "$(openssl rand -hex 32)"  # noqa: S105 - for the user's shell
 LOGIN_SECRET: Final = "advisor-watcher"  # noqa: S105 - the name of a Secret
 LOGIN_VALUES: Final[Values] = {"watcher.login.existingSecret": LOGIN_SECRET}
@@ -25,8 +26,9 @@ class Commands:
     client: ClientSettings
 
     def install(self, namespace: str, values: Values) -> str:
-        """Return the command that installs the chart."""
-        return self._helm(("install", "kuberay-advisor", _CHART, "--namespace", namespace), values)
+        """Return the command that installs the chart with its recommended values, which ``values`` override."""
+        words = ("install", "kuberay-advisor", _CHART, "--namespace", namespace, "--values", _RECOMMENDED_VALUES)
+        return self._helm(words, values)
 
     def upgrade(self, release: ReleaseName, values: Values) -> str:
         """Return the command that changes values of a release."""

@@ -21,6 +21,7 @@ _NETWORK_SETTING: Final = re.compile(
 )
 """For drivers of both disks and shares, such as NetApp's Trident, and for nfs-subdir-external-provisioner, whose name
 its user chooses."""
+_NO_VOLUME: Final[Values] = {"persistence.enabled": False}
 _LOSS: Final = "so the history ends with the service's Pod"
 _HARM: Final = "a network file system, on which the history's database can be damaged"
 
@@ -36,21 +37,22 @@ def is_network_file_system(storage: StorageClass) -> bool:
 
 
 def make_storage_values(reader: InstallationReader) -> tuple[Values, str]:
-    """Return the values that keep the history, and a note; without a default class the claim would never bind."""
+    """Return the values that turn the recommended volume off, unless the default class suits it, and a note."""
     how = "persistence.enabled=true keeps it on a volume"
     try:
         classes = reader.list_objects(STORAGE_CLASSES, StorageClass)
     except NotReadError:
-        return {}, f"The StorageClasses cannot be read, {_LOSS}; {how}."
+        return _NO_VOLUME, f"The StorageClasses cannot be read, {_LOSS}; {how}."
     defaults = [storage for storage in classes if storage.is_default]
     if not defaults:
-        return {}, f"There is no default StorageClass, {_LOSS}; {how}."
+        return _NO_VOLUME, f"There is no default StorageClass, {_LOSS}; {how}."
     if share := next(filter(is_network_file_system, defaults), None):
         others = ", ".join(storage.metadata.name for storage in classes if not is_network_file_system(storage))
         disk = f"if persistence.storageClass names a class of disks{f' (there is also {others})' if others else ''}"
-        return {}, f"The default StorageClass {_describe(share)} is {_HARM}. It is not used, {_LOSS}; {how}, {disk}."
-    note = f"Leave out persistence.enabled if {_describe(defaults[0])} is a network file system."
-    return {"persistence.enabled": True}, note
+        note = f"The default StorageClass {_describe(share)} is {_HARM}. It is not used, {_LOSS}; {how}, {disk}."
+        return _NO_VOLUME, note
+    note = f"Add --set persistence.enabled=false if {_describe(defaults[0])} is a network file system."
+    return {}, note
 
 
 def check_volume(installation: Installation) -> Iterator[Check]:
