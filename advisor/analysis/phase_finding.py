@@ -161,11 +161,9 @@ class PhaseFinder:
 
     def _find_pause(self, started_at: float) -> Window:
         """Return the time from the old process's stop to the first scrape that can show the new process at work."""
-        scrape_seconds = self.observed.usual_pause_seconds
-        around_start = Window(started_at - scrape_seconds, started_at + scrape_seconds)
-        stops = (down.start for down in self.measure.downtimes if around_start.overlap(down.start, down.end))
-        idle_until = next((idle.end for idle in self.measure.idle_starts if idle.start == started_at), started_at)
-        return Window(min((started_at, *stops)), idle_until + scrape_seconds)
+        pause = self.observed.find_handover(started_at).pause
+        stops = (down.start for down in self.measure.downtimes if pause.overlap(down.start, down.end))
+        return Window(min((started_at, *stops)), pause.end)
 
     def _judge_phases(self, incident: Incident) -> Incident:
         """Cut, diagnose and join the time of an incident that earlier analyses have not settled."""

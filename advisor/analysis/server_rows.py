@@ -30,7 +30,6 @@ from advisor.model.setting_values import SettingValues
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.pod_spans import PodSpan, list_pod_spans
-from advisor.signals.requests.periods import skip_handover
 from advisor.signals.samples.curves import select_scrapes
 
 _ROW_SECONDS: Final = 60.0
@@ -183,7 +182,7 @@ def _list_working_times(observed: Observations) -> list[Window]:
     for start, end in pairwise((scrapes[0], *starts, math.inf)):
         lifetime = Window(start, max(start, min(end, scrapes[-1])))
         if start > scrapes[0]:
-            lifetime = skip_handover(observed.select_series(), lifetime)
+            lifetime = observed.find_handover(start).find_serving_time(lifetime.end)
         times = [time for time in select_scrapes(scrapes, lifetime) if time < end]
         if len(times) > 1:
             windows.append(Window(times[0], times[-1]))

@@ -3,6 +3,7 @@
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
 from copy import copy
+from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise, starmap
 
@@ -45,6 +46,7 @@ from advisor.signals.operator_signals import CpuResize, OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
 from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries
+from advisor.signals.requests.handovers import Handover, measure_handover
 from advisor.signals.requests.stops import (
     Stop,
     count_failed_writes,
@@ -136,6 +138,7 @@ class Observations:
         """The process starts that came with changed settings."""
         self.all_rollouts = self.rollouts
         """The same, with those that `since_rollout` has cut off."""
+        self._handovers: dict[float, Handover] = {}
 
     def whole(self) -> Window | None:
         """Return the window from the first to the last scrape; None with fewer than two."""
@@ -163,6 +166,17 @@ class Observations:
             {name: seconds for name, seconds in pauses.items() if seconds is not None},
             self.starts,
         )
+
+    def find_handover(self, start: float) -> Handover:
+        """Return the handover of one of the `starts` or `all_rollouts`. Each is measured only once."""
+        if start not in self._handovers:
+            series = replace(self.select_series(), scrapes=self.answered_scrapes)
+            self._handovers[start] = measure_handover(series, start, self.usual_pause_seconds)
+        return self._handovers[start]
+
+    def list_handovers(self) -> list[Handover]:
+        """Return the handover of each of the `starts`."""
+        return [self.find_handover(start) for start in self.starts]
 
     def read_creations(self) -> Creations:
         """Return what the operator has created over time."""

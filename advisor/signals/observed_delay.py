@@ -14,7 +14,6 @@ from advisor.signals.requests.combining import add_downtimes, add_estimate
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_delay_ranges, list_failing_waits
 from advisor.signals.requests.estimated_loads import estimate_loads, list_late_bursts
 from advisor.signals.requests.loads import list_request_loads
-from advisor.signals.requests.periods import find_idle_starts, skip_handover
 from advisor.signals.requests.queue_work import count_starved_keys, estimate_work
 from advisor.signals.settings import get_measured_values
 
@@ -38,7 +37,7 @@ def measure_delay(observed: Observations, objective: Objective) -> Measure | Non
     if measured is None:
         return None
     downtimes = [stop.window for stop in series.downtimes]
-    idle_starts = tuple(find_idle_starts(series, (start for start in observed.starts if start > scrapes[0])))
+    idle_starts = tuple(handover.idle for handover in observed.list_handovers() if handover.idle is not None)
     measured = add_downtimes(measured, downtimes, observed.downtimes)
     return replace(measured, idle_starts=idle_starts, started_at=max(observed.starts, default=None))
 
@@ -47,7 +46,7 @@ def _estimate_delay(observed: Observations, series: OperatorSeries, now: float, 
     scrapes = observed.all_scrapes
     starts = [start for start in observed.starts if scrapes[0] < start < now]
     first, *later = (Window(*bounds) for bounds in pairwise((scrapes[0], *starts, now)))
-    periods = (first, *(skip_handover(series, lifetime) for lifetime in later))
+    periods = (first, *(observed.find_handover(lifetime.start).find_serving_time(lifetime.end) for lifetime in later))
     bursts = [burst for period in periods for burst in list_late_bursts(series, period, objective)]
     estimated = estimate_delay(series, objective, bursts, periods)
     if estimated is None:
@@ -71,7 +70,9 @@ def list_load_delays(observed: Observations, objective: Objective, episode: Wind
     bounds = (scrapes[0], *observed.all_rollouts, max(scrapes[-1], observed.ended or 0.0))
     loads = []
     for start, end in list(pairwise(bounds))[-2:]:
-        period = skip_handover(series, Window(start, end)) if start in observed.all_rollouts else Window(start, end)
+        period = Window(start, end)
+        if start in observed.all_rollouts:
+            period = observed.find_handover(start).find_serving_time(end)
         found = list_request_loads(observed.requests, observed.unfinished_requests, period, objective)
         if not found and observed.controllers:
             found = estimate_loads(series, period, episode, objective)

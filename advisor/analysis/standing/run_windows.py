@@ -11,20 +11,15 @@ backlog, so their part of the run is no load of theirs.
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from itertools import pairwise
-from typing import Final
 
 from advisor.analysis.standing.reading import LoadReader
 from advisor.delay.measure import CALM_SECONDS
+from advisor.knowledge.defaults import LEASE_WAIT_SECONDS
 from advisor.model.incident import Incident
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.observations import Observations
 from advisor.signals.samples.curves import select_scrapes
-
-_MAX_LEASE_WAIT_SECONDS: Final = 17.0
-"""A new process of the operator may do no work for this long after its start. The old process's lease lasts 15 s, and
-the new process asks for it every 2 s. So the operator counts as starting for this long after each start. And a rollout
-ends the window of a run of late requests only if it comes more than this long after the run began."""
 
 
 class RunWindows:
@@ -55,7 +50,7 @@ class RunWindows:
         """Return the window in which to measure the load behind a run of late requests.
 
         The window includes any burst that overlaps the run, and ends at the first rollout in the middle of the run,
-        which means more than `_MAX_LEASE_WAIT_SECONDS` after the run began. If the operator restarted, the window is
+        which means more than `LEASE_WAIT_SECONDS` after the run began. If the operator restarted, the window is
         the part with one process that has most of the run's time. If an episode covers about the same work as that
         part, the episode's window is returned instead (`fit_to_episode`).
 
@@ -76,14 +71,14 @@ class RunWindows:
     def _find_part_with_one_process(self, run: Incident) -> Window:
         """Return the time around a run in which one process of the operator ran, and that overlaps the run longest.
 
-        The first rollout that comes more than `_MAX_LEASE_WAIT_SECONDS` after the run began ends that time, even if
+        The first rollout that comes more than `LEASE_WAIT_SECONDS` after the run began ends that time, even if
         most of the run follows. The new settings have inherited the backlog, so its delay says nothing about them; they
         are judged by their throughput instead (see `advisor.analysis.server_rows`).
         """
         around = self._widen_to_scrapes_and_bursts(run)
-        # A rollout within the run's first `_MAX_LEASE_WAIT_SECONDS` is not in its middle. The requests may have waited
+        # A rollout within the run's first `LEASE_WAIT_SECONDS` is not in its middle. The requests may have waited
         # for that restart.
-        inherited_after = max(around.start, run.since) + _MAX_LEASE_WAIT_SECONDS
+        inherited_after = max(around.start, run.since) + LEASE_WAIT_SECONDS
         rollouts = [time for time in self._observed.all_rollouts if inherited_after < time <= around.end]
         end = min(rollouts, default=around.end)
         restarts = [start for start in self._observed.starts if around.start < start <= end]
@@ -107,13 +102,12 @@ class RunWindows:
         """Whether the operator was down or starting for at least half of a window.
 
         Two estimates of that time are made, and the larger one counts: the episodes in which the operator was down or
-        starting, and `_MAX_LEASE_WAIT_SECONDS` after each start, in which the new process may have waited for the
-        lease.
+        starting, and the times in which new processes waited for the lease.
         """
         stops = (episode for episode in self._episodes if episode.is_outage or episode.kind is EpisodeKind.STARTUP)
         stopped_seconds = sum(window.overlap(stop.window.start, stop.window.end) for stop in stops)
-        starts = self._observed.starts
-        lease_wait_seconds = sum(window.overlap(start, start + _MAX_LEASE_WAIT_SECONDS) for start in starts)
+        lease_waits = (handover.lease_wait for handover in self._observed.list_handovers())
+        lease_wait_seconds = sum(window.overlap(wait.start, wait.end) for wait in lease_waits)
         return 2.0 * max(stopped_seconds, lease_wait_seconds) >= window.seconds
 
     def _has_waited_for_busy_workers(self, run: Incident, window: Window) -> bool:

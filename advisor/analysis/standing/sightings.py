@@ -38,7 +38,6 @@ from advisor.delay.measure import CALM_SECONDS, MIN_OBSERVED_SECONDS
 from advisor.diagnosis import causes
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.incidents import explain_incidents
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.advice import HardLoad, LoadKind, Writes
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Incident
@@ -263,11 +262,9 @@ class LoadFinder:
 
     @cached_property
     def _troubled_times(self) -> list[tuple[float, float]]:
-        """The start and end of each run of late requests, and of one scrape interval on both sides of each restart."""
-        pause_seconds = self._observed.usual_pause_seconds
+        """The start and end of each run of late requests, and of the pause of each restart."""
         runs = [(run.since, run.last_late) for run in self._runs]
-        starts = [(start - pause_seconds, start + pause_seconds) for start in self._observed.starts]
-        return runs + starts
+        return runs + [(handover.pause.start, handover.pause.end) for handover in self._observed.list_handovers()]
 
     def _find_queued_windows(self, since: float) -> list[Window]:
         """Return the episodes after a Unix time in which objects queued, although no burst or late run overlaps them.
@@ -295,14 +292,14 @@ class LoadFinder:
         return windows
 
     def _is_ordinary_restart(self, episode: Window) -> bool:
-        """Whether all of an episode lies within `USUAL_HANDOVER_SECONDS` of a restart during the observation.
+        """Whether all of an episode lies within the handover of a restart during the observation.
 
         Its queue then consists of the existing objects, and its requests have waited for the new process. Neither says
         anything about the settings. The episode's kind cannot tell this: a start-up is recognised only if a scrape
         happens to show the existing objects in the queue.
         """
-        restarts = (start for start in self._observed.starts if start in self._whole)
-        return any(max(start - episode.start, episode.end - start) <= USUAL_HANDOVER_SECONDS for start in restarts)
+        handovers = (handover for handover in self._observed.list_handovers() if handover.began_at in self._whole)
+        return any(handover.covers(episode) for handover in handovers)
 
     def _find_ordinary_windows(self, since: float) -> list[Window]:
         """Return the window of ordinary work after a Unix time that had most creations, as a list of one window.

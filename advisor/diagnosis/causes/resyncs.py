@@ -16,7 +16,7 @@ over time, show it as a rate of reconciles close to objects / period, with worke
 import math
 
 from advisor.diagnosis.case import Case
-from advisor.knowledge.defaults import DEFAULT_RESYNC_SECONDS, LEASE_WRITES_PER_SECOND
+from advisor.knowledge.defaults import DEFAULT_RESYNC_SECONDS, LEASE_WRITES_PER_SECOND, USUAL_HANDOVER_SECONDS
 from advisor.model.finding import Severity
 from advisor.model.formatting import format_value
 from advisor.model.signals import ControllerSignals
@@ -44,9 +44,6 @@ _MIN_WAVE_RATE_FACTOR = 1.3
 """Reconciles count as a wave if they are at least this many times as frequent as those of a resync that is spread
 evenly over its period. The keys that were reconciled or are still queued must also number at least `_MIN_WAVE_SHARE` of
 the controller's objects. The value is assumed."""
-_MAX_START_SECONDS = 60.0
-"""A new operator process usually begins to reconcile all existing objects within this time. The value is assumed: the
-process waits 15 s for the lease, and then fills its caches."""
 
 
 def is_periodic_backlog(case: Case, controller: ControllerSignals) -> bool | None:
@@ -255,8 +252,8 @@ def _has_few_writes(case: Case) -> bool | None:
 
 
 def has_just_started(case: Case) -> bool:
-    """Whether the process is known to have started in the episode, or less than `_MAX_START_SECONDS` before it."""
-    return case.signals.process.uptime_seconds.below(case.signals.window.seconds + _MAX_START_SECONDS)
+    """Whether the process is known to have started in the episode, or less than a usual handover before it."""
+    return case.signals.process.uptime_seconds.below(case.signals.window.seconds + USUAL_HANDOVER_SECONDS)
 
 
 def is_wave_without_writes(case: Case, controller: ControllerSignals) -> bool:
@@ -312,7 +309,7 @@ def _is_time_for_a_wave(case: Case, period_seconds: float | None) -> bool:
     """Whether an episode is shorter than the period of the resync, and lies where a wave of reconciles is expected.
 
     The first wave follows the start of the process, and the others come whole periods later. The episode fits if such a
-    time lies in it, or less than `_MAX_START_SECONDS` before it. Suppose that this is 60 s, and the period is 300 s.
+    time lies in it, or less than a usual handover before it. Suppose that this is 60 s, and the period is 300 s.
     Then an episode of 40 s fits if it ends 650 s after the start, but not if it ends 800 s after the start. If the
     period is unknown, the episode must be shorter than `DEFAULT_RESYNC_SECONDS`, and only the first wave counts. False
     if it is unknown when the process started.
@@ -326,4 +323,4 @@ def _is_time_for_a_wave(case: Case, period_seconds: float | None) -> bool:
     if not period_seconds or not uptime_seconds:
         return False
     seconds_into_period = uptime_seconds % period_seconds
-    return seconds_into_period < episode_seconds + _MAX_START_SECONDS
+    return seconds_into_period < episode_seconds + USUAL_HANDOVER_SECONDS

@@ -88,11 +88,13 @@ def make_observed(
     rollouts=(),
     objects=(),
     requests=(),
+    lease_seconds=0,
 ):
     """Build the observations of an operator with one worker, which gets another with each of the ``rollouts``.
 
     A burst, of creations or ``deletions``, is the begin and end of 600 further ones. ``failures`` are a begin, an end
     and a number of creations that got 429. In ``outages`` they get 500. ``objects`` are new at second 2,000, by kind.
+    A new process reconciles nothing for ``lease_seconds``.
     """
     all_starts = (-999.0, *starts, *rollouts)
     started = {time: max(start for start in all_starts if start <= time) for time in scrapes}
@@ -113,8 +115,11 @@ def make_observed(
     seconds = {time: 0.025 * total for time, total in posts.items()}
     workers = [1 + sum(rollout < time for rollout in rollouts) for time in scrapes]
     reconciles = list(count((0, 4096, 4096)).values())
+    done = [max(0.0, total - lease_seconds) for total in reconciles]
     found = [
-        *builders.controller("raycluster", scrapes, workers=workers, depth=[0] * len(scrapes), adds=reconciles),
+        *builders.controller(
+            "raycluster", scrapes, workers=workers, depth=[0] * len(scrapes), adds=reconciles, done=done
+        ),
         builders.series("process_start_time_seconds", {}, started),
         builders.requests("201", "POST", created),
         builders.requests("500", "POST", errors),

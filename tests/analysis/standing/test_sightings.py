@@ -115,6 +115,7 @@ DOUBTFUL = {"failures": [(2060, 2070, 1)], "starts": [2050]}
         "begins before that": (BURST, {"seen": {"bursts": 1991}}, False),
         "start 10 s before": (BURST, {"starts": [1980]}, True),
         "start 9 s before": (BURST, {"starts": [1981]}, False),
+        "no leader yet": (BURST, {"starts": [1975], "lease_seconds": 17}, False),
         "start 9 s after": (BURST, {"starts": [2089]}, False),
         "start 10 s after": (BURST, {"starts": [2090]}, True),
         "doubtful at a start": (BURST, DOUBTFUL, True),
