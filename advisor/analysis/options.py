@@ -7,7 +7,7 @@ import msgspec
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.errors import UnknownNameError, nearest
-from advisor.model.incident import Objective
+from advisor.model.incident import SIMILAR_LOAD_FACTOR, Objective
 from advisor.model.inputs.policy import Policy, Positive
 from advisor.signals.episodes import CutRules
 
@@ -40,7 +40,7 @@ class ComparisonRules(msgspec.Struct, frozen=True, kw_only=True):
     least_ratio: float = 0.05
     """Ratios of errors or conflicts that differ by less are equal: up to 5 % of the status writes of a healthy
     recorded operator conflicted, since it reads its own stale cache."""
-    load_factor: Positive = 1.5
+    load_factor: Positive = SIMILAR_LOAD_FACTOR
     """Loads (clusters, Pods, Pods per cluster) may differ by this factor. Load is taken out in proportion, but waiting
     grows faster than that as workers fill up (M/M/c), so the correction has to stay small."""
     reconciles_factor: Positive = 4.0

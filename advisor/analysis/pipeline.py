@@ -26,7 +26,6 @@ from advisor.model.plain_names import with_plain_names
 from advisor.model.readiness import Costs
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
 from advisor.model.setting_table import SettingName
-from advisor.model.signals import Episode
 from advisor.report.figures import collect_figures
 from advisor.report.summary.headline import make_headline
 from advisor.report.summary.phase_actions import add_phase_actions
@@ -302,7 +301,7 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
         delay=None if measure is None else measure.delay,
         incidents=diagnosed.incidents,
         poll_loads=list_poll_loads(diagnosed.diagnoses[-1].case.signals),
-        load_delays=_list_load_delays(loaded.observed, verdict.case.episode, options),
+        load_delays=_list_load_delays(loaded.observed, diagnosed, options),
     )
 
 
@@ -323,9 +322,9 @@ def _conclude(report: Report, decision: Decision, loaded: LoadedInput, diagnosed
     return add_phase_actions(replace(report, verdict=make_headline(report)))
 
 
-def _list_load_delays(observed: Observation, episode: Episode, options: Options) -> tuple[LoadDelay, ...]:
+def _list_load_delays(observed: Observation, diagnosed: Diagnosed, options: Options) -> tuple[LoadDelay, ...]:
     if isinstance(observed, FactsObservation):
         return ()
     from advisor.signals.observed_delay import list_load_delays  # facts load faster without
 
-    return list_load_delays(observed, options.objective, episode.window)
+    return list_load_delays(observed, options.objective, diagnosed.verdict.case.episode.window, diagnosed.measure)

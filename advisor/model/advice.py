@@ -6,7 +6,12 @@ from typing import Final
 import msgspec
 
 from advisor.model.finding import FindingCode
-from advisor.model.incident import Category, CategoryShare, Objective
+from advisor.model.incident import (
+    Arrivals,
+    Category,
+    CategoryShare,
+    Objective,
+)
 from advisor.model.readiness import Readiness
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues, Sizing
@@ -340,6 +345,7 @@ class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
     category: Category = Category.START  # repairs and clean-ups are of the kind ``pods``
     size: float
     object_count: int | None = None  # new objects or Pods of a burst; null if they were not counted
+    arrivals: Arrivals | None = None  # of most of its new Ray objects; null if it has none, or that is not known
     cause: FindingCode | None = None  # of its incident
     count: int = 1  # how often it has come
     # The last late and the last timely one under each set of settings, in order of time.
@@ -362,6 +368,11 @@ class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
     def is_burst(self) -> bool:
         """Whether it is work beyond the usual arrivals."""
         return self.kind in (LoadKind.RAYJOBS, LoadKind.RAYSERVICES, LoadKind.RAYCLUSTERS, LoadKind.PODS)
+
+    @property
+    def is_stream(self) -> bool:
+        """Whether its objects are known to have come one after another, and not at the same time."""
+        return self.arrivals is not None and self.arrivals.is_stream
 
     @property
     def worst(self) -> Occurrence:

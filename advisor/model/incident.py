@@ -284,6 +284,30 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
+SIMILAR_LOAD_FACTOR: Final = 1.5
+"""Two loads are similar if they differ by at most this factor, in their size and in the pace of their arrivals."""
+SIMULTANEOUS_SECONDS: Final = 30.0
+"""Requests within this time count as simultaneous: the usual scrape interval. In the lab, a script takes 5 to 26 s to
+submit the same 60 RayJobs."""
+
+
+class Arrivals(msgspec.Struct, frozen=True, kw_only=True):
+    """How many objects of a load arrived, and over how many seconds."""
+
+    count: int
+    seconds: float
+
+    @property
+    def is_stream(self) -> bool:
+        """Whether they came over too long a time to count as simultaneous."""
+        return self.seconds > SIMULTANEOUS_SECONDS
+
+    @property
+    def per_second(self) -> float:
+        """Their pace. It makes no difference how quickly simultaneous ones came."""
+        return self.count / max(self.seconds, SIMULTANEOUS_SECONDS)
+
+
 class LoadDelay(msgspec.Struct, frozen=True, kw_only=True):
     """Similar requests that arrived between two Unix times, and their median operator delay.
 
@@ -300,7 +324,7 @@ class LoadDelay(msgspec.Struct, frozen=True, kw_only=True):
     delay_seconds: float
     high_seconds: float | None = None
     mean_seconds: float | None = None  # what forecasts predict; not known from metrics
-    is_late: bool  # whether that delay misses the objective
+    is_late: bool  # whether it missed the objective
     is_complete: bool  # otherwise its requests still waited when the data or the settings ended: the delay is a minimum
     settings: dict[str, float] = {}  # those that the data shows for its time, without what the user has stated
     is_disturbed: bool = False  # as in `Occurrence`; no change of settings is judged by it
@@ -309,6 +333,11 @@ class LoadDelay(msgspec.Struct, frozen=True, kw_only=True):
     def seconds(self) -> float:
         """The time over which its requests arrived."""
         return self.until - self.since
+
+    @property
+    def arrivals(self) -> Arrivals:
+        """The number and the pace of its requests."""
+        return Arrivals(count=self.count, seconds=self.seconds)
 
     @property
     def typical_seconds(self) -> float:

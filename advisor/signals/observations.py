@@ -12,7 +12,7 @@ import msgspec
 from advisor.delay.measure import CALM_SECONDS
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS, USUAL_HANDOVER_SECONDS
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
-from advisor.model.incident import Request
+from advisor.model.incident import Arrivals, Request
 from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import SeriesStore, Setup
@@ -44,6 +44,9 @@ from advisor.signals.objects.log_signals import LogDigest, log_signals, missing_
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import CpuResize, OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
+from advisor.signals.requests.arrivals import (
+    estimate_arrivals,
+)
 from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries
 from advisor.signals.requests.handovers import Handover, measure_handover
@@ -190,6 +193,11 @@ class Observations:
         """Return by how much the number of Ray objects of each kind rose in a window, as far as series show it."""
         counts = zip(OBJECT_SERIES, self._demand.object_counts, strict=True)
         return {kind: (count.peak(window) or 0.0) - (count.get(window.start) or 0.0) for kind, count in counts}
+
+    def estimate_arrivals(self, kind: str, window: Window) -> Arrivals | None:
+        """Return how the new Ray objects of a kind arrived in a window, as far as series show it."""
+        counts = dict(zip(OBJECT_SERIES, self._demand.object_counts, strict=True))
+        return estimate_arrivals(counts[kind], select_scrapes(self.scrapes, window))
 
     def count_created_pods(self, window: Window) -> float | None:
         """Return the Pods that were created in a window; None if object changes do not show that."""

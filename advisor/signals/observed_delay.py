@@ -59,10 +59,12 @@ def _estimate_delay(observed: Observations, series: OperatorSeries, now: float, 
     )
 
 
-def list_load_delays(observed: Observations, objective: Objective, episode: Window) -> tuple[LoadDelay, ...]:
+def list_load_delays(
+    observed: Observations, objective: Objective, episode: Window, measure: Measure | None
+) -> tuple[LoadDelay, ...]:
     """Return the delay of the loads since the last rollout and of those before it, in order of time.
 
-    ``episode`` is the time that the report is about.
+    ``episode`` is the time that the report is about, and ``measure`` the result of `measure_delay`.
     """
     scrapes, series = observed.all_scrapes, observed.select_series()
     if observed.whole() is None:
@@ -75,7 +77,8 @@ def list_load_delays(observed: Observations, objective: Objective, episode: Wind
             period = observed.find_handover(start).find_serving_time(end)
         found = list_request_loads(observed.requests, observed.unfinished_requests, period, objective)
         if not found and observed.controllers:
-            found = estimate_loads(series, period, episode, objective)
+            runs = [] if measure is None else measure.list_late_runs()
+            found = estimate_loads(series, period, episode, objective, runs)
         for load in found:
             settings = get_measured_values(observed.settings(Window(start, load.until)))
             loads.append(msgspec.structs.replace(load, settings=settings))

@@ -14,7 +14,7 @@ from advisor.model.incident import LoadDelay
 from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, Outcome, PredictionResult, Quantity, Trend
 from advisor.signals.observations import Observations
-from advisor.signals.observed_delay import list_load_delays
+from advisor.signals.observed_delay import list_load_delays, measure_delay
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.reports import example
 from tests.analysis.report_examples import after_ten
@@ -168,9 +168,9 @@ def estimate_loads(shared: Path, name: str) -> tuple[LoadDelay, LoadDelay]:
     loaded = load_source(RecordingSource(shared / "recordings" / f"grid-1.7.0-{name}"))
     observed, objective = loaded.observed, Options().objective
     assert isinstance(observed, Observations)
-    (measured,) = list_load_delays(observed, objective, loaded.info.window)
+    (measured,) = list_load_delays(observed, objective, loaded.info.window, measure_delay(observed, objective))
     observed.requests = ()
-    (estimated,) = list_load_delays(observed, objective, loaded.info.window)
+    (estimated,) = list_load_delays(observed, objective, loaded.info.window, measure_delay(observed, objective))
     return measured, estimated
 
 

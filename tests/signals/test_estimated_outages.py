@@ -94,6 +94,8 @@ def test_failed_scrapes_at_the_end_are_a_downtime(seen):
 def test_late_time_soon_after_a_burst_is_no_load_of_its_own(first, is_load):
     backlog = queue("raycluster", depth=during(first, first + 6, 60))
     observed = observations([*backlog, writes("POST", "201", during(4, 5, 300, usual=1))], setup=Setup(end=END))
-    loads = list_load_delays(observed, Objective(), Window(TIMES[first], TIMES[first + 6]))
+    loads = list_load_delays(
+        observed, Objective(), Window(TIMES[first], TIMES[first + 6]), measure_delay(observed, Objective())
+    )
     assert any(load.kind is not None for load in loads)
     assert any(load.kind is None and load.is_late for load in loads) is is_load

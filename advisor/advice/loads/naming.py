@@ -34,7 +34,7 @@ def name_load(load: HardLoad) -> str:
     """Return a name for a load that fits into a sentence, such as "a burst of 60 RayJobs" or "the usual work".
 
     A repair and a clean-up are named as such, whatever the kind of the load is. A burst whose objects were not counted
-    is named by its size.
+    is named by its size. Objects that came one after another are "a stream", since far more of those can be in time.
 
     >>> for category in (Category.REPAIR, Category.CLEANUP, Category.START):
     ...     print(name_load(HardLoad(kind=LoadKind.PODS, category=category, size=300.0, occurrences=())))
@@ -50,7 +50,8 @@ def name_load(load: HardLoad) -> str:
         return _OTHER_LOAD_NAMES[load.kind]
     if load.object_count is None:
         return f"a burst of {load.size:,.0f} new Pods and other objects"
-    return f"a burst of {load.object_count:,} {_BURST_OBJECTS[load.kind]}"
+    shape = "stream" if load.is_stream else "burst"
+    return f"a {shape} of {load.object_count:,} {_BURST_OBJECTS[load.kind]}"
 
 
 def format_time(time: float) -> str:

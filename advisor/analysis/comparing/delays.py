@@ -14,14 +14,11 @@ from itertools import product
 from typing import Final, NamedTuple
 
 from advisor.analysis.options import ComparisonRules
-from advisor.model.incident import DelayOrigin, LoadDelay
+from advisor.model.incident import SIMULTANEOUS_SECONDS, DelayOrigin, LoadDelay
 from advisor.model.results.comparison import DelayChange, Trend
-from advisor.signals.requests.loads import RUN_PAUSE_SECONDS
+from advisor.signals.requests.arrivals import RUN_PAUSE_SECONDS
 
-_AT_ONCE_SECONDS: Final = 30.0
-"""Requests within this time count as simultaneous: the usual scrape interval. In the lab, a script takes 5 to 26 s to
-submit the same 60 RayJobs."""
-_SUSTAINED_SECONDS: Final = 2.0 * _AT_ONCE_SECONDS
+_SUSTAINED_SECONDS: Final = 2.0 * SIMULTANEOUS_SECONDS
 """Arrivals in this time tell a burst from a longer load of the same rate, by more than the factor of similar loads."""
 _SINGLE_PER_SECOND: Final = 1.0 / RUN_PAUSE_SECONDS
 """Below this rate requests hardly wait for each other, so all such rates are alike."""
@@ -124,7 +121,7 @@ def _get_size(load: LoadDelay) -> _Size:
     if load.kind is None:
         per_second = max(load.count / load.seconds if load.seconds > 0.0 else 0.0, _SINGLE_PER_SECOND)
         return _Size(per_second, per_second, 1.0)
-    peak = load.count / max(load.seconds, _AT_ONCE_SECONDS)
+    peak = load.arrivals.per_second
     if peak <= _SINGLE_PER_SECOND:
         return _Size(_SINGLE_PER_SECOND, _SINGLE_PER_SECOND, max(load.pod_count or 0, _SMALL_POD_COUNT))
     sustained = load.count / max(load.seconds, _SUSTAINED_SECONDS)

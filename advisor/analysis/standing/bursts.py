@@ -13,16 +13,23 @@ number is unknown.
 """
 
 import math
-from collections import Counter
 from collections.abc import Sequence
 from statistics import quantiles
 from typing import Final, NamedTuple
 
 from advisor.model.advice import HardLoad, LoadKind, Occurrence
-from advisor.model.incident import Category, Request, RequestKind
+from advisor.model.incident import (
+    Arrivals,
+    Category,
+    Request,
+    RequestKind,
+)
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
-from advisor.signals.requests.loads import MIN_RUN_COUNT
+from advisor.signals.requests.arrivals import (
+    MIN_RUN_COUNT,
+    measure_arrivals,
+)
 
 _REQUEST_KINDS: Final = {
     RequestKind.RAYJOB: LoadKind.RAYJOBS,
@@ -55,6 +62,7 @@ class _Content(NamedTuple):
     kind: LoadKind
     category: Category
     object_count: int | None  # the new Ray objects, or the Pods of scale-ups; None if nothing has counted them
+    arrivals: Arrivals | None = None  # of the new Ray objects
 
 
 class Bursts:
@@ -88,6 +96,7 @@ class Bursts:
             category=content.category,
             size=round(size),
             object_count=content.object_count,
+            arrivals=content.arrivals,
             occurrences=(occurrence,),
         )
 
@@ -125,7 +134,8 @@ class Bursts:
         object_count = new_counts[commonest_kind]
         if object_count < MIN_RUN_COUNT or object_count * _MAX_CREATIONS_PER_OBJECT < creation_count:
             return _Content(LoadKind.PODS, Category.START, None)
-        return _Content(_OBJECT_KINDS[commonest_kind], Category.START, round(object_count))
+        arrivals = self._observed.estimate_arrivals(commonest_kind, window)
+        return _Content(_OBJECT_KINDS[commonest_kind], Category.START, round(object_count), arrivals)
 
 
 def _get_arrival_time(request: Request) -> float:
@@ -142,15 +152,14 @@ def _find_content_in_requests(requests: Sequence[Request]) -> _Content | None:
     separately for each category, so repairs do not add to other scale-ups. Deletions do not count, and the result is
     None if there are no other requests.
     """
-    creation_counts = Counter[tuple[LoadKind, Category]]()
-    object_counts = Counter[tuple[LoadKind, Category]]()
+    by_sort: dict[tuple[LoadKind, Category], list[Request]] = {}
     for request in requests:
-        kind = _REQUEST_KINDS.get(request.kind)
-        if kind is None:
-            continue
-        creation_counts[kind, request.category] += 1 + request.pod_count
-        object_counts[kind, request.category] += request.pod_count if kind is LoadKind.PODS else 1
-    if not creation_counts:
+        if request.kind in _REQUEST_KINDS:
+            by_sort.setdefault((_REQUEST_KINDS[request.kind], request.category), []).append(request)
+    if not by_sort:
         return None
-    kind, category = max(creation_counts, key=lambda sort: creation_counts[sort])
-    return _Content(kind, category, object_counts[kind, category])
+    kind, category = max(by_sort, key=lambda sort: sum(1 + request.pod_count for request in by_sort[sort]))
+    chosen = by_sort[kind, category]
+    if kind is LoadKind.PODS:
+        return _Content(kind, category, sum(request.pod_count for request in chosen))
+    return _Content(kind, category, len(chosen), measure_arrivals([_get_arrival_time(request) for request in chosen]))

@@ -4,7 +4,7 @@ A load is a piece of work that the operator has had to do, such as a nightly bur
 is an *occurrence*. An occurrence that no outage and no slow API server has disturbed is a *trial* of the settings that
 ran then. One occurrence of each kept load is *modelled*: its figures predict the load under other settings.
 
-Loads of one kind are the same load if their sizes are within `_MAX_SAME_SIZE_FACTOR`, unless a burst that was in time
+Loads of one kind are the same load if their sizes are within `SIMILAR_LOAD_FACTOR`, unless a burst that was in time
 came much more slowly (`_is_repeat_of`). Suppose that this factor is 1.5, and that these bursts of RayJobs come on five
 nights, with their sizes in creations:
 
@@ -32,16 +32,12 @@ from advisor.analysis.standing.disturbance import mark_disturbed
 from advisor.analysis.standing.sightings import Sighting
 from advisor.delay.measure import CALM_SECONDS
 from advisor.model.advice import KEPT_SECONDS, Capacity, HardLoad, LoadKind, Occurrence
-from advisor.model.incident import Category, Objective
+from advisor.model.incident import SIMILAR_LOAD_FACTOR, Category, Objective
 from advisor.model.setting_table import SettingName
 from advisor.model.signal import Window
 
 MAX_LOADS: Final = 4
 """At most this many loads are kept, because each load needs its own simulations in every search for settings."""
-_MAX_SAME_SIZE_FACTOR: Final = 1.5
-"""Two loads have the same size if the larger is at most this many times the smaller. By default, comparisons of two
-reports use the same factor (`ComparisonRules.load_factor`). `_is_repeat_of` also applies this factor to the lengths of
-two bursts."""
 _MAX_MODEL_DELAY_FACTOR: Final = 2.0
 """If a kept load comes again and is late, with more than this many times the measured delay of its modelled occurrence,
 the old model cannot explain it, so the new occurrence is modelled instead. That does not apply to a disturbed
@@ -113,7 +109,7 @@ def _mark_if_disturbed(sighting: Sighting, picks: Iterable[Pick]) -> Occurrence:
 def _have_comparable_writes(load: HardLoad, other: HardLoad) -> bool:
     """Whether two loads are bursts whose writes can be compared: bursts of the same kind, or of the same size.
 
-    The same size means within `_MAX_SAME_SIZE_FACTOR`. That is enough, because metrics may show a burst as RayJobs on
+    The same size means within `SIMILAR_LOAD_FACTOR`. That is enough, because metrics may show a burst as RayJobs on
     one night, and as Pods on the next.
     """
     if not load.is_burst or not other.is_burst:
@@ -125,7 +121,7 @@ def _have_same_kind(load: HardLoad, other: HardLoad) -> bool:
     """Whether two loads are of the same kind, such as two bursts of RayJobs.
 
     A burst whose objects no metric has counted has the kind Pods, but may really consist of anything. So it counts as
-    being of the same kind as any burst whose size is within `_MAX_SAME_SIZE_FACTOR` of its own.
+    being of the same kind as any burst whose size is within `SIMILAR_LOAD_FACTOR` of its own.
     """
     if load.kind is other.kind:
         return True
@@ -138,8 +134,8 @@ def _is_uncounted(load: HardLoad) -> bool:
 
 
 def _have_same_size(load: HardLoad, other: HardLoad) -> bool:
-    """Whether the larger of two loads is at most `_MAX_SAME_SIZE_FACTOR` times as large as the smaller."""
-    return max(load.size, other.size) <= _MAX_SAME_SIZE_FACTOR * min(load.size, other.size)
+    """Whether the larger of two loads is at most `SIMILAR_LOAD_FACTOR` times as large as the smaller."""
+    return max(load.size, other.size) <= SIMILAR_LOAD_FACTOR * min(load.size, other.size)
 
 
 def _has_overloaded(sighting: Sighting, capacity: Capacity | None) -> bool:
@@ -322,7 +318,7 @@ def _inherit(new: Pick, replaced: Pick) -> Pick:
 
     The new load takes over the time at which the server's capacity last rose. It takes over the earlier occurrences and
     their count only if it is the same load. That is so if the replaced load is a repeat of the new one by
-    `_is_repeat_of`, which mainly means a size within `_MAX_SAME_SIZE_FACTOR`. It is also so, at any size, if the
+    `_is_repeat_of`, which mainly means a size within `SIMILAR_LOAD_FACTOR`. It is also so, at any size, if the
     replaced load's last occurrence overlaps the new one in time, as when it was only its beginning. In any other case
     they are dropped, since the trials of a clearly smaller load say nothing about the larger one.
     """
@@ -339,10 +335,10 @@ def _stands_for(kept: Pick, new: Pick) -> bool:
     """Whether a kept load and its model can stand for a new load, so that the recommendation has no reason to move.
 
     The new load must be no harder than the kept one (`_is_no_harder`): of the same kind, at most
-    `_MAX_SAME_SIZE_FACTOR` times as large, and not late unless the kept load has been late too. Even then, the result
+    `SIMILAR_LOAD_FACTOR` times as large, and not late unless the kept load has been late too. Even then, the result
     is False in three cases:
 
-    - The kept load is more than `_MAX_SAME_SIZE_FACTOR` times as large, and last came more than half of `KEPT_SECONDS`
+    - The kept load is more than `SIMILAR_LOAD_FACTOR` times as large, and last came more than half of `KEPT_SECONDS`
       before the new one. It will soon be forgotten, and the smaller load must have its own place by then.
     - The new load is late with other settings than the modelled ones, or with more than `_MAX_MODEL_DELAY_FACTOR` times
       the modelled delay.
@@ -352,7 +348,7 @@ def _stands_for(kept: Pick, new: Pick) -> bool:
         return False
     seconds_since_kept_came = new.modelled.until - kept.load.occurrences[-1].until
     will_soon_be_forgotten = seconds_since_kept_came > KEPT_SECONDS / 2.0
-    if will_soon_be_forgotten and kept.load.size > _MAX_SAME_SIZE_FACTOR * new.load.size:
+    if will_soon_be_forgotten and kept.load.size > SIMILAR_LOAD_FACTOR * new.load.size:
         return False
     if _needs_own_model(new.modelled, kept.modelled):
         return False
@@ -378,31 +374,40 @@ def _needs_own_model(latest: Occurrence, modelled: Occurrence) -> bool:
 def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
     """Whether `load` is of the same kind as `other`, not clearly larger, and not late unless `other` is too.
 
-    Clearly larger means by more than `_MAX_SAME_SIZE_FACTOR`. So two late bursts of RayJobs of about the same size are
+    Clearly larger means by more than `SIMILAR_LOAD_FACTOR`. So two late bursts of RayJobs of about the same size are
     each no harder than the other. The result is False if only one of the two is a clean-up.
     """
     is_cleanup = load.category is Category.CLEANUP
     is_other_cleanup = other.category is Category.CLEANUP
     if is_cleanup != is_other_cleanup or not _have_same_kind(load, other):
         return False
-    is_no_larger = load.size <= _MAX_SAME_SIZE_FACTOR * other.size
+    is_no_larger = load.size <= SIMILAR_LOAD_FACTOR * other.size
     return is_no_larger and (other.worst.is_late or not load.worst.is_late)
 
 
 def _is_repeat_of(repeat: Pick, original: Pick) -> bool:
     """Whether a load is another occurrence of a load of the same kind: the two have about the same size.
 
-    Suppose that 700 creations came within 100 s and were late. If 700 come within 600 s and are in time, that does not
-    show that the settings serve the quick burst. So a burst that was in time is no repeat if it took more than
-    `_MAX_SAME_SIZE_FACTOR` times as long as the original, plus `CALM_SECONDS`. The lengths, and whether the burst was
-    in time, are those of the modelled occurrences. The kinds are not compared here; the caller does that.
+    Suppose that 60 RayJobs came within 10 s and were late. If 60 come within two minutes and are in time, that does not
+    show that the settings serve the quick burst. So a burst that was in time is no repeat if it came clearly more
+    slowly. The kinds are not compared here; the caller does that.
     """
     if not _have_same_size(repeat.load, original.load):
         return False
+    return repeat.modelled.is_late or not _has_come_more_slowly(repeat, original)
+
+
+def _has_come_more_slowly(repeat: Pick, original: Pick) -> bool:
+    """Whether a burst's objects arrived at a clearly lower pace, by the measure of the verdicts on changes.
+
+    If the arrivals are not known, as of Pods, the times in which the two were served have to stand for them.
+    """
+    arrivals, original_arrivals = repeat.load.arrivals, original.load.arrivals
+    if arrivals is not None and original_arrivals is not None:
+        return arrivals.is_stream and SIMILAR_LOAD_FACTOR * arrivals.per_second < original_arrivals.per_second
     repeat_seconds = repeat.modelled.until - repeat.modelled.since
     original_seconds = original.modelled.until - original.modelled.since
-    is_spread_out = repeat.load.is_burst and repeat_seconds > _MAX_SAME_SIZE_FACTOR * original_seconds + CALM_SECONDS
-    return repeat.modelled.is_late or not is_spread_out
+    return repeat.load.is_burst and repeat_seconds > SIMILAR_LOAD_FACTOR * original_seconds + CALM_SECONDS
 
 
 def _add_occurrence(kept: Pick, new: Pick) -> Pick:

@@ -25,8 +25,6 @@ _LOAD_KINDS: Final = {
     "RayJob": LoadKind.RAYJOBS,
     "RayService": LoadKind.RAYSERVICES,
 }
-_MAX_BURST_SECONDS: Final = 30.0
-"""Objects that arrive over a longer time are a stream."""
 _STEPS: Final = 40
 _ROOM_FACTOR: Final = 3
 """The horizontal axis reaches this factor beyond the largest burst that the page names."""
@@ -87,8 +85,8 @@ def draw_burst_curve(recommendation: Recommendation, readiness: Readiness, recen
 
 def _count_largest_burst(kept: Iterable[HardLoad], recent: Iterable[LoadDelay], kind: str) -> int:
     """Return the most objects of a kind that arrived together, or 0. A burst that caused no queue is not kept."""
-    counts = [load.object_count or 0 for load in kept if load.kind is _LOAD_KINDS.get(kind)]
-    counts += [load.count for load in recent if load.kind == kind.lower() and load.seconds <= _MAX_BURST_SECONDS]
+    counts = [load.object_count or 0 for load in kept if load.kind is _LOAD_KINDS.get(kind) and not load.is_stream]
+    counts += [load.count for load in recent if load.kind == kind.lower() and not load.arrivals.is_stream]
     return max(counts, default=0)
 
 

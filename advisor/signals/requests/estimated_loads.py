@@ -2,6 +2,9 @@
 
 A burst is measured by what arrives, the number of Ray objects. Its delay follows from the sums of queue and work time,
 which also hold a backlog that came and went between two scrapes.
+
+These sums are means, and can miss a wait: new RayJobs may get their Pods quickly, and then wait behind polls. So they
+do not decide whether a load was late. The report's runs of late requests do, as for the loads of the recommendation.
 """
 
 import math
@@ -10,17 +13,28 @@ from itertools import pairwise
 from statistics import fmean, median
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from advisor.delay.measure import LateWait
-from advisor.model.incident import DelayOrigin, LoadDelay, Objective, RequestKind
+from advisor.model.incident import (
+    DelayOrigin,
+    Incident,
+    LoadDelay,
+    Objective,
+    RequestKind,
+)
 from advisor.model.signal import Window, divide
 from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.requests.arrivals import (
+    MIN_RUN_COUNT,
+    Rise,
+    list_rises,
+)
 from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OWNER_PASSES, OperatorSeries, list_delay_ranges
 from advisor.signals.requests.loads import (
     MIN_CUT_SECONDS,
-    MIN_RUN_COUNT,
     RECENT_SECONDS,
-    RUN_PAUSE_SECONDS,
     select_largest,
 )
 from advisor.signals.samples.curves import Gauge, increase, select_scrapes
@@ -38,40 +52,57 @@ _MIN_SCRAPES: Final = 3
 """A steady load needs two intervals, so that one slow reconcile does not decide its delay."""
 
 
-class _Burst(NamedTuple):
-    """New objects of one kind; `scrapes` are the last one before them, and those that showed more of them."""
-
-    kind: RequestKind
-    scrapes: Sequence[float]
-    size: int
-
-
 class _Served(NamedTuple):
     """The time in which the operator worked on a burst; unless `is_complete`, it had not finished."""
 
-    burst: _Burst
+    kind: RequestKind
+    burst: Rise
     window: Window
     is_complete: bool
 
 
-def estimate_loads(series: OperatorSeries, period: Window, episode: Window, objective: Objective) -> list[LoadDelay]:
+def estimate_loads(
+    series: OperatorSeries, period: Window, episode: Window, objective: Objective, runs: Sequence[Incident]
+) -> list[LoadDelay]:
     """Return the loads of a period with the same settings.
 
     The steady loads are the last minutes without a burst, and `episode`, which is the one that a report is about.
+    `runs` are the runs of late requests.
     """
     times = select_scrapes(series.scrapes, period)
     served = _list_served(series, times) if series.is_kuberay else []
-    bursts = [_make_burst_load(series, one, objective) for one in served if not _has_just_begun(one.burst, times)]
+    bursts = [
+        _judge(_make_burst_load(series, one, objective), one.window, runs)
+        for one in served
+        if not _has_just_begun(one.burst, times)
+    ]
     busy = [one.window for one in served]
     for window in _find_pod_bursts(series, times, busy):
-        bursts.append(_make_pod_load(series, select_scrapes(times, window), objective))
+        bursts.append(_judge(_make_pod_load(series, select_scrapes(times, window), objective), window, runs))
         busy = [*busy, window]
     windows = _list_calm_times(period, busy, times)[-1:]
     if not any(window.overlap(episode.start, episode.end) for window in busy):
         windows.append(episode)
     steady = [part for window in dict.fromkeys(windows) if _is_enough(part := select_scrapes(times, window))]
-    loads = (_make_steady_load(series, part, objective) for part in steady)
+    loads = (_judge(_make_steady_load(series, part, objective), Window(part[0], part[-1]), runs) for part in steady)
     return select_largest(bursts) + [load for load in loads if not _is_aftermath(load, busy)]
+
+
+def _judge(load: LoadDelay, served: Window, runs: Sequence[Incident]) -> LoadDelay:
+    """Return a load that is late exactly if requests were late while it was served.
+
+    Steady work has the delay of its median interval, so they must have been late for most of its time. If the load's
+    own figures do not show the lateness, it gets the delay of those requests.
+    """
+    late_seconds = [served.overlap(run.since, run.last_late) for run in runs]
+    tolerated_seconds = served.seconds / 2.0 if load.kind is None else 0.0
+    if sum(late_seconds) <= tolerated_seconds:
+        return replace(load, is_late=False)
+    if load.is_late:
+        return load
+    run = runs[late_seconds.index(max(late_seconds))]
+    high_seconds = run.high_seconds or run.delay_seconds
+    return replace(load, is_late=True, delay_seconds=run.delay_seconds, high_seconds=high_seconds)
 
 
 def _is_aftermath(load: LoadDelay, bursts: Sequence[Window]) -> bool:
@@ -106,37 +137,25 @@ def _list_served(series: OperatorSeries, times: Sequence[float]) -> list[_Served
     """Return the bursts of all kinds, except the RayClusters that follow from a burst of their owners."""
     kinds = (RequestKind(name.lower()) for name in OBJECT_SERIES)
     counts = dict(zip(kinds, series.object_counts, strict=True))
-    owned = [_follow(series, burst, times) for kind in _OWNERS for burst in _find_bursts(kind, counts[kind], times)]
+    owned = [_follow(series, kind, burst, times) for kind in _OWNERS for burst in _find_bursts(counts[kind], times)]
     own = [
-        _follow(series, burst, times)
-        for burst in _find_bursts(RequestKind.RAYCLUSTER, counts[RequestKind.RAYCLUSTER], times)
+        _follow(series, RequestKind.RAYCLUSTER, burst, times)
+        for burst in _find_bursts(counts[RequestKind.RAYCLUSTER], times)
         if not any(burst.scrapes[1] in served.window for served in owned)
     ]
     return owned + own
 
 
-def _find_bursts(kind: RequestKind, count: Gauge, times: Sequence[float]) -> Iterator[_Burst]:
-    """Yield the times in which the number of objects rose as fast as in a run of requests."""
-    values = [value or 0.0 for value in count.get_each(times)]  # a kind has no series before its first object
-    runs: list[tuple[int, int]] = []
-    for index in range(1, len(times)):
-        per_second = (values[index] - values[index - 1]) / (times[index] - times[index - 1])
-        if per_second < 1.0 / RUN_PAUSE_SECONDS:
-            continue
-        goes_on = bool(runs) and times[index - 1] - times[runs[-1][1]] < RUN_PAUSE_SECONDS
-        first = runs.pop()[0] if goes_on else index - 1
-        runs.append((first, index))
-    for first, last in runs:
-        if (size := round(values[last] - values[first])) >= MIN_RUN_COUNT:
-            yield _Burst(kind, times[first : last + 1], size)
+def _find_bursts(count: Gauge, times: Sequence[float]) -> list[Rise]:
+    return [rise for rise in list_rises(count, times) if rise.size >= MIN_RUN_COUNT]
 
 
-def _has_just_begun(burst: _Burst, times: Sequence[float]) -> bool:
+def _has_just_begun(burst: Rise, times: Sequence[float]) -> bool:
     """Whether more of a short burst may follow, so that its size is unknown."""
     return burst.scrapes[-1] == times[-1] and burst.scrapes[-1] - burst.scrapes[1] < MIN_CUT_SECONDS
 
 
-def _follow(series: OperatorSeries, burst: _Burst, times: Sequence[float]) -> _Served:
+def _follow(series: OperatorSeries, kind: RequestKind, burst: Rise, times: Sequence[float]) -> _Served:
     """Follow a burst to the first scrape by which Pods were created, and few RayClusters kept the operator busy."""
     begin, arrived = burst.scrapes[0], burst.scrapes[-1]
     later = select_scrapes(times, Window(arrived, arrived + RECENT_SECONDS))
@@ -155,8 +174,8 @@ def _follow(series: OperatorSeries, burst: _Burst, times: Sequence[float]) -> _S
         # A recording may stop as soon as its load is served.
         ends_idle = end == times[-1] and not count_keys(end)
         if has_pods(end) and (was_calm or ends_idle):
-            return _Served(burst, Window(begin, end), is_complete=True)
-    return _Served(burst, Window(begin, later[-1]), is_complete=False)
+            return _Served(kind, burst, Window(begin, end), is_complete=True)
+    return _Served(kind, burst, Window(begin, later[-1]), is_complete=False)
 
 
 def _select(series: OperatorSeries, kind: RequestKind) -> list[ControllerSeries]:
@@ -180,14 +199,11 @@ def _make_burst_load(series: OperatorSeries, served: _Served, objective: Objecti
     burst, window = served.burst, served.window
     cluster_seconds = _sum_key_seconds(_select(series, RequestKind.RAYCLUSTER), window) / burst.size
     # Most reconciles of an owner are polls that nobody waits for, so only its few passes count, each with the mean.
-    owners = _select(series, burst.kind) if burst.kind in _OWNERS else []
+    owners = _select(series, served.kind) if served.kind in _OWNERS else []
     pass_seconds = divide(_sum_key_seconds(owners, window), _count_reconciles(owners, window)) or 0.0
     low = _MIN_AWAITED_SHARE * cluster_seconds + pass_seconds
     high = cluster_seconds + OWNER_PASSES * pass_seconds
-    # The objects may have come at the very end of the first interval, and at the very begin of the last.
-    since = burst.scrapes[1]
-    arrivals = Window(since, max(since, burst.scrapes[-2]))
-    return _make_load(burst.kind, arrivals, burst.size, (low, high), objective, is_complete=served.is_complete)
+    return _make_load(served.kind, burst.window, burst.size, (low, high), objective, is_complete=served.is_complete)
 
 
 def _find_pod_bursts(series: OperatorSeries, times: Sequence[float], busy: Sequence[Window]) -> list[Window]:

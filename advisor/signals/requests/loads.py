@@ -2,20 +2,27 @@
 
 import math
 from collections.abc import Iterable, Iterator, Sequence, Set
+from operator import attrgetter
 from statistics import fmean, median, median_low
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from advisor.delay.measure import measure_requests
-from advisor.model.incident import DelayOrigin, LoadDelay, Objective, Request, RequestKind
+from advisor.model.incident import (
+    DelayOrigin,
+    LoadDelay,
+    Objective,
+    Request,
+    RequestKind,
+)
 from advisor.model.signal import Window
+from advisor.signals.requests.arrivals import (
+    MIN_RUN_COUNT,
+    RUN_PAUSE_SECONDS,
+    group_arrivals,
+)
 
-RUN_PAUSE_SECONDS: Final = 5.0
-"""Requests of one kind that are less far apart form a run. A script that submits jobs one by one is faster, and in the
-ordinary life of the lab's shifts a new RayJob comes every 20 s."""
-MIN_RUN_COUNT: Final = 10
-"""With a new RayJob every 20 s, so many follow each other that closely by chance about once in 200 days."""
 MIN_CUT_SECONDS: Final = 30.0
 """A run whose begin or end was not seen shows only its rate, and a shorter part may be the edge of a burst."""
 RECENT_SECONDS: Final = 300.0
@@ -53,7 +60,7 @@ def list_request_loads(
         if (turns := request.list_turns(period.end)) and turns[0][0] < period.end:
             is_open = _is_open(turns, period.end, is_unfinished=request in unfinished)
             by_kind.setdefault(request.kind, []).append(_Arrival(turns[0][0], request, is_open))
-    groups = [group for arrivals in by_kind.values() for group in _group(arrivals)]
+    groups = [group for arrivals in by_kind.values() for group in group_arrivals(arrivals, attrgetter("time"))]
     runs = [group for group in groups if len(group) >= MIN_RUN_COUNT]
     singles = [arrival for group in groups if len(group) < MIN_RUN_COUNT for arrival in group]
     parts = [part for run in runs if (part := _select_part(run, period))]
@@ -79,16 +86,6 @@ def select_largest(runs: Sequence[LoadDelay]) -> list[LoadDelay]:
     by_time = sorted(runs, key=lambda run: run.until)
     earlier = sorted(by_time[:-1], key=lambda run: run.count * (run.pod_count or 1))
     return [*earlier[-_MAX_RUNS:], *by_time[-1:]]
-
-
-def _group(arrivals: Iterable[_Arrival]) -> list[list[_Arrival]]:
-    """Join arrivals in order of time, unless there is a pause between them."""
-    groups: list[list[_Arrival]] = []
-    for arrival in sorted(arrivals, key=lambda arrival: arrival.time):
-        if not groups or arrival.time - groups[-1][-1].time >= RUN_PAUSE_SECONDS:
-            groups.append([])
-        groups[-1].append(arrival)
-    return groups
 
 
 def _select_part(run: Sequence[_Arrival], period: Window) -> list[_Arrival]:

@@ -78,3 +78,16 @@ def test_requests_that_arrive_together_make_all_creations_a_burst(count, spread,
     arrivals = [2010] * 25 + [2010 + spread] * (count - 25)
     requests = [make_request(turns=((time, 2090), (2095, 2099)), category=category) for time in arrivals]
     assert Bursts(make_observed()).count_creations(Window(2000, 2100), requests) == size
+
+
+@table(
+    "times, is_stream",
+    {
+        "together": ([2000] * 12, False),
+        "together, among a few others": ([2000] * 12 + [2040, 2060, 2090], False),
+        "one long run": (range(2000, 2100), True),
+        "one by one": (range(2000, 2100, 8), True),
+    },
+)
+def test_load_is_a_stream_unless_most_of_its_objects_came_together(times, is_stream):
+    assert describe([make_request(time) for time in times], bursts=BURST).is_stream is is_stream

@@ -6,7 +6,7 @@ from advisor.advice.loads.kept import KeptLoad
 from advisor.analysis.standing import hardest
 from advisor.analysis.standing.sightings import Sighting
 from advisor.model.advice import DAY_SECONDS, LoadKind
-from advisor.model.incident import Category, Objective
+from advisor.model.incident import Arrivals, Category, Objective
 from advisor.model.signal import Window
 from tests.advice.built_loads import build_capacity, build_load
 from tests.advice.server_rows import tabulate_bursts
@@ -236,3 +236,10 @@ def test_load_is_forgotten_14_days_after_its_last_trial_ended(age_seconds, count
 def test_load_is_judged_again_by_an_objective_of_50_s(occurrence, model, is_late):
     judged = hardest.judge_again(keep(occurrence, model=build_load(**model)), Objective(delay_seconds=50))
     assert (judged.load.worst.is_late, judged.modelled.is_late) == (is_late, is_late)
+
+
+@pytest.mark.parametrize(("arrival_seconds", "count"), [(2, 2), (45, 2), (46, 1), (100, 1)])
+def test_timely_load_is_a_trial_of_a_late_burst_only_at_a_similar_pace(arrival_seconds, count):
+    late = keep(arrivals=Arrivals(count=60, seconds=10))
+    timely = sight(again(workers=8, delay=1), arrivals=Arrivals(count=60, seconds=arrival_seconds))
+    assert list_results(hardest.pick_hardest([late], [timely])) == [(0, count)]
