@@ -53,8 +53,8 @@ This page compares forecasts with recordings of a real KubeRay operator and a re
 Each test uses a pair of recordings of the same load with different settings. A report on the first recording predicts
 the mean [operator delay](../incidents.md) for the settings of the second, of which it knows nothing else. The goal is a
 median error of at most 20% or 1 s, for pairs whose objects arrived at the same pace and whose second recording lies
-inside the first one's [measured range](../recommendation.md#forecasts-that-are-a-best-case) of parallel writes. The
-baseline, "the laws", is the set of formulas that a report uses when it cannot simulate.
+inside the first one's [measured range](../recommendation.md#forecasts-beyond-the-measured-range) of parallel writes.
+The baseline, "the laws", is the set of formulas that a report uses when it cannot simulate.
 
 {delays}
 

@@ -14,8 +14,10 @@ from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.findings import Findings
 from advisor.advice.patches import Target
 from advisor.analysis import Options, load_source
+from advisor.analysis.options import with_setting
 from advisor.analysis.pipeline import follow_operator
 from advisor.knowledge.profiles import KUBERAY
+from advisor.model.advice import DelayForecast
 from advisor.model.incident import Category
 from advisor.model.setting_values import Sizing
 from advisor.report.rendering.markdown_text import markdown_table
@@ -38,11 +40,15 @@ class _Run(NamedTuple):
 class Pair(NamedTuple):
     """The forecasts from one run for the settings of another, and the delay of that."""
 
-    printed_seconds: float
+    printed: DelayForecast
     calculated_seconds: float
     measured_seconds: float
-    is_unproven: bool
     has_same_arrivals: bool
+
+    @property
+    def is_unproven(self) -> bool:
+        """Whether the second run lies beyond the measured range of the first."""
+        return bool(self.printed.condition)
 
 
 def is_close(seconds: float, measured_seconds: float) -> bool:
@@ -57,19 +63,34 @@ def list_pairs(paths: Mapping[str, Path]) -> Iterator[Pair]:
         by_load.setdefault(_SETTINGS_IN_NAME.sub("", name), []).append(path)
     for same in (same for same in by_load.values() if same[1:]):
         for first, second in permutations(filter(None, map(_read_run, same)), 2):
-            forecasts = [model.predict(first.sizing, second.sizing).forecast for model in first.models or ()]
-            if forecasts and (printed := forecasts[0]) and (calculated := forecasts[1]):
-                is_same = is_close(second.arrival_seconds, first.arrival_seconds)
-                yield Pair(printed.seconds, calculated.seconds, second.delay_seconds, bool(printed.condition), is_same)
+            yield from _make_pair(first, second)
 
 
-def _read_run(path: Path) -> _Run | None:
+def list_first_steps(paths: Sequence[Path]) -> Iterator[list[Pair]]:
+    """Yield for each load the pairs that begin with its recording whose name has no settings."""
+    for path in paths:
+        others = [other for other in paths if other != path and _SETTINGS_IN_NAME.sub("", other.name) == path.name]
+        if others and (first := _read_run(path)):
+            runs = (_read_run(other, needs_models=False) for other in others)
+            yield [pair for second in filter(None, runs) for pair in _make_pair(first, second)]
+
+
+def _make_pair(first: _Run, second: _Run) -> Iterator[Pair]:
+    forecasts = [model.predict(first.sizing, second.sizing).forecast for model in first.models or ()]
+    if forecasts and (printed := forecasts[0]) and (calculated := forecasts[1]):
+        is_same = is_close(second.arrival_seconds, first.arrival_seconds)
+        yield Pair(printed, calculated.seconds, second.delay_seconds, is_same)
+
+
+def _read_run(path: Path, *, needs_models: bool = True) -> _Run | None:
     loaded, options = load_source(RecordingSource(path)), Options()
     assert isinstance(loaded.observed, Observations)
     end = loaded.info.window.end
     starts = [item for item in loaded.observed.requests if item.category is Category.START and item.list_turns(end)]
     if not starts:
         return None
+    if not needs_models:
+        options = with_setting(options, "policy", "most_simulated_pods", 0)
     report, standing = follow_operator(loaded, options, None)
     models = None
     if kept := next((known for known in (standing.loads if standing else ()) if known.model.reproduction), None):
@@ -94,8 +115,8 @@ def format_pairs(pairs: Sequence[Pair]) -> str:
             own = [pair for pair in pairs if (pair.is_unproven, pair.has_same_arrivals) == (is_unproven, is_same)]
             if own:
                 shares = (
-                    median(abs(pair.printed_seconds / pair.measured_seconds - 1.0) for pair in own),
-                    fmean(is_close(pair.printed_seconds, pair.measured_seconds) for pair in own),
+                    median(abs(pair.printed.seconds / pair.measured_seconds - 1.0) for pair in own),
+                    fmean(is_close(pair.printed.seconds, pair.measured_seconds) for pair in own),
                     median(abs(pair.calculated_seconds / pair.measured_seconds - 1.0) for pair in own),
                 )
                 rows.append((settings, arrivals, str(len(own)), *(f"{share:.0%}" for share in shares)))

@@ -20,7 +20,7 @@ from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
-from advisor.advice.search import Model, get_highest, list_values, round_up, search_settings
+from advisor.advice.search import Model, complete_first_step, get_highest, list_values, round_up, search_settings
 from advisor.advice.slow_writes import size_try
 from advisor.advice.step import get_step_qps, get_step_workers
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
@@ -61,6 +61,8 @@ def search_within(
     chosen = search_settings(outcomes, allowed, inputs.policy, preferred)
     if chosen in preferred or inputs.candidates:
         return chosen
+    if chosen.concurrency > current.concurrency:
+        chosen = complete_first_step(chosen, allowed[SettingName.CONCURRENCY], inputs.policy)
     return _drop_needless_limit(chosen, allowed, inputs)
 
 

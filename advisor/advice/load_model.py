@@ -37,11 +37,12 @@ from advisor.model.advice import DelayForecast, Occurrence, Prediction, Writes, 
 from advisor.model.formatting import format_value
 from advisor.model.incident import Category
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
-from advisor.model.setting_values import Sizing
+from advisor.model.setting_values import SettingValues, Sizing
 from advisor.model.signal import Unit
 
 if TYPE_CHECKING:
     from advisor.advice.loads.simulated_predictions import SimulatedLoad
+    from advisor.simulator.forecast import Forecast
 
 DELAY: Final = "delay_seconds_mean"
 QUEUE_WAIT: Final = "queue_wait_seconds_mean"
@@ -435,8 +436,33 @@ class LoadModel:
         if self.is_late_now and sizing == self._drop_useless_increases(current):
             return Effects((), (), self._repeat_measurement(current))
         if self.simulated is not None:
-            return self._simulate_effects(self.simulated, current, sizing)
+            return self._read_effects(self.simulated, self.simulated.forecast(sizing), current, sizing)
         return self._add_condition(self._calculate_effects(current, sizing), sizing, None)
+
+    def forecast_stated(self, values: SettingValues, ample_cores: float, *, has_interval: bool) -> DelayForecast | None:
+        """Return the delay with values that a user has stated, as `predict` does for those that were chosen.
+
+        A user may also state a burst, a CPU limit below the ``ample_cores`` of the recommendation, or lower values than
+        the load had. Formulas know nothing about those, so the result is then None unless the load is simulated.
+        """
+        present = self._inputs.present
+        current = present.sizing
+        burst = int(values.get(SettingName.BURST, 0.0))
+        present_burst = present.get(SettingName.BURST, 0.0)
+        sizing = self._drop_useless_increases(values.sizing)
+        if sizing.cpu_cores >= ample_cores and not present.has_limit(SettingName.CPU):
+            sizing = sizing.with_value(SettingName.CPU, math.inf)
+        if sizing == self._drop_useless_increases(current) and burst in (0, present_burst):
+            return replace(self._repeat_measurement(current), meets_objective=not self.misses_objective)
+        if self.simulated is None:
+            is_lowered = not sizing.is_at_least(self.measured) or 0 < burst < present_burst
+            return None if is_lowered else self.predict(current, sizing).forecast
+
+        # Beyond the measured range, the published range does not come from further runs.
+        has_intervals = has_interval and not self.is_unproven(sizing)
+        simulation = self.simulated.forecast(sizing, burst, has_intervals=has_intervals)
+        forecast = self._read_effects(self.simulated, simulation, current, sizing).forecast
+        return None if forecast is None else forecast.scale(self.simulated.estimate_throttling(sizing, ample_cores))
 
     def _repeat_measurement(self, current: Sizing) -> DelayForecast:
         """Return the forecast that a late load stays as late as it was measured: the same delay before and after."""
@@ -512,14 +538,15 @@ class LoadModel:
         )
         return Effects(predictions, notes, forecast)
 
-    def _simulate_effects(self, simulated: "SimulatedLoad", current: Sizing, sizing: Sizing) -> Effects:
+    def _read_effects(
+        self, simulated: "SimulatedLoad", simulation: "Forecast", current: Sizing, sizing: Sizing
+    ) -> Effects:
         """Return the effects of other settings according to the simulator.
 
         If the load has no requests and only polls, the queue wait of a poll takes the place of the operator delay. If
         the simulation has neither figure, there is no forecast of the delay. For unproven settings, the predictions say
         what they assume (`_add_condition`).
         """
-        simulation = simulated.forecast(sizing)
         raw_predictions = simulated.list_predictions(simulation, self.load.delay_seconds)
         predictions = tuple(self._start_from_measured_wait(prediction) for prediction in raw_predictions)
         delay = simulation.estimate(DELAY) or simulation.estimate(QUEUE_WAIT)

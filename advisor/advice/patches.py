@@ -49,6 +49,7 @@ _RESTART_COMMENT: Final = (
 )
 """Appended to a patch that changes only KubeRay's configuration file. The chart's Pod template has no checksum of that
 ConfigMap, so `helm upgrade` starts no new Pod."""
+_MINIMUM_CAUTION: Final = "The CPU limit is a minimum: do not lower a higher one."
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,12 +83,22 @@ def add_patches(advice: Advice, target: Target, subject: str = "") -> Advice:
         patches = render_patches(advice, target.settings.version, target.args, target.placement)
     else:
         patches = profile_patches(advice, target.profile, target.args, subject, target.placement)
+    if advice.min_cpu_cores:
+        patches = tuple(_mark_minimum(patch, target.profile) for patch in patches)
     changes_flags = any(name in FLAG_SETTINGS for name in advice.new_values)
     precondition = describe_precondition(target.placement.manager, changes_flags=changes_flags)
     if precondition and any(patch.is_preferred for patch in patches):
         warning = Patch(kind="words", title="before you apply it", text=f"{precondition}\n", is_preferred=True)
         patches = (warning, *patches)
     return replace(advice, patches=patches)
+
+
+def _mark_minimum(patch: Patch, profile: Profile) -> Patch:
+    """Say in a patch that its CPU limit is a minimum, so that the warning is copied with the value."""
+    has_chart_limits = patch.kind == "helm-values" and profile.is_kuberay
+    if not has_chart_limits and patch.kind not in ("deployment-resources", "kustomize"):
+        return patch
+    return replace(patch, text=f"{patch.text}# {_MINIMUM_CAUTION}\n", caution=_MINIMUM_CAUTION)
 
 
 def render_patches(

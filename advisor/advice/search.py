@@ -60,6 +60,11 @@ _MAX_AMPLE_STRAIN: Final = 0.5
 """A load whose slow requests use at most this share of their allowed time has ample room to grow. (`Outcome` says which
 requests are the slow ones.) Once a load is served this well by more workers than a first step has
 (`policy.first_step_workers`), it asks for no further workers."""
+_FIRST_STEP_CORES: Final = 1.0
+"""A load that has ample room with this CPU limit asks for no more. The simulator's gain beyond it is smaller than its
+error, and KubeRay's chart requests the whole limit."""
+_NEAR_FIRST_STEP_SHARE: Final = 0.8
+"""From this share of a first step's workers on, the whole step is taken (`complete_first_step`)."""
 
 
 class Outcome(NamedTuple):
@@ -206,6 +211,19 @@ def search_settings(
     return chosen
 
 
+def complete_first_step(chosen: Sizing, workers: Sequence[float], policy: Policy) -> Sizing:
+    """Round the chosen workers up to a first step, if they are nearly as many and the allowed ``workers`` have it.
+
+    A model cannot tell eight workers from ten: which of them wins depends on details, such as whether the CPU limit is
+    known. Idle workers cost almost nothing, so both get ten.
+    """
+    first_step = policy.first_step_workers
+    is_near = _NEAR_FIRST_STEP_SHARE * first_step <= chosen.concurrency < first_step
+    if is_near and first_step in workers:
+        return chosen.with_value(SettingName.CONCURRENCY, first_step)
+    return chosen
+
+
 def is_noticed_gain(before: Outcome, after: Outcome, policy: Policy) -> bool:
     """Whether a load gains enough from new settings to be worth a restart of the operator.
 
@@ -243,14 +261,16 @@ def _lower_setting(
     A value is too slow if a load's outcome with it is not close to its outcome with ``start`` (`_is_close`). There is
     one exception, for more workers than a first step has (`policy.first_step_workers`). At such a number, a load whose
     slow requests use at most `_MAX_AMPLE_STRAIN` of their allowed time does not count, however much quicker it would be
-    with ``start``.
+    with ``start``. The same holds for a CPU limit from `_FIRST_STEP_CORES` on.
     """
     tolerance = _get_tolerance(name, policy)
 
     def is_enough(value: float) -> bool:
         sizing = start.with_value(name, value)
         demanding_models = models
-        if name == SettingName.CONCURRENCY and value > policy.first_step_workers:
+        has_many_workers = name == SettingName.CONCURRENCY and value > policy.first_step_workers
+        has_whole_core = name == SettingName.CPU and value >= _FIRST_STEP_CORES
+        if has_many_workers or has_whole_core:
             demanding_models = [model for model in models if not _is_amply_served(model(sizing))]
         return all(_is_close(model(sizing), model(start), tolerance) for model in demanding_models)
 

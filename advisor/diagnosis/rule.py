@@ -117,8 +117,8 @@ class Rule:
     """Whether the finding names the RayClusters that still wait at the end of the data. If it is known that no
     RayCluster is stuck at that time, such a finding counts as over. The figures never make it the cause of an
     incident."""
-    special_titles: Titles | None = None
-    """The titles of a special case of this finding, for which the usual titles would be false."""
+    special_titles: tuple[Titles, ...] = ()
+    """The titles of special cases of this finding, for which the usual titles would be false or vague."""
     find_onset: Callable[[Case], float | None] | None = None
     """Returns the Unix time within an episode at which the problem began, if its counters show one. Episodes are cut by
     their load, so a problem that adds little load can begin long after its episode."""
@@ -192,9 +192,9 @@ class Rule:
 
     def get_titles(self, found: Finding | None) -> Titles:
         """Return the titles for one of this rule's findings. Only its stored title tells a special case apart."""
-        special = self.special_titles
-        if special is not None and found is not None and found.title == special.present:
-            return special
+        for special in self.special_titles:
+            if found is not None and found.title == special.present:
+                return special
         return Titles(self.title, self.past_title)
 
     @property

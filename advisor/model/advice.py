@@ -6,12 +6,8 @@ from typing import Final
 import msgspec
 
 from advisor.model.finding import FindingCode
-from advisor.model.incident import (
-    Arrivals,
-    Category,
-    CategoryShare,
-    Objective,
-)
+from advisor.model.forecast_range import find_range
+from advisor.model.incident import Arrivals, Category, CategoryShare, Objective
 from advisor.model.readiness import Readiness
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues, Sizing
@@ -89,11 +85,12 @@ class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     simulated: bool = False
     controller: str = ""
     condition: str = ""  # as in "if writes stay at 300 ms"
+    is_range: bool = False  # whether ``low`` and ``high`` come from the errors of real runs beyond the measured range
 
     @property
     def is_best_case(self) -> bool:
         """Whether its interval is of simulated runs, which say nothing about a server that was never tried."""
-        return self.simulated and bool(self.condition)
+        return self.simulated and bool(self.condition) and not self.is_range
 
 
 class DelayForecast(msgspec.Struct, frozen=True, kw_only=True):
@@ -110,6 +107,22 @@ class DelayForecast(msgspec.Struct, frozen=True, kw_only=True):
     is_simulated: bool
     headroom: float | None = None  # the estimated factor by which the load can grow until it misses the objective
     condition: str = ""  # as in `Prediction`
+
+    def scale(self, factor: float) -> "DelayForecast":
+        """Return the forecast with the predicted delay and its interval multiplied by a factor."""
+        return msgspec.structs.replace(
+            self,
+            seconds=factor * self.seconds,
+            low_seconds=factor * self.low_seconds,
+            high_seconds=factor * self.high_seconds,
+        )
+
+    def with_range(self) -> "DelayForecast":
+        """Return the forecast as it is published. Beyond the measured range, simulated runs differ far too little."""
+        if not (self.is_simulated and self.condition):
+            return self
+        low, high = find_range(self.now_seconds, self.seconds)
+        return msgspec.structs.replace(self, low_seconds=low, high_seconds=high)
 
 
 class Contribution(msgspec.Struct, frozen=True, kw_only=True):
@@ -142,6 +155,7 @@ class Patch(msgspec.Struct, frozen=True, kw_only=True):
     title: str
     text: str
     command: str = ""  # applies it in one step, where kubectl can
+    caution: str = ""  # what to check before running the command; the text has it as a comment
     is_preferred: bool = False  # the preferred ones set every value, in the form in which the operator is installed
 
 
@@ -355,6 +369,7 @@ class HardLoad(msgspec.Struct, frozen=True, kw_only=True):
     # The predicted mean operator delay with the present and with the recommended settings; null if there is none.
     now_seconds: float | None = None
     then_seconds: float | None = None
+    forecast: DelayForecast | None = None  # those two with their range; null if the settings stay
     meets_objective: bool | None = None  # with the recommended settings; null if only an unproven forecast says so
     capacity: Capacity | None = None
     capacity_rose_at: float | None = None  # Unix time of the last trial that showed more than an earlier capacity
@@ -484,6 +499,23 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     # Settings for the reference burst, with their patches; null if there is nothing to apply, or other advice goes
     # first. In the state ``offered``, as for a stated burst, it is also the ``advice``.
     preparation: Advice | None = None
+
+    @property
+    def quiet_readiness(self) -> Readiness | None:
+        """The readiness if it leads; None if a load that was observed has more to say."""
+        if self.preparation is not None:
+            return self.readiness
+        was_late = any(seen.is_late for load in self.loads for seen in load.occurrences)
+        is_steady = self.state is RecommendationState.STEADY and not self.awaits_backlog
+        has_answer = self.status is Status.SUFFICES or (self.status is Status.UNKNOWN and not self.loads)
+        return self.readiness if is_steady and has_answer and not was_late else None
+
+    @property
+    def leading_load(self) -> HardLoad | None:
+        """The load for which every command and page gives its forecast."""
+        if not self.loads:
+            return None
+        return self.loads[0 if self.curve is None else self.curve.load]
 
     @property
     def met_capacity(self) -> Capacity | None:

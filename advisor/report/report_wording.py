@@ -211,6 +211,8 @@ def check_cells(finding: Finding) -> Iterator[tuple[str, str, str, str]]:
 def prediction_origin(predictions: Sequence[Prediction]) -> str:
     """Say how the expected effect was computed."""
     condition = next((f"; only {prediction.condition}" for prediction in predictions if prediction.condition), "")
+    if any(prediction.is_range for prediction in predictions):
+        return f"simulated; the delay is a range, and the other figures are the best case{condition}"
     if any(prediction.simulated for prediction in predictions):
         return f"simulated; the best case{condition}" if condition else "simulated; low and high are an 80 % interval"
     return f"a range from formulas, not simulated{condition}"
@@ -222,7 +224,8 @@ def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:
     now, then, low, high = (format_value(value, prediction.unit) for value in figures)
     if prediction.is_best_case:
         return describe_quantity(prediction.quantity), now, then, "-", "-"
-    return describe_quantity(prediction.quantity), now, then if prediction.simulated else "-", low, high
+    has_one_figure = prediction.simulated and not prediction.is_range
+    return describe_quantity(prediction.quantity), now, then if has_one_figure else "-", low, high
 
 
 def budget_shares(report: Report) -> list[BudgetShare]:

@@ -16,7 +16,7 @@ _SETTINGS: Final = ("concurrency", "qps", "burst")
 _NAME: Final = rf"({'|'.join(_SETTINGS)})"
 _SET: Final = re.compile(r"\bset (?:[^.;\n]|\.(?=\d))+", re.IGNORECASE)
 _VALUE: Final = re.compile(rf"{_NAME}(?: from)?(?: [\d.,]+)? (?:to|->|→) (\d[\d,]*)", re.IGNORECASE)
-_KEEP_ALL: Final = re.compile(r"\bKeep (?:the|all) settings")
+_KEEP_ALL: Final = re.compile(r"\bKeep (?:the|all) settings|\bChange nothing|\bothers do better")
 _KEEP_ONE: Final = re.compile(rf"\b(?:Keep the |Do not change (?:--reconcile-|--)){_NAME}")
 _PAST_SECTION: Final = re.compile(r"^#+ (?:Timeline|Notices sent)\b.*?(?=^## |\Z)", re.MULTILINE | re.DOTALL)
 """These parts of an incident's page quote what was said earlier."""

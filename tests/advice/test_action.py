@@ -19,7 +19,7 @@ from advisor.model.reason import ReasonKind
 from advisor.model.signals import KeyLoad
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_action
-from advisor.service.web.pages.operator.advisory import summarise_recommendation
+from advisor.report.summary.recommendation_wording import describe_status
 from fakes.paths import ROOT
 from fakes.reports import example
 from tests.diagnosis.incident_cases import stated
@@ -99,7 +99,7 @@ def test_full_api_server_is_the_thing_to_fix():
 def test_held_values_are_not_called_useless():
     report = make_report(state=State.HELD, needed={"concurrency": 8.0})
     assert describe_action(report).text.startswith("First fix what forbids raising --reconcile-concurrency: ")
-    assert "forbids" in summarise_recommendation(report.recommendation)
+    assert "forbids" in describe_status(report.recommendation)
 
 
 def test_operator_that_is_down_after_a_harmful_change_goes_back():

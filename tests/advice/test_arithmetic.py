@@ -44,7 +44,7 @@ def test_burst_has_its_work_and_the_time_for_it_with_both_values(chosen, queue, 
     ("forecast", "ending"),
     [
         ({"then": 2.0, "simulated": True}, "only for the work ahead of it: 2 s on average."),
-        ({"then": 2.0, "condition": "if writes get no slower"}, "ahead of it: 2 s on average, at best."),
+        ({"then": 2.0, "condition": "if writes get no slower"}, "and 25 s with 8."),
         ({"then": 2.0}, "ahead of it: 1 s to 40 s on average."),
         ({"then": 30.0, "simulated": True}, "A request is then expected to wait 30 s on average."),
     ],

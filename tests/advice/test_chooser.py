@@ -60,9 +60,9 @@ def test_applied_advice_needs_no_further_change():
 
 def test_earlier_advice_stays_while_it_suffices():
     load = burst()
-    earlier = make_previous(concurrency=10.0)
-    assert choose_for([load]).advice.concurrency.value == 8
-    assert choose_for([load], previous=earlier).advice.concurrency.value == 10
+    earlier = make_previous(concurrency=8.0)
+    assert choose_for([load]).advice.concurrency.value == 10
+    assert choose_for([load], previous=earlier).advice.concurrency.value == 8
 
 
 def test_shedding_server_in_one_load_bounds_workers_and_qps_for_all():

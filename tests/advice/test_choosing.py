@@ -120,7 +120,7 @@ def test_quick_analysis_keeps_a_choice_of_the_present_settings_unless_a_backlog_
     assert choose_values(make_inputs([known], 4, is_quick=True), earlier).subject != "earlier"
 
 
-@pytest.mark.parametrize(("workers", "is_kept"), [(8, True), (6, False)])
+@pytest.mark.parametrize(("workers", "is_kept"), [(10, True), (6, False)])
 def test_quick_analysis_keeps_the_forecast_for_the_values_that_were_applied(workers, is_kept):
     loads = keep(occur(1))
     earlier = choose_values(make_inputs(loads, 1), None)

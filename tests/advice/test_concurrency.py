@@ -217,7 +217,7 @@ def test_an_unknown_setting_is_not_lowered() -> None:
 
 def test_diagnosed_saturation_raises_concurrency() -> None:
     advice = advise_workers(diagnose(case(saturated(), loaded_client())), POLICY)
-    assert (advice.direction, advice.current, advice.value) == (Direction.RAISE, 1.0, 8.0)
+    assert (advice.direction, advice.current, advice.value) == (Direction.RAISE, 1.0, 10.0)
 
 
 CONTENTION = a_finding(FindingCode.CONTENTION, Severity.CRITICAL)

@@ -3,12 +3,16 @@ import shlex
 from pathlib import Path
 from typing import Any, Final, TypeAlias
 
+import msgspec
 import pytest
 import yaml
 
-from advisor.advice.patches import render_patches
+from advisor.advice.patches import Target, add_patches, render_patches
+from advisor.advice.planning import CHART_DEFAULTS
+from advisor.advice.values import keep_settings
 from advisor.knowledge.command_line import effective_flags, flag_values
-from advisor.model.advice import Advice, Direction, KnobAdvice, Patch
+from advisor.knowledge.profiles import KUBERAY
+from advisor.model.advice import Advice, Direction, KnobAdvice, Patch, raise_setting
 from advisor.model.inputs.placement import Placement
 from tests.support import Golden
 
@@ -368,3 +372,12 @@ def test_helm_values_say_how_to_keep_an_injected_sidecar() -> None:
 
 def test_arguments_behind_a_shell_name_the_shell() -> None:
     assert "/bin/sh" in patches(SETTINGS, "1.7.0", ("/bin/sh", "-c", "exec /manager"))["arguments"].title
+
+
+@pytest.mark.parametrize("minimum", [None, 0.5])
+def test_patches_say_if_their_cpu_limit_is_a_minimum(minimum: float | None) -> None:
+    raised = msgspec.structs.replace(
+        keep_settings({}, ""), cpu_cores=raise_setting(None, 0.5, ""), min_cpu_cores=minimum
+    )
+    patches = add_patches(raised, Target(CHART_DEFAULTS, KUBERAY)).patches
+    assert {"minimum" in patch.text for patch in patches} == {bool(minimum)}

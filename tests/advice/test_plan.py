@@ -61,7 +61,7 @@ def with_server(episode, write_seconds=None, **given):
 def test_workers_rise_with_the_qps_and_cpu_that_they_need():
     advice, predictions, _ = plan(case(LONG_WAITS, loaded_client(), CHART))
     changes = get_changes(advice)
-    assert changes["concurrency"] == 8
+    assert changes["concurrency"] == 10
     assert changes["qps"] == 200
     assert changes["burst"] == 2 * changes["qps"]
     assert changes["cpu_cores"] >= 1.0
@@ -118,7 +118,7 @@ def test_fixed_qps_bounds_the_workers():
     old = settings(version="1.4.2", concurrency=1.0, qps=20.0, burst=30.0)
     few = loaded_client(requests_per_second=4.0, write_requests_per_second=4.0, post_requests_per_second=3.0)
     advice = plan(case(saturated(), few, old))[0]
-    assert get_changes(advice) == {"concurrency": 8}
+    assert get_changes(advice) == {"concurrency": 10}
     assert "QPS" in advice.next_limit
 
 

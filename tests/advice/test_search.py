@@ -61,7 +61,7 @@ def test_workers_get_no_further_step_if_that_would_overload_the_server():
 
 
 def test_each_setting_is_sized_for_the_load_that_needs_most_of_it():
-    assert search(burst(100.0), burst(2.0, requests=3000.0), burst(2.0, cpu_seconds=3.0)) == GENEROUS
+    assert search(burst(100.0), burst(2.0, requests=3000.0), burst(2.0, cpu_seconds=12.0)) == GENEROUS
 
 
 def test_small_loss_is_not_taken_if_it_misses_the_objective():
@@ -190,8 +190,8 @@ def is_lower_chosen(name, lower, higher, values=(4.0, 8.0)):
     ],
 )
 def test_dearer_setting_may_lose_more_time(name, seconds, loss_seconds):
-    assert is_lower_chosen(name, (seconds + loss_seconds, 0.1), (seconds, 0.1))
-    assert not is_lower_chosen(name, (seconds + loss_seconds + 0.1, 0.1), (seconds, 0.1))
+    assert is_lower_chosen(name, (seconds + loss_seconds, 0.6), (seconds, 0.6))
+    assert not is_lower_chosen(name, (seconds + loss_seconds + 0.1, 0.6), (seconds, 0.6))
 
 
 @pytest.mark.parametrize(("best", "allowed"), [(0.5, 1.0), (1.0, 1.0), (1.5, 1.65), (4.0, 4.4)])
@@ -233,3 +233,7 @@ def test_rounding_up_is_coarse_and_idempotent(name, value):
     rounded = round_up(name, value)
     assert value * (1 - 1e-6) <= rounded <= 2.5 * value < math.inf
     assert round_up(name, rounded) == rounded
+
+
+def test_load_with_ample_room_gets_no_second_core():
+    assert search(burst(2.0, cpu_seconds=3.0)).cpu_cores == 1.0

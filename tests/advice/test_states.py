@@ -28,7 +28,7 @@ from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_mo
 from tests.diagnosis.advising import get_changes, make_previous
 
 LATE = keep(occur(1))
-STEP = {"concurrency": 8, "qps": 200, "burst": 400}
+STEP = {"concurrency": 10, "qps": 200, "burst": 400}
 
 
 def shed_load(workers):
@@ -175,7 +175,7 @@ def test_forbidden_values_are_held_until_the_finding_is_gone():
     advised = decide(LATE, 1)
     held = decide(LATE, 1, advised, episode=replace(shed_load(1), window=Window(1000.0, 1300.0)))
     assert summarise(held) == (State.HELD, advised.needed, {})
-    assert "concurrency 8" in describe_status(held)
+    assert "concurrency 10" in describe_status(held)
     assert summarise(decide(LATE, 1, held, is_quick=True)) == summarise(advised)
 
 

@@ -222,7 +222,7 @@ def test_next_step_is_on_the_first_screen_of_a_phone(tabs):
     [
         ("operator", "share median advice delay incidents blocked"),
         ("incident", "length waited charts cause"),
-        ("advisory", "effect cost risk recommendation settings earlier"),
+        ("advisory", "effect reason risk settings patch recommendation"),
         ("queues", "over-time priorities keys teams"),
     ],
 )

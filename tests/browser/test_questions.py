@@ -33,10 +33,13 @@ _QUESTIONS: Final = {
         ("sidecar", "webhook"),
         {"#cause": "failed calling webhook", "#length": r"\d (s|min)", "#waited": r"\d+ .*of \d teams"},
     ),
-    "what-to-set-after-the-shift": (("sidecar", "Advisory"), {"h1": "[Ss]et", "#recommendation": "load"}),
+    "what-to-set-after-the-shift": (
+        ("sidecar", "Advisory"),
+        {"h1": "[Ss]et|Change nothing", "#settings": "Concurrency"},
+    ),
     "what-to-set-and-why": (
         ("burst", "Advisory"),
-        {"h1": "Set concurrency", "#recommendation": "predicted mean.*measured", "#settings": "reconcileConcurrency"},
+        {"h1": "Set concurrency", "#effect": "about .* between", "#patch": "reconcileConcurrency"},
     ),
     "did-the-rollout-help": (("sidecar", "Advisory"), {"#earlier": "QPS 100 . 2.*no comparable load"}),
     "did-the-change-help": (("tuned",), {"#advice": r"last change helped: \d"}),

@@ -289,3 +289,16 @@ def test_ctrl_c_shows_what_is_finished(
     assert printed.err.strip() == "interrupted"
     assert ("Interrupted: 2 of 4" in printed.out) == (after == 2)
     assert after or printed.out == ""
+
+
+def test_single_value_gives_one_forecast_and_no_choice(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run("whatif", "--workload", BURST, "--concurrency", "4", "--draws", "0") == 0
+    printed = capsys.readouterr().out
+    assert printed.startswith("With 4 workers")
+    assert "choose" not in printed.lower()
+
+
+def test_choice_among_other_values_says_that_it_is_not_the_recommendation(printed: Printed) -> None:
+    found = printed("--recording", ONE, "--concurrency", "16", "--qps", "100", "--draws", "0", "--wait-target", "6")
+    assert found["cells"][found["smallest"]]["concurrency"] != found["advised"]["values"]["concurrency"]
+    assert "--wait-target" in found["difference"]

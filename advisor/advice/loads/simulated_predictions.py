@@ -56,6 +56,8 @@ It never counts as fully used if it is simulated without a limit, or for a load 
 repeated checks of running RayJobs and RayServices."""
 _MIN_PREDICTED_SECONDS: Final = 0.001
 """A time is left out of the predictions if it is below this limit both before and after the change."""
+_MAX_CORES: Final = 64.0
+"""A CPU limit that never binds. Only runs with some limit use the measured CPU time, and so can be compared."""
 _POLLING_CONTROLLERS: Final = ("rayjob", "rayservice")
 _METHOD: Final = "runs of a simulated operator calibrated on what was measured; low and high are an 80 % interval"
 
@@ -332,7 +334,7 @@ class SimulatedLoad:
             return None
         return float(f"{1.0 / seconds_per_write:.2g}")
 
-    def forecast(self, sizing: Sizing) -> Forecast:
+    def forecast(self, sizing: Sizing, burst: int | None = None, *, has_intervals: bool = True) -> Forecast:
         """Return the forecast for other settings, with an 80% interval for each figure.
 
         The values come from one run of the whole load. The intervals need several more runs with randomly drawn
@@ -340,9 +342,12 @@ class SimulatedLoad:
         scaled to the values of the whole load.
 
         If the load was measured without a known CPU limit, the forecast ignores the CPU limit of ``sizing``, and runs
-        without any limit. `get_outcome` does apply such a limit.
+        without any limit. `get_outcome` does apply such a limit. Without a ``burst``, it follows from the QPS.
         """
-        task = replace(self._task, settings=self._get_settings(sizing, applies_new_cpu_limit=False))
+        settings = self._get_settings(sizing, applies_new_cpu_limit=False)
+        task = replace(self._task, settings=replace(settings, burst=burst or settings.burst))
+        if not has_intervals:
+            return forecast(task, self._random)
         draws = self._count_draws(sizing)
         is_small_load = self._reduced.factor == 1 and self.point.measured.polling is None
         if is_small_load:
@@ -356,6 +361,13 @@ class SimulatedLoad:
             reduced_estimate = reduced_forecast.estimate(estimate.quantity) or estimate
             estimates.append(_add_interval(estimate, reduced_estimate, self._reduced.factor))
         return replace(whole_forecast, estimates=tuple(estimates))
+
+    def estimate_throttling(self, sizing: Sizing, ample_cores: float) -> float:
+        """Return the factor by which a CPU limit that `forecast` ignores lengthens the delay, beside an ample limit."""
+        if not self._is_cpu_limit_new(sizing) or sizing.cpu_cores >= ample_cores:
+            return 1.0
+        ample_seconds = self.get_delay_seconds(sizing.with_value(SettingName.CPU, min(ample_cores, _MAX_CORES)))
+        return max(1.0, self.get_delay_seconds(sizing) / ample_seconds) if ample_seconds else 1.0
 
     def _count_draws(self, sizing: Sizing) -> int:
         """Return the number of runs for a forecast's intervals: `_MIN_DRAWS` if they are long, up to `_MAX_DRAWS`.

@@ -42,8 +42,8 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing, delay: Pred
 
     For a burst the text gives the total work, and the time that this work takes with the current and the chosen value.
     For other loads, and for a burst that waits for calls to other services, the text gives a rate. `delay` is the
-    forecast of the mean operator delay with the chosen settings. If it is given, the text with the total work ends with
-    it.
+    forecast of the mean operator delay with the chosen settings. If it lies inside the measured range, the text with
+    the total work ends with it.
 
     One case comes before both. If the setting is the concurrency and a few long reconciles hold the workers, the text
     only says that further workers serve the other objects.
@@ -73,7 +73,7 @@ def explain_value(model: LoadModel, current: Sizing, chosen: Sizing, delay: Pred
     used_per_second = queue.usage[name] or 0.0
     total_work = used_per_second * busy_share * model.load.window.seconds
     text = _explain_burst(model.kept.load, total_work, name, current, chosen)
-    if delay is None:
+    if delay is None or delay.condition:
         return text
     return f"{text} {_relate_to_forecast(total_work / chosen.get(name), delay)}"
 
@@ -109,13 +109,10 @@ def _relate_to_forecast(work_seconds: float, delay: Prediction) -> str:
 
     The two figures can be far apart. If work for 14 s arrives over half a minute, each request waits less than a
     second. So when the forecast is below `work_seconds`, the sentence adds that a request waits only for the work ahead
-    of it. A forecast that depends on an unproven condition is one number, which is called "at best". Any other forecast
-    is one number if it was simulated, and a range if it comes from formulas.
+    of it. The forecast is one number if it was simulated, and a range if it comes from formulas.
     """
     seconds = _format_seconds(delay.then)
-    if delay.condition:
-        mean = f"{seconds} on average, at best"
-    elif delay.simulated:
+    if delay.simulated:
         mean = f"{seconds} on average"
     else:
         mean = f"{_format_seconds(delay.low)} to {_format_seconds(delay.high)} on average"

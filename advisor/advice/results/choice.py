@@ -244,7 +244,17 @@ def _predict(models: Sequence[LoadModel], leading: LoadModel, advice: Advice, in
         forecasts[leading] = replace(
             forecasts[leading], seconds=delay.then, low_seconds=delay.low, high_seconds=delay.high
         )
+    if leading in forecasts:
+        predictions = tuple(_add_range(prediction, forecasts[leading]) for prediction in predictions)
     return _Predicted(predictions=predictions, notes=leading_effects.notes, factors=factors, forecasts=forecasts)
+
+
+def _add_range(prediction: Prediction, forecast: DelayForecast) -> Prediction:
+    """Give a delay beyond the measured range the range of its forecast, against which the change is checked later."""
+    if prediction.quantity != DELAY or not prediction.is_best_case:
+        return prediction
+    published = forecast.with_range()
+    return replace(prediction, low=published.low_seconds, high=published.high_seconds, is_range=True)
 
 
 def _find_headroom(forecasts: Mapping[LoadModel, DelayForecast]) -> float | None:

@@ -28,6 +28,7 @@ from advisor.model.advice import (
     HardLoad,
     MeasuredDelay,
 )
+from advisor.model.forecast_range import find_range
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import Sizing
 
@@ -134,7 +135,8 @@ def _make_point(
     The point is the `forecast`, moved by what the model says about the two settings. If the model is 7 s slower with
     `value` than with the chosen value, 7 s are added to the forecast. If the model needs half the time, the forecast is
     halved. The interval of a simulated forecast is moved in the same way. The range of a forecast from formulas begins
-    at the point, and ends at the forecast's upper end if that is higher.
+    at the point, and ends at the forecast's upper end if that is higher. If a simulated forecast lies beyond the
+    measured range, the points there have the range of `find_range`.
     """
     sizing = chosen.with_value(name, value)
     seconds_with_value = model.get_delay_seconds(sizing)
@@ -143,7 +145,9 @@ def _make_point(
     factor = seconds_with_value / seconds_with_chosen if seconds_with_value < seconds_with_chosen else 1.0
 
     seconds = factor * forecast.seconds + added_seconds
-    if forecast.is_simulated:
+    if forecast.is_simulated and forecast.condition and model.is_unproven(sizing):
+        low_seconds, high_seconds = find_range(forecast.now_seconds, seconds)
+    elif forecast.is_simulated:
         low_seconds = factor * forecast.low_seconds + added_seconds
         high_seconds = factor * forecast.high_seconds + added_seconds
     else:

@@ -115,7 +115,10 @@ def _explain_more_workers(ruling: Ruling, load: Load) -> str:
     workers. If there is no such queue, or its wait is unknown, the reason is that the workers are nearly always busy.
     """
     if ruling.is_untried:
-        return "all reconcile workers wait for slow writes; only a step shows whether more of them overlap"
+        return (
+            "each reconcile worker sends its slow writes one at a time, so more workers get more done "
+            "if those writes overlap; only a step shows whether they do"
+        )
     if not load.can_size:
         return "requests of a burst wait for each other"
     short_queue = next((queue for queue in load.queues if queue.is_short), None)

@@ -211,6 +211,7 @@ def _add_forecast(kept: KeptLoad, choice: Choice, inputs: AdviceInputs) -> HardL
             load,
             now_seconds=forecast.now_seconds,
             then_seconds=forecast.now_seconds if keeps_settings else forecast.seconds,
+            forecast=None if keeps_settings else forecast.with_range(),
             meets_objective=None if forecast.meets_objective and is_unproven else forecast.meets_objective,
         )
 

@@ -84,6 +84,8 @@ def make_change_baseline(before: Report, report: int, time: float, settings: Set
     if before.predictions:
         is_exact = any(prediction.simulated for prediction in before.predictions)
         reason = "; ".join(list_deviations(before.advice, settings, is_exact=is_exact))
+    elif before.preparation is not None:
+        reason = "the preparation is for a burst that has not come yet"
     else:
         reason = "the advice came without one" if before.advice.changes_settings else "no change was advised"
     return ChangeBasis(
@@ -91,6 +93,7 @@ def make_change_baseline(before: Report, report: int, time: float, settings: Set
         time=time,
         predictions=before.predictions,
         reason=reason,
+        had_recommendation=(before.preparation or before.advice).after_upgrade().changes_settings,
         goal=before.advice.goal,
         calibration=before.calibration,
         awaited=find_busiest(before.load_delays),

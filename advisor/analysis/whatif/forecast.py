@@ -5,9 +5,12 @@ from dataclasses import asdict, dataclass, field, replace
 from random import Random
 from typing import Any
 
+import msgspec
+
 from advisor.advice.grid_choice import choose_cell
 from advisor.analysis.engines.base import Engine
 from advisor.analysis.inputs.loading import Progress, ignore_progress
+from advisor.analysis.whatif.leading_load import apply_values
 from advisor.analysis.whatif.scenario import Scenario
 from advisor.model.formatting import format_value
 from advisor.model.incident import Objective
@@ -21,7 +24,6 @@ from advisor.model.results.whatif import (
     SettingsCell,
     WhatIf,
 )
-from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.simulator.forecast import (
     AXES,
@@ -125,7 +127,21 @@ def forecast_settings(
         if not finished:
             raise
         raise WhatIfInterruptedError(_result(scenario, request, tasks, finished)) from None
-    return _result(scenario, request, tasks, finished)
+    whole = _result(scenario, request, tasks, finished)
+    try:
+        return msgspec.structs.replace(
+            whole, cells=tuple(_add_forecast(cell, scenario, request) for cell in whole.cells)
+        )
+    except KeyboardInterrupt:
+        raise WhatIfInterruptedError(whole) from None
+
+
+def _add_forecast(cell: SettingsCell, scenario: Scenario, request: ForecastRequest) -> SettingsCell:
+    """Give a cell the forecast that the recommendation would have for its values."""
+    if scenario.leading is None:
+        return cell
+    settings = replace(scenario.settings, **_get_axes(cell))
+    return msgspec.structs.replace(cell, forecast=scenario.leading.forecast(settings, has_interval=request.draws > 0))
 
 
 def _result(
@@ -154,19 +170,31 @@ def _result(
         cells_wanted=grid.wanted,
         notes=(*advice, *scenario.notes, *_notes(scenario, request, grid, cpu_scale)),
         advised=scenario.advised,
+        difference=_explain_difference(scenario, request, chosen),
     )
+
+
+def _explain_difference(scenario: Scenario, request: ForecastRequest, chosen: Cell | None) -> str:
+    """Say why the chosen cell does not have the recommended values; "" if it has them, or nothing is chosen."""
+    if scenario.advised is None or chosen is None:
+        return ""
+    leading = scenario.leading
+    if leading is not None and leading.recommended and leading.readiness is not None:
+        reason = f"it is for the observed load, and the recommendation is for {leading.name}"
+    elif get_size(chosen.settings) == get_size(_apply_advice(scenario)):
+        return ""
+    elif request.wait_target_seconds != request.policy.wait_target_seconds:
+        reason = "it follows your --wait-target, and the recommendation follows the objective in bounded steps"
+    else:
+        reason = "the recommended values are not among those that were tried"
+    return f"This choice is not the recommendation: {reason}."
 
 
 def _apply_advice(scenario: Scenario) -> OperatorSettings:
     """Return the advised settings. A model that was fitted without a CPU limit cannot have one."""
     now, values = scenario.settings, {} if scenario.advised is None else scenario.advised.values
-    return replace(
-        now,
-        concurrency=int(values.get(SettingName.CONCURRENCY, now.concurrency)),
-        qps=values.get(SettingName.QPS, now.qps),
-        burst=int(values.get(SettingName.BURST, now.burst)),
-        cpu_limit_cores=now.cpu_limit_cores and values.get(SettingName.CPU, now.cpu_limit_cores),
-    )
+    advised = apply_values(now, values)
+    return advised if now.cpu_limit_cores else replace(advised, cpu_limit_cores=None)
 
 
 def _choose(scenario: Scenario, request: ForecastRequest, grid: Grid) -> Cell | None:
@@ -182,7 +210,7 @@ def _choose(scenario: Scenario, request: ForecastRequest, grid: Grid) -> Cell | 
     return choose_cell(grid, request.objective, request.policy, request.wait_target_seconds, next(waits, 0.0))
 
 
-def _get_axes(settings: OperatorSettings) -> dict[str, Any]:
+def _get_axes(settings: OperatorSettings | SettingsCell) -> dict[str, Any]:
     return {axis: getattr(settings, axis) for axis in AXES}
 
 

@@ -8,6 +8,7 @@ import os
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
+from dataclasses import replace
 from typing import Final
 
 import msgspec
@@ -92,10 +93,11 @@ def run(task: WhatIfTask, report: Callable[[WorkerMessage], None], clock: Callab
     try:
         scenario = scenario_from_snapshot(task.snapshot, progress)
         request = ForecastRequest(task.candidate.axes(), task.draws, _SEED, *goal)
-        report(ResultMessage(result=forecast_settings(scenario, request, engine, progress)))
+        report(ResultMessage(result=forecast_settings(scenario, request, engine, lambda _: progress("your values"))))
         request = ForecastRequest(task.around, task.draws_around, _SEED, *goal)
         bounded = BoundedEngine(engine, lambda: clock() >= end)
-        around = forecast_settings(scenario, request, bounded, lambda text: progress(f"map: {text}"))
+        scenario = replace(scenario, leading=None)  # the map shows only queue waits
+        around = forecast_settings(scenario, request, bounded, lambda _: progress("other values, for comparison"))
         report(ResultMessage(result=around, is_around=True))
     except (AdvisorError, ValueError) as error:
         report(FailureMessage(error=str(error)))

@@ -3,7 +3,10 @@
 from collections.abc import Container, Iterator, Sequence
 from itertools import compress
 
+from msgspec.structs import replace
+
 from advisor.analysis.whatif import wording
+from advisor.analysis.whatif.answer import make_answer_document, read_answer
 from advisor.analysis.whatif.charts import draw_heat_maps
 from advisor.model.results.whatif import WhatIf
 from advisor.report.document_model import (
@@ -34,26 +37,45 @@ def make_whatif_document(result: WhatIf) -> Document:
     unfinished = wording.describe_unfinished(result)
     rows = list(wording.make_rows(result))
     forecast = [*_make_brief_forecast(result, rows), *_make_forecast(result, rows, ~View.BRIEF)]
-    heads = ("parameter", "value", "low", "high", "origin")
-    parameters = Table("Parameters of the model", heads, list(wording.make_parameter_rows(result)), (1, 2, 3))
-    draws = Paragraph(f"{result.draws} simulations for each interval, seed {result.seed}.", is_note=True)
     best = Bullets(list(wording.describe_best_settings(result)))
+    recommendation = "" if result.advised is None else wording.describe_recommendation(result.advised)
     sections = [
         Section("Mean queue wait", [Chart(lambda: _draw_waits(result))], "wait"),
         Section("Forecast", forecast, "forecast"),
         Section("Notes", [Bullets(result.notes)], "notes"),
         Section("For comparison", [Paragraph(_ABOUT_BEST), best], "best", detail="The best settings for each figure"),
-        Section("Basis of the model", [parameters, draws], "basis", detail=parameters.label),
+        _make_basis(result),
     ]
+    lead = " ".join(filter(None, (unfinished, result.difference, recommendation)))
     tone = "warning" if unfinished or result.smallest is None else "info"
     context = (wording.describe_load(result), wording.describe_calibration(result))
     return Document(
-        Headline(wording.summarise_result(result), tone, context=context, lead=unfinished),
+        Headline(wording.summarise_result(result), tone, context=context, lead=lead),
         sections,
-        title="KubeRay operator: what other settings would do",
+        title=wording.TITLE,
         skip="Skip to the forecast",
         style_sheets=("whatif.css",),
     )
+
+
+def make_stated_document(result: WhatIf) -> Document:
+    """Build the document of a result for one set of values. It chooses nothing."""
+    if not result.is_complete:
+        return make_whatif_document(result)
+    result = replace(result, smallest=None)
+    document = make_answer_document(read_answer(result))
+    rows = list(wording.make_rows(result))
+    figures = [*_make_forecast(result, rows, View.BRIEF, _DETAILED_HEADS), *_make_forecast(result, rows, ~View.BRIEF)]
+    notes = Bullets([wording.describe_load(result), *result.notes])
+    sections = [Section("Forecast", figures, "forecast"), Section("Notes", [notes], "notes"), _make_basis(result)]
+    return replace(document, sections=[*document.sections, *sections])
+
+
+def _make_basis(result: WhatIf) -> Section:
+    heads = ("parameter", "value", "low", "high", "origin")
+    parameters = Table("Parameters of the model", heads, list(wording.make_parameter_rows(result)), (1, 2, 3))
+    draws = Paragraph(f"{result.draws} simulations for each interval, seed {result.seed}.", is_note=True)
+    return Section("Basis of the model", [parameters, draws], "basis", detail=parameters.label)
 
 
 def _make_brief_forecast(result: WhatIf, rows: Sequence[wording.Row]) -> Iterator[Block]:
@@ -81,6 +103,8 @@ def _make_forecast(
         styles.append("measured" if row.cell is None else style)
     yield Table("Every combination", [*heads, "note"], lines, range(len(heads)), styles, views=views)
     yield Paragraph(wording.INTERVAL_NOTE, is_note=True, views=views)
+    if result.advised is not None and wording.has_leading_delays(result):
+        yield Paragraph(f"The delay is that of {result.advised.load}.", is_note=True, views=views)
     used = "".join(map(_select_marks, rows))
     legend = [
         (Span(_WORD_BY_MARK[mark], "code"), f": {text}") for mark, text in wording.make_legend(result) if mark in used

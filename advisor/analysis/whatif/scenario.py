@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from random import Random
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -15,7 +15,8 @@ from advisor.analysis.inputs.operating_points import (
     list_measured_values,
 )
 from advisor.analysis.options import Options
-from advisor.analysis.pipeline import make_report
+from advisor.analysis.pipeline import follow_operator
+from advisor.analysis.whatif.leading_load import LeadingLoad, find_leading_load
 from advisor.analysis.whatif.load_fit import (
     FittedPoint,
     ObservedRates,
@@ -26,10 +27,12 @@ from advisor.analysis.whatif.load_fit import (
 )
 from advisor.errors import InputError
 from advisor.model.finding import Severity
+from advisor.model.plain_names import with_plain_names
 from advisor.model.report import Report
 from advisor.model.results.whatif import Advised, MeasuredValue
 from advisor.model.signal import Window
 from advisor.report.summary.action_wording import describe_action, describe_changes, make_sentence
+from advisor.report.summary.recommendation_wording import summarise_recommendation
 from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.fitting.calibration_result import Calibration, Parameter
 from advisor.simulator.fitting.operating_point import OperatingPoint
@@ -53,24 +56,50 @@ class Scenario:
     measured: tuple[MeasuredValue, ...] = ()  # values measured under the current settings
     notes: tuple[str, ...] = ()  # limitations to show with the result
     advised: Advised | None = None
+    leading: LeadingLoad | None = None  # gives each cell the forecast that the recommendation would have
 
 
-def read_advised(report: Report) -> Advised:
+class AnalysedInput(NamedTuple):
+    """The report on an input, and the load that its recommendation names."""
+
+    report: Report
+    leading: LeadingLoad | None
+
+    @property
+    def advised(self) -> Advised:
+        """What the report recommends."""
+        return read_advised(self.report, self.leading)
+
+
+def analyse_input(loaded: LoadedInput, options: Options) -> AnalysedInput:
+    """Analyse an input as `analyze` does."""
+    report, standing = follow_operator(loaded, options, None)
+    return AnalysedInput(with_plain_names(report), find_leading_load(report, standing, options))
+
+
+def read_advised(report: Report, leading: LeadingLoad | None = None) -> Advised:
     """Return what a report advises."""
     changes = describe_changes(report)
     return Advised(
         values=get_values(list_moves(report.advice)),
         step=make_sentence(changes) if changes else describe_action(report).text,
         has_problem=report.findings[0].severity is not Severity.INFO,
+        summary="" if report.recommendation is None else summarise_recommendation(report.recommendation),
+        load="" if leading is None else leading.name,
+        forecast=None if leading is None else leading.published,
     )
 
 
 def scenario_from_inputs(
-    inputs: Sequence[tuple[str, LoadedInput]], load: tuple[str, WorkloadFile] | None, progress: Progress
+    inputs: Sequence[tuple[str, LoadedInput]],
+    load: tuple[str, WorkloadFile] | None,
+    progress: Progress,
+    analysed: AnalysedInput | None = None,
 ) -> Scenario:
     """Build a scenario from inputs, with the load of the first one or of a workload file.
 
-    Without records of single objects the load is reconstructed from rates and means.
+    Without records of single objects the load is reconstructed from rates and means. ``analysed`` saves the analysis
+    of the first input.
 
     Raises:
         NothingToAnalyseError: an input shows no load.
@@ -87,7 +116,9 @@ def scenario_from_inputs(
         source, window = inputs[0][1], fitted[0].loaded.window
         further = () if source.info.kind == "facts" else list_further_measurements(source.observed.signals(window))
         scenario = scenario_from_points(points, (*list_measured_values(points[0]), *further), noted, progress)
-        return replace(scenario, advised=read_advised(make_report(source, Options())))
+        analysed = analysed or analyse_input(source, Options())
+        # Several inputs calibrate the model better than the one that the recommendation has.
+        return replace(scenario, advised=analysed.advised, leading=None if inputs[1:] else analysed.leading)
     calibration = _calibrate(points, progress)
     first, notes = points[0], (*calibration.notes, *noted)
     name, file = load
@@ -150,10 +181,13 @@ class WhatIfSnapshot(msgspec.Struct, frozen=True, kw_only=True):
     beside: tuple[MeasuredValue, ...]  # measured values that the operating point does not hold
     form: int = _FORM  # version of this document format
     advised: Advised | None = None
+    leading: LeadingLoad | None = None
 
     @property
     def settings(self) -> OperatorSettings:
-        """Return the settings that were in force."""
+        """Return the settings that were in force when the snapshot was taken."""
+        if self.leading is not None and self.leading.reproduction is not None:
+            return self.leading.present
         if self.point is not None:
             return self.point.settings
         assert self.rates is not None
@@ -163,13 +197,33 @@ class WhatIfSnapshot(msgspec.Struct, frozen=True, kw_only=True):
 _SNAPSHOT: Final = msgspec.json.Decoder(WhatIfSnapshot)
 
 
-def take_snapshot(name: str, loaded: LoadedInput, report: Report | None = None) -> WhatIfSnapshot:
+def take_snapshot(
+    name: str, loaded: LoadedInput, report: Report | None = None, leading: LeadingLoad | None = None
+) -> WhatIfSnapshot:
     """Extract what a later what-if run needs from an input and its report.
 
     Raises:
         NothingToAnalyseError: the operator was idle, or required figures are missing.
     """
-    advised = None if report is None else read_advised(report)
+    snapshot = _take_kept_load(name, leading)
+    if snapshot is None:
+        snapshot = _take_latest_load(name, loaded)
+    elif loaded.info.window.start <= snapshot.window.start < loaded.info.window.end:
+        beside = list_further_measurements(loaded.observed.signals(snapshot.window))
+        snapshot = msgspec.structs.replace(snapshot, beside=beside)
+    advised = None if report is None else read_advised(report, leading)
+    return msgspec.structs.replace(snapshot, advised=advised, leading=leading)
+
+
+def _take_kept_load(name: str, leading: LeadingLoad | None) -> WhatIfSnapshot | None:
+    """Return the recommendation's load if the simulator has reproduced it. It may be older than the input."""
+    if leading is None or leading.kept is None or (reproduction := leading.reproduction) is None:
+        return None
+    point = replace(reproduction.point, name=name)
+    return WhatIfSnapshot(name=name, window=leading.kept.model.window, point=point, rates=None, beside=())
+
+
+def _take_latest_load(name: str, loaded: LoadedInput) -> WhatIfSnapshot:
     if loaded.info.object_changes:
         measured = get_operating_point(name, loaded)
         signals = loaded.observed.signals(measured.window)
@@ -179,11 +233,10 @@ def take_snapshot(name: str, loaded: LoadedInput, report: Report | None = None) 
             point=measured.point,
             rates=None,
             beside=list_further_measurements(signals),
-            advised=advised,
         )
     rates = observe_rates(name, loaded)
     beside = () if rates.is_from_facts else list_further_measurements(rates.signals)
-    return WhatIfSnapshot(name=name, window=rates.window, point=None, rates=rates, beside=beside, advised=advised)
+    return WhatIfSnapshot(name=name, window=rates.window, point=None, rates=rates, beside=beside)
 
 
 def scenario_from_snapshot(snapshot: WhatIfSnapshot, progress: Progress = ignore_progress) -> "Scenario":
@@ -193,13 +246,31 @@ def scenario_from_snapshot(snapshot: WhatIfSnapshot, progress: Progress = ignore
         NothingToAnalyseError: required figures are missing.
     """
     point, notes = snapshot.point, tuple[str, ...]()
+    reproduction = None if snapshot.leading is None else snapshot.leading.reproduction
+    if point is not None and reproduction is not None:
+        return _restore_scenario(snapshot, point, reproduction.calibration)
     if point is None:
         assert snapshot.rates is not None
         progress("reconstructing the load from rates and means")
         fitted = fit_point_to_rates(snapshot.name, snapshot.rates)
         point, notes = fitted.loaded.point, (fitted.note,)
     scenario = scenario_from_points((point,), (*list_measured_values(point), *snapshot.beside), notes, progress)
-    return replace(scenario, advised=snapshot.advised)
+    return replace(scenario, advised=snapshot.advised, leading=snapshot.leading)
+
+
+def _restore_scenario(snapshot: WhatIfSnapshot, point: OperatingPoint, calibration: Calibration) -> Scenario:
+    """Build the scenario of the recommendation's load, which may have run with other settings than the present ones."""
+    return Scenario(
+        name=snapshot.name,
+        workload=make_forecast_task(point, calibration, 0).workload,
+        settings=snapshot.settings,
+        calibration=calibration,
+        points=(point,),
+        measured=(*list_measured_values(point), *snapshot.beside) if point.settings == snapshot.settings else (),
+        notes=calibration.notes,
+        advised=snapshot.advised,
+        leading=snapshot.leading,
+    )
 
 
 def encode_snapshot(snapshot: WhatIfSnapshot) -> bytes:

@@ -388,7 +388,10 @@ def _list_notes(load: PlannedLoad, advised: SizedSettings, memory: Range) -> Ite
         yield f"the chart's memory limit of {limit} {verb} too low for this load: raise it"
     if not load.other_pods:
         yield "up to 1.6, KubeRay caches every Pod of the watched namespaces: count the others with --other-pods"
-    yield "once the operator runs, record it under such a load and let analyze check the settings"
+    yield (
+        f"analyze may give other values: it measures your writes and webhooks, whereas size assumes {write} a write "
+        "(--request-ms) and no webhook; once the operator runs, follow analyze"
+    )
 
 
 def _list_polling_notes(load: PlannedLoad, advised: SizedSettings) -> Iterator[str]:

@@ -3,17 +3,22 @@
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from advisor.model.formatting import describe_quantity, format_value, format_workers
-from advisor.model.results.whatif import Interval, MeasuredValue, SettingsCell, WhatIf
+from advisor.model.advice import DelayForecast
+from advisor.model.formatting import describe_quantity, format_setting, format_value, format_workers
+from advisor.model.results.whatif import Advised, Interval, MeasuredValue, SettingsCell, WhatIf
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
+from advisor.report.forecast_wording import describe_delay, format_forecast
+from advisor.simulator.parameters import OperatorSettings
 
+TITLE = "KubeRay operator: what other settings would do"
 INTERVAL_NOTE = "Values are means; parentheses hold the 80 % interval."
 MARKS = {
     ">": "the settings in force, in the model",
     "*": "the cheapest settings that are about as good as the best",
     "=": "an increase that gains less than 5 %: the next smaller value does as well",
     "!": "some clusters were not ready when the simulation ended: means leave out the slowest",
-    "?": "outside the calibrated range or above the CPU limit, so the forecast is a guess",
+    "?": "far from the measured settings or above the CPU limit, so single figures are a guess",
 }
 """Marks of table rows, with their meaning."""
 
@@ -28,6 +33,13 @@ _COLUMNS = (
     ("cpu_cores", "cores"),
     ("requests_per_second", "API/s"),
 )
+_PARAMETER_NAMES = {
+    "request_seconds": "time of an API request",
+    "server_work_seconds": "the API server's work for a write",
+    "reconcile_seconds": "CPU time of a reconcile",
+    "pod_starters": "Pods that start at the same time",
+    "watch_share": "share of the API server's queue that delays events",
+}
 _NOTHING = "-"
 _SIZES = ((120.0, 60.0), (1.0, 1.0), (1e-3, 1e-3))
 """Smallest value in seconds for each unit, and the unit's length; microseconds below."""
@@ -57,10 +69,61 @@ def summarise_result(result: WhatIf) -> str:
     cell = result.cells[result.smallest]
     if cell.is_now:
         return f"The settings in force have a mean queue wait of {now}. Others would gain little."
+    if cell.forecast is not None and result.advised is not None:
+        return f"Choose {describe_settings(cell)}. {describe_delay(cell.forecast, result.advised.load)}."
     guess = ", as far as a guess beyond the calibrated range can tell" if cell.is_beyond else ""
     delay = cell.estimate(_DELAY)
-    delayed = "" if delay is None else f"a mean operator delay of {format_interval(delay)}, and "
+    delayed = "" if delay is None else f"a mean operator delay of {_format_simulated_delay(result, cell)}, and "
     return f"Choose {describe_settings(cell)}: {delayed}a mean queue wait of {_wait(cell)}{today}{guess}."
+
+
+def describe_recommendation(advised: Advised) -> str:
+    """Give the recommendation with its forecast. If a problem needs something else than settings, that comes first."""
+    if not advised.summary:
+        return f"Recommendation: {advised.step}"
+    sentences = [f"Recommendation: {advised.summary}."]
+    if advised.forecast is not None:
+        sentences.append(f"The delay of {advised.load} is then {format_forecast(advised.forecast)}.")
+    if advised.has_problem and not advised.values:
+        sentences.insert(0, advised.step)
+    return " ".join(sentences)
+
+
+def read_simulated_delay(result: WhatIf, cell: SettingsCell) -> DelayForecast | None:
+    """Return a cell's own estimate of the operator delay as a forecast; None if the load has no requests."""
+    before = result.get_measured(_DELAY) or (result.now.estimate(_DELAY) if result.now else None)
+    after = cell.estimate(_DELAY)
+    if before is None or after is None:
+        return None
+    forecast = DelayForecast(
+        now_seconds=before.value,
+        seconds=after.value,
+        low_seconds=after.low or after.value,
+        high_seconds=after.high or after.value,
+        meets_objective=False,  # a mean does not show it
+        is_simulated=True,
+        condition="if writes get no slower" if cell.is_beyond or cell.assumes_capacity else "",
+    )
+    return forecast.with_range()
+
+
+def _format_simulated_delay(result: WhatIf, cell: SettingsCell) -> str:
+    forecast = read_simulated_delay(result, cell)
+    return _NOTHING if forecast is None else format_forecast(forecast)
+
+
+def _format_figure(result: WhatIf, cell: SettingsCell, quantity: str) -> str:
+    """Format one figure of a row. The delays of a table all come from one method."""
+    if quantity != _DELAY:
+        value = cell.estimate(quantity)
+        return _NOTHING if value is None else _cell_text(value)
+    forecast = cell.forecast if has_leading_delays(result) else read_simulated_delay(result, cell)
+    return _NOTHING if forecast is None else format_forecast(forecast)
+
+
+def has_leading_delays(result: WhatIf) -> bool:
+    """Whether the delays of a table are those of the recommendation's load."""
+    return any(cell.forecast is not None for cell in result.cells if not cell.is_now)
 
 
 def describe_now(result: WhatIf, quantity: str) -> str:
@@ -76,10 +139,10 @@ def _wait(cell: SettingsCell | None) -> str:
     return "" if wait is None else format_interval(wait)
 
 
-def describe_settings(cell: SettingsCell) -> str:
+def describe_settings(cell: SettingsCell | OperatorSettings) -> str:
     """Describe settings in words."""
     bucket = "no limiter" if cell.qps < 0 else f"QPS {cell.qps:g} with burst {cell.burst}"
-    limit = "" if cell.cpu_limit_cores is None else f" and {cell.cpu_limit_cores:g} cores"
+    limit = "" if cell.cpu_limit_cores is None else f" and {format_setting(SettingName.CPU, cell.cpu_limit_cores)}"
     return f"{format_workers(cell.concurrency)}, {bucket}{limit}"
 
 
@@ -135,7 +198,7 @@ def _shows_limits(result: WhatIf) -> bool:
 
 def _list_columns(result: WhatIf) -> tuple[tuple[str, str], ...]:
     """Return quantity and title of each column; a load without requests has no operator delay."""
-    has_delay = any(cell.estimate(_DELAY) for cell in result.cells)
+    has_delay = any(cell.forecast or cell.estimate(_DELAY) for cell in result.cells)
     return tuple(column for column in _COLUMNS if has_delay or column[0] != _DELAY)
 
 
@@ -156,8 +219,7 @@ def make_rows(result: WhatIf) -> Iterator[Row]:
             _NOTHING if cell.qps < 0 else str(cell.burst),
             *((limit,) if limits else ()),
         )
-        values = (cell.estimate(name) for name, _ in columns)
-        cells = (*settings, *(_NOTHING if value is None else _cell_text(value) for value in values))
+        cells = (*settings, *(_format_figure(result, cell, name) for name, _ in columns))
         yield Row(cell, _mark(result, index), cells)
         if cell.is_now and result.measured:
             known = {figure.quantity: _cell_text(figure) for figure in result.measured}
@@ -195,7 +257,7 @@ def make_parameter_rows(result: WhatIf) -> Iterator[tuple[str, str, str, str, st
     for parameter in result.parameters:
         unit = Unit.SECONDS if parameter.name.endswith("_seconds") else Unit.COUNT
         value, low, high = (format_value(value, unit) for value in (parameter.value, parameter.low, parameter.high))
-        yield parameter.name.replace("_", " "), value, low, high, parameter.origin
+        yield _PARAMETER_NAMES.get(parameter.name, parameter.name.replace("_", " ")), value, low, high, parameter.origin
 
 
 def format_interval(one: Interval) -> str:

@@ -20,9 +20,11 @@ from advisor.sources.specs import ScrapeSpec, SourceSpec
 
 if TYPE_CHECKING:
     from advisor.analysis.inputs.loading import LoadedInput
-    from advisor.analysis.whatif.scenario import Scenario
+    from advisor.analysis.whatif.scenario import AnalysedInput, Scenario
+    from advisor.simulator.forecast import GridAxes
 
 _FIRST_SEED = 1
+_AXIS_OPTIONS = ("concurrency", "qps", "burst", "cpu")
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,8 +48,13 @@ class WhatIfInputs:
         if self.overrides.is_stated and len(self.recordings) + (self.scrape is not None) != 1:
             raise click.UsageError("--version and --args belong to --scrape or to a single --recording.")
 
-    def load_scenario(self, progress: Progress) -> tuple["Scenario", int]:
-        """Return the scenario to forecast, and its seed."""
+    def load_scenario(
+        self,
+        progress: Progress,
+        loaded: list[tuple[str, "LoadedInput"]] | None = None,
+        analysed: "AnalysedInput | None" = None,
+    ) -> tuple["Scenario", int]:
+        """Return the scenario to forecast, and its seed. What is ``loaded`` and ``analysed`` already is used again."""
         from advisor.analysis.whatif.scenario import scenario_from_inputs, scenario_from_workload
 
         named = None
@@ -57,12 +64,12 @@ class WhatIfInputs:
             progress("reading the workload")
             named = (self.workload.name, read_workload(self.workload))
         seed = _FIRST_SEED if named is None else named[1].seed
-        loaded = self._load(progress)
+        loaded = loaded or self.load(progress)
         if named is not None and not loaded:
             return scenario_from_workload(*named), seed
-        return scenario_from_inputs(loaded, named, progress), seed
+        return scenario_from_inputs(loaded, named, progress, analysed), seed
 
-    def _load(self, progress: Progress) -> list[tuple[str, "LoadedInput"]]:
+    def load(self, progress: Progress) -> list[tuple[str, "LoadedInput"]]:
         """Read the facts, the scrape or the recordings; return each with its name."""
         if self.facts is not None:
             facts = SourceSpec(None, (FileSpec(self.facts, "facts"),), self.overrides)
@@ -204,22 +211,43 @@ def whatif(
     """Predict what other settings would do to the same load, with a model of the operator.
 
     The model is calibrated on recordings or on what a scrape shows, or takes load and times from a workload or facts
-    file; a recording with --objects is best. Every combination of the settings is tried, along with the current ones.
-    Ctrl-C shows what is finished.
+    file; a recording with --objects is best. Single values give one forecast, and the other settings stay as they are.
+    With lists, no values, --wait-target or JSON, every combination is tried, and Ctrl-C shows what is finished.
     """
     check_out(file)
     from advisor.analysis.engines.base import get_engine
+    from advisor.analysis.whatif.answer import answer_from_analysis, complete_axes, make_answer_document
     from advisor.analysis.whatif.forecast import ForecastRequest, WhatIfInterruptedError, forecast_settings
+    from advisor.analysis.whatif.rendering import make_stated_document, make_whatif_document
+    from advisor.analysis.whatif.scenario import analyse_input
     from advisor.simulator.forecast import GridAxes
 
     runner = get_engine(options["engine"], workers=options["workers"])
-    axes = GridAxes(options["concurrency"], options["qps"], options["burst"] or (), options["cpu"] or ())
-    sources = map(click.get_current_context().get_parameter_source, ("concurrency", "qps", "burst", "cpu"))
-    has_default_grid = all(source is click.core.ParameterSource.DEFAULT for source in sources)
+    stated = None if form == "json" else _read_single_values(options)
+    has_one_input = inputs.workload is None and len(inputs.recordings) <= 1
+    needs_all_figures = verbose or _is_given("draws") or _is_given("seed")
+    loaded = analysed = answer = None
+    if stated is not None and has_one_input and not needs_all_figures:
+        with delayed_progress("reading") as progress:
+            loaded = inputs.load(progress)
+            analysed = analyse_input(loaded[0][1], Options())
+            try:
+                answer = answer_from_analysis(analysed, stated)
+            except ValueError as error:
+                raise click.UsageError(f"{error}.") from error
+    if answer is not None:
+        show_result(answer, form, make_answer_document, file=file)
+        return 0
+
     code = 0
     with delayed_progress("reading") as progress:
-        scenario, own_seed = inputs.load_scenario(progress)
+        scenario, own_seed = inputs.load_scenario(progress, loaded, analysed)
+        if stated is None:
+            axes = GridAxes(*(options[name] or () for name in _AXIS_OPTIONS))
+        else:
+            axes = complete_axes(stated, scenario.settings)
         seed = own_seed if options["seed"] is None else options["seed"]
+        has_default_grid = not any(map(_is_given, _AXIS_OPTIONS))
         request = ForecastRequest(axes, options["draws"], seed, options["wait_target"], adds_advised=has_default_grid)
         try:
             result = forecast_settings(scenario, request, runner, progress)
@@ -227,9 +255,21 @@ def whatif(
             raise click.UsageError(f"{error}.") from error
         except WhatIfInterruptedError as error:
             result, code = error.finished, INTERRUPTED
-    from advisor.analysis.whatif.rendering import make_whatif_document
-
-    show_result(result, form, make_whatif_document, verbose=verbose, file=file)
+    make_document = make_whatif_document if stated is None else make_stated_document
+    show_result(result, form, make_document, verbose=verbose, file=file)
     if code == INTERRUPTED:
         click.echo("interrupted", err=True)
     return code
+
+
+def _is_given(option: str) -> bool:
+    return click.get_current_context().get_parameter_source(option) is not click.core.ParameterSource.DEFAULT
+
+
+def _read_single_values(options: dict[str, Any]) -> "GridAxes | None":
+    """Return the stated values if they ask for one forecast; None if the user asks for a choice among several."""
+    from advisor.simulator.forecast import GridAxes
+
+    values = [options[name] if _is_given(name) else () for name in _AXIS_OPTIONS]
+    is_single = max(map(len, values)) == 1
+    return GridAxes(*values) if is_single and not _is_given("wait_target") else None

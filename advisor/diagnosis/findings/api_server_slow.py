@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, SLIGHT, Candidate, estimate_request_seconds, get_support
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, Titles, check, describe_throttling, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_signal
 from advisor.model.signal import Signal
@@ -103,6 +103,8 @@ SHOW_SLOW_PARTS_COMMAND = (
 queue of each priority level."""
 _CHECK_CONTROL_PLANE = "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds"
 _FAIRNESS_WAIT_LABEL = "wait in the API server's priority and fairness queues, mean"
+_SLOW = Titles("The API server is slow", "the API server was slow")
+_SHEDDING = Titles("The API server sheds load", "the API server shed load")
 
 
 def _examine(case: Case) -> Finding | None:
@@ -128,6 +130,7 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=severity,
         confidence=_rate_confidence(case),
+        title=(_SHEDDING if causes.server_sheds_load(case) else _SLOW).present,
         summary=_summarise(case),
         shown=_list_evidence(case),
         checks=(
@@ -390,6 +393,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="the API server was slow or shed load",
+    special_titles=(_SLOW, _SHEDDING),
     charted=("api_seconds_mean", "queue_wait_seconds_mean"),
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,

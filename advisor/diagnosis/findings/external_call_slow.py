@@ -211,7 +211,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="reconciles waited for slow external calls",
-    special_titles=_HANG,
+    special_titles=(_HANG,),
     suspect=_suspect,
     causal_order=130,
     fixed_by=SettingName.CONCURRENCY,

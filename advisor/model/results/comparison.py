@@ -178,6 +178,7 @@ class ChangePrediction(msgspec.Struct, frozen=True, kw_only=True):
     calibration: dict[str, float] = {}
     rollout: float | None = None
     awaited: LoadDelay | None = None
+    had_recommendation: bool = True  # whether that report recommended any change
 
 
 class ChangeBasis(ChangePrediction, frozen=True, kw_only=True):

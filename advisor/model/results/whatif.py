@@ -4,6 +4,8 @@ from typing import Literal
 
 import msgspec
 
+from advisor.model.advice import DelayForecast
+
 
 class Interval(msgspec.Struct, frozen=True, kw_only=True):
     """A predicted quantity; ``low`` and ``high`` are its 80 % interval, null if not computed."""
@@ -36,6 +38,8 @@ class SettingsCell(msgspec.Struct, frozen=True, kw_only=True):
     is_complete: bool  # whether everything created became ready within the run; if not, means omit the slowest objects
     no_gain: tuple[str, ...]  # settings whose next smaller value is as good, with the others unchanged
     estimates: tuple[Interval, ...]
+    # The operator delay of ``advised.load``, by the recommendation's method; null where that method cannot tell.
+    forecast: DelayForecast | None = None
 
     def estimate(self, quantity: str) -> Interval | None:
         """Return one quantity; None if it did not occur."""
@@ -89,6 +93,9 @@ class Advised(msgspec.Struct, frozen=True, kw_only=True):
     values: dict[str, float]
     step: str
     has_problem: bool  # whether its first finding is more than information
+    summary: str = ""  # the recommendation in one line, which may also be a preparation
+    load: str = ""  # the name of the load for which the recommendation gives its forecast
+    forecast: DelayForecast | None = None  # that forecast
 
 
 class WhatIf(msgspec.Struct, frozen=True, kw_only=True):
@@ -111,6 +118,7 @@ class WhatIf(msgspec.Struct, frozen=True, kw_only=True):
     cells_wanted: int  # more than the number of cells if the run was interrupted
     notes: tuple[str, ...]
     advised: Advised | None = None  # null for a load that was not observed
+    difference: str = ""  # why the cell to choose is not the recommendation; "" if it is
 
     @property
     def now(self) -> SettingsCell | None:

@@ -14,7 +14,7 @@ from advisor.report import report_wording as wording
 from advisor.report.rendering.markdown_text import code, escape_markdown, fence_code, markdown_table
 from advisor.report.summary import readiness_wording
 from advisor.report.summary.action_wording import describe_action
-from advisor.report.summary.entries import describe_risk
+from advisor.report.summary.entries import describe_gain, describe_risk
 from advisor.report.summary.recommendation_wording import describe_assumed, describe_status
 
 
@@ -54,6 +54,8 @@ def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]
         return
     if report.advice.upgrade is not None:
         yield f"This change alone is not enough: also {escape_markdown(report.advice.upgrade.summary)}."
+    if gain := describe_gain(report):
+        yield escape_markdown(gain)
     if report.predictions:
         origin, assumed = wording.prediction_origin(report.predictions), describe_assumed(report.recommendation)
         yield f"Expected effect of the advice ({origin}){assumed}:"

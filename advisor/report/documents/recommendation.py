@@ -13,6 +13,7 @@ from advisor.model.incident import Objective
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Chart, Code, Heading, Line, Paragraph, Row, Section, Span, Table, View
+from advisor.report.forecast_wording import format_forecast
 from advisor.report.summary import readiness_wording, recommendation_wording
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.entries import choose_patches, make_patch_code
@@ -89,6 +90,7 @@ def list_patch_blocks(advice: Advice, views: View = View.ALL) -> Iterator[Block]
     """Yield the patch in the form in which the operator is installed."""
     for patch in choose_patches(advice.patches):
         yield Paragraph(f"Patch: {patch.title}", is_note=True, views=views)
+        yield Paragraph(patch.caution if patch.command else "", views=views)
         yield replace(Code(patch.command, "sh") if patch.command else make_patch_code(patch), views=views)
 
 
@@ -116,13 +118,14 @@ def _make_load_row(load: HardLoad) -> Row:
     shown = {seen.since: seen for seen in (worst, *load.trials[-1:], last)}
     measured = [_describe_measured(seen) for seen in shown.values()]
     is_best_case = load.meets_objective is None and load.then_seconds not in (None, load.now_seconds)
+    then = _format_seconds(load.then_seconds) + (" at best" if is_best_case else "")
     verdicts = {True: "met", False: "missed", None: UNKNOWN if load.then_seconds is None else "unproven"}
     return (
         capitalise(naming.name_load(load)),
         f"{load.count} x",
         tuple(part for parts in measured for part in parts),
         _format_seconds(load.now_seconds),
-        _format_seconds(load.then_seconds) + (" at best" if is_best_case else ""),
+        then if load.forecast is None else format_forecast(load.forecast),
         verdicts[load.meets_objective],
     )
 

@@ -164,12 +164,23 @@ def _describe_new_settings(action: Action, report: Report) -> str:
         urgency = f"before the next load like {name_load(action.load)} at {format_time(action.load.worst.since)}, "
     elif is_over:
         urgency = "for the next such load, "
+    elif burst := _name_stated_burst(report):
+        urgency = f"before {burst} come at the same time, "
     elif first_finding.severity is Severity.INFO:
         urgency = "nothing is urgent; you may "
     else:
         urgency = ""
     timing = "" if is_over else report.advice.timing
     return f"{make_sentence(urgency + describe_changes(report))} {timing}".strip()
+
+
+def _name_stated_burst(report: Report) -> str:
+    """Return "500 RayJobs" if the user has announced such a burst, and it would be late; otherwise ""."""
+    readiness = None if report.recommendation is None else report.recommendation.readiness
+    if readiness is None or report.preparation is None:
+        return ""
+    is_late = readiness.is_stated and not readiness.present.meets_objective
+    return f"{readiness.burst_count:,} {readiness.costs.kind}s" if is_late else ""
 
 
 def _describe_bug_fix(bug: KnownBug) -> str:

@@ -16,6 +16,7 @@ from advisor.model.readiness import Capability, Readiness
 from advisor.model.setting_values import SettingValues
 from advisor.report.chart_axes import LogScale, log_ticks
 from advisor.report.charts import draw_swatch
+from advisor.report.forecast_wording import format_forecast, make_burst_forecast
 from advisor.report.rendering.markup import Markup, blocks, element
 from advisor.report.summary.delay_curve import Scales, draw_delay_axis, draw_point, format_percent, trace
 from advisor.report.summary.readiness_wording import format_delay
@@ -47,16 +48,17 @@ def draw_burst_curve(recommendation: Recommendation, readiness: Readiness, recen
     last_count = _ROOM_FACTOR * max(readiness.burst_count, readiness.present.burst_count, seen_count)
     counts = sorted({readiness.burst_count, *(round(last_count ** (step / _STEPS)) for step in range(_STEPS + 1))})
 
-    def predict(name: str, style: str, capability: Capability) -> _Line:
+    def predict(name: str, style: str, capability: Capability, label: str) -> _Line:
         delays = {
             count: forecast_burst(costs, count, SettingValues(capability.settings), objective).seconds
             for count in counts
         }
-        return _Line(name, format_delay(capability.delay_seconds, costs), style, capability, delays)
+        return _Line(name, label, style, capability, delays)
 
-    lines = [predict("now", "second", readiness.present)]
+    lines = [predict("now", "second", readiness.present, format_delay(readiness.present.delay_seconds, costs))]
     if readiness.prepared is not None:
-        lines.append(predict("prepared, at best", "first", readiness.prepared))
+        label = format_forecast(make_burst_forecast(readiness, readiness.prepared))
+        lines.append(predict("prepared", "first", readiness.prepared, label))
     allowed_seconds = objective.get_allowed_seconds(costs.pod_count)
     ticks = log_ticks([allowed_seconds, *(seconds for line in lines for seconds in line.seconds_by_count.values())])
     scales = Scales(x=LogScale(1.0, last_count, 0.0, 100.0), y=LogScale(ticks[0][0], ticks[-1][0], 100.0, 0.0))

@@ -20,6 +20,7 @@ from advisor.model.formatting import format_setting, format_value, get_setting_n
 from advisor.model.signal import Unit
 from advisor.report.chart_axes import LogScale, log_ticks
 from advisor.report.charts import draw_swatch
+from advisor.report.forecast_wording import format_range
 from advisor.report.rendering.markup import Markup, blocks, element, number
 
 _MARGIN_FACTOR: Final = 1.08
@@ -201,11 +202,11 @@ def _draw_recommended_point(
     """Draw the point "recommended: 2.4 s", which says "predicted" if the operator already runs with that value.
 
     ``measured`` is the latest measurement at the same value. The label stands below the point, unless that measurement
-    lies below the point. For an unproven point, the label ends with "at best".
+    lies below the point. For an unproven point, the label gives its range.
     """
     word = "predicted" if curve.recommended == curve.current else "recommended"
-    at_best = " at best" if point.is_unproven else ""
-    label = f"{word}: {_format_seconds(point.seconds)}{at_best}"
+    delay = format_range(point.low_seconds, point.high_seconds) if point.is_unproven else _format_seconds(point.seconds)
+    label = f"{word}: {delay}"
     return draw_point(
         scales.x(point.value),
         scales.y(point.seconds),

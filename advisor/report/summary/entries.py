@@ -33,6 +33,7 @@ from advisor.model.report import Report
 from advisor.model.signal import Unit
 from advisor.report import report_wording as wording
 from advisor.report.document_model import Block, Bullets, Code, Entry, Line, Paragraph, Span, View
+from advisor.report.forecast_wording import format_range, format_roughly
 from advisor.report.summary import readiness_wording
 from advisor.report.summary.action_wording import (
     ActionText,
@@ -57,7 +58,12 @@ from advisor.report.summary.headline import describe_affected, get_stuck_cluster
 from advisor.report.summary.incident_wording import describe_delay
 from advisor.report.summary.other_problems import make_past_problems, make_simultaneous_problems
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
-from advisor.report.summary.recommendation_wording import describe_assumed, describe_headroom, describe_status
+from advisor.report.summary.recommendation_wording import (
+    describe_assumed,
+    describe_forecast,
+    describe_headroom,
+    describe_status,
+)
 from advisor.report.summary.server_failures import make_failure_entries
 
 _LANGUAGE_BY_PATCH_KIND: Final = {
@@ -257,7 +263,7 @@ def _make_change(report: Report) -> Iterator[Block]:
     """Yield the entries on the recommended settings: why these values, what they gain and risk, and the patch."""
     advice = report.advice
     yield Entry("Why", [Paragraph(advice.arithmetic)], rank=USEFUL_RANK)
-    yield Entry("Expect", [Paragraph(_describe_gain(report))])
+    yield Entry("Expect", [Paragraph(describe_gain(report))])
     yield Entry("Needed", [Paragraph(_describe_contributions(report))], rank=EXTRA_RANK)
     # When the workers are lowered because the API server is at its capacity, the limit is the reason for the change.
     limit_rank = IMPORTANT_RANK if is_step_back(report) or advice.limiting_webhook else EXTRA_RANK
@@ -310,30 +316,25 @@ def _make_readiness(report: Report) -> Iterator[Block]:
         yield Entry("Patch", _make_patch_blocks(preparation.patches), rank=IMPORTANT_RANK)
 
 
-def _describe_gain(report: Report) -> str:
-    """Say what the recommended settings will gain, such as "Mean operator delay 24 s -> 2.4 s at best, if ...".
+def describe_gain(report: Report) -> str:
+    """Say what the recommended settings will gain; "" if nothing is predicted.
 
-    A simulated prediction comes with its 80% interval, and a prediction from formulas is only a range. A prediction
-    that assumes more of the API server than was ever measured is called "at best" instead, and names its condition.
-    Each form ends with the unknown settings that it assumes to be high enough, if there are any (`describe_assumed`).
-    Return "" if `_choose_prediction` finds no prediction.
+    That is the forecast of the recommendation. Facts and the reports of earlier releases have only single predictions.
     """
     prediction = _choose_prediction(report)
     if prediction is None:
         return ""
-    before = format_value(prediction.now, prediction.unit)
-    after = format_value(prediction.then, prediction.unit)
-    low = format_value(prediction.low, prediction.unit)
-    high = format_value(prediction.high, prediction.unit)
-    if prediction.condition:
-        # The spread of simulated runs says nothing about an API server that was never tried, so no interval is given.
-        result = f"{after} at best, {prediction.condition}"
+    if report.recommendation is not None and (forecast := describe_forecast(report.recommendation)):
+        return forecast
+    spread = format_range(prediction.low, prediction.high)
+    if prediction.is_best_case:
+        result = f"{format_roughly(prediction.then)} at best, {prediction.condition}"
     elif prediction.simulated:
-        result = f"{after} (simulated, 80 % interval {low} to {high})"
+        result = spread
     else:
-        result = f"between {low} and {high} (a range from formulas)"
-    quantity = describe_quantity(prediction.quantity)
-    return capitalise(f"{quantity} {before} -> {result}{describe_assumed(report.recommendation)}.")
+        result = f"{spread} (a range from formulas)"
+    change = f"from {format_roughly(prediction.now)} to {result}"
+    return capitalise(f"{describe_quantity(prediction.quantity)}: {change}{describe_assumed(report.recommendation)}.")
 
 
 def _choose_prediction(report: Report) -> Prediction | None:
@@ -385,7 +386,7 @@ def _make_patch_blocks(patches: Sequence[Patch]) -> list[Block]:
     blocks: list[Block] = []
     for patch in choose_patches(patches):
         if patch.command:
-            blocks.append(Code(patch.command, "sh"))
+            blocks += [Paragraph(patch.caution), Code(patch.command, "sh")]
         else:
             blocks += [Paragraph(patch.title, is_note=True), make_patch_code(patch)]
     return blocks

@@ -12,10 +12,9 @@ from advisor.model.formatting import format_setting, format_value, mention_setti
 from advisor.model.readiness import Costs, Readiness
 from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
+from advisor.report.forecast_wording import BURST_ERROR_FACTOR, format_forecast, format_roughly, make_burst_forecast
 from advisor.report.summary.action_wording import describe_setting_changes, join_with_and
 
-_ROUGH_FACTOR: Final = 2.0
-"""How far a range reaches to each side. From metrics alone, real bursts took up to 1.8 times their forecast."""
 _LIMITS: Final = {
     SettingName.CONCURRENCY: "the number of reconcile workers",
     "api_server": "the API server's capacity",
@@ -66,7 +65,7 @@ def describe_prepared(recommendation: Recommendation) -> str:
         return ""
     if readiness.prepared is not None:
         verdict = "They would be in time." if readiness.prepared.meets_objective else "The last would still be late."
-        delay = format_delay(readiness.prepared.delay_seconds, readiness.costs)
+        delay = format_forecast(make_burst_forecast(readiness, readiness.prepared))
         text = f"With the new values, they would wait {delay}, if writes get no slower. {verdict}"
     elif readiness.is_stated or readiness.bound:
         verdict = "They would be in time." if readiness.present.meets_objective else "The last would be late."
@@ -135,15 +134,15 @@ def format_estimate(count: int, costs: Costs) -> str:
     if not count:
         return "less than 1"
     if _is_rough(costs) and count > 1:
-        return f"{round_count(count / _ROUGH_FACTOR):,} to {round_count(count * _ROUGH_FACTOR):,}"
+        return f"{round_count(count / BURST_ERROR_FACTOR):,} to {round_count(count * BURST_ERROR_FACTOR):,}"
     return f"about {count:,}"
 
 
 def format_delay(seconds: float, costs: Costs) -> str:
     """Format a predicted delay, as a range if the costs are rough."""
     if _is_rough(costs):
-        return f"{_format_seconds(seconds / _ROUGH_FACTOR)} to {_format_seconds(seconds * _ROUGH_FACTOR)}"
-    return f"about {_format_seconds(seconds)}"
+        return f"{_format_seconds(seconds / BURST_ERROR_FACTOR)} to {_format_seconds(seconds * BURST_ERROR_FACTOR)}"
+    return format_roughly(seconds)
 
 
 def _format_seconds(seconds: float) -> str:

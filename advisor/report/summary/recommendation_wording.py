@@ -8,14 +8,43 @@ its requests waited longer than the objective allows. Examples of the text:
     Change nothing: the present settings suffice for the 3 hardest loads.
 """
 
+from typing import NamedTuple
+
 from advisor.advice.loads.kept import is_doubtful_with, is_late_with, is_served_with
-from advisor.advice.loads.naming import format_time, format_values
-from advisor.model.advice import Recommendation, RecommendationState, Status
-from advisor.model.formatting import capitalise, format_setting, format_value, mention_setting
+from advisor.advice.loads.naming import format_time, format_values, name_load
+from advisor.model.advice import Advice, Recommendation, RecommendationState, Status
+from advisor.model.formatting import (
+    capitalise,
+    format_setting,
+    format_setting_change,
+    mention_setting,
+)
 from advisor.model.setting_table import SettingName
-from advisor.model.signal import Unit
-from advisor.report.report_wording import format_setting_changes
+from advisor.report import forecast_wording
 from advisor.report.summary.readiness_wording import describe_capability, describe_preparation
+
+
+class _Statement(NamedTuple):
+    """What a recommendation says. A headline has only the ``summary``, and a report goes on with the ``rest``."""
+
+    summary: str
+    rest: str
+
+
+def summarise_recommendation(recommendation: Recommendation) -> str:
+    """Say in one line what to set. Except for a preparation, `describe_status` begins with the same words."""
+    if recommendation.preparation is not None:
+        return f"To prepare for a burst, {_describe_step(recommendation.preparation)}"
+    return _describe_what_to_set(recommendation).summary
+
+
+def describe_forecast(recommendation: Recommendation) -> str:
+    """Give the delay of the leading load without and with the recommended values; "" if there is no such forecast."""
+    load = recommendation.leading_load
+    if load is None or load.forecast is None:
+        return ""
+    delay = forecast_wording.describe_delay(load.forecast, name_load(load))
+    return f"{delay}{describe_assumed(recommendation)}. {forecast_wording.describe_doubt(load.forecast)}".strip()
 
 
 def describe_status(recommendation: Recommendation) -> str:
@@ -26,7 +55,7 @@ def describe_status(recommendation: Recommendation) -> str:
     """
     if recommendation.preparation is not None:
         return describe_preparation(recommendation)
-    sentences = (_describe_what_to_set(recommendation), _describe_unseen_cpu_limit(recommendation))
+    sentences = ("".join(_describe_what_to_set(recommendation)), _describe_unseen_cpu_limit(recommendation))
     return " ".join(filter(None, sentences))
 
 
@@ -53,7 +82,7 @@ def _describe_unseen_cpu_limit(recommendation: Recommendation) -> str:
     return f"Check that the operator's CPU limit is at least {limit}, which the data does not show."
 
 
-def _describe_what_to_set(recommendation: Recommendation) -> str:
+def _describe_what_to_set(recommendation: Recommendation) -> _Statement:
     """Say which settings to change, or else why no change is recommended.
 
     A recommendation with the status `CHANGE` always gives that change. For any other status, two reasons for waiting
@@ -64,9 +93,9 @@ def _describe_what_to_set(recommendation: Recommendation) -> str:
         return _describe_change(recommendation)
     if recommendation.state is RecommendationState.HELD:
         needed = format_values(recommendation.needed)
-        return f"Change nothing yet: the loads need {needed}, but a finding forbids that for now."
+        return _Statement("Change nothing yet", f": the loads need {needed}, but a finding forbids that for now.")
     if recommendation.awaits_backlog:
-        return f"Change nothing yet: {recommendation.advice.concurrency.reason}."
+        return _Statement("Change nothing yet", f": {recommendation.advice.concurrency.reason}.")
     match recommendation.status:
         case Status.SUFFICES:
             return _describe_sufficient_settings(recommendation)
@@ -75,33 +104,38 @@ def _describe_what_to_set(recommendation: Recommendation) -> str:
         case Status.PENDING:
             reasons = (knob.reason for _, knob in recommendation.advice.knobs() if knob.should_change)
             reason = next(reasons, "a load goes on")
-            return f"A setting is too low, but no value can be recommended yet: {reason}."
+            return _Statement("A setting is too low", f", but no value can be recommended yet: {reason}.")
         case Status.UNKNOWN:
             return _explain_unknown_status(recommendation)
 
 
-def _describe_change(recommendation: Recommendation) -> str:
+def _describe_change(recommendation: Recommendation) -> _Statement:
     """Tell the reader what to change, and what that will do for the objective.
 
     The change is an upgrade of KubeRay, new values, or both. A recommendation with neither is to go back to the earlier
-    release. An optional change reads "No load has missed the objective. You may set concurrency 1 -> 4."
+    release. An optional change reads "You may set concurrency 1 -> 4. No load has missed the objective."
     """
-    advice = recommendation.advice
-    parts = []
-    if advice.upgrade is not None:
-        parts.append(advice.upgrade.summary)
-    setting_changes = format_setting_changes(advice)
-    if setting_changes:
-        parts.append(f"set {setting_changes}")
-    change = ", and ".join(parts) if parts else "go back to the earlier release"
+    change = _describe_step(recommendation.advice)
     if is_offer(recommendation):
         was_late = any(load.worst.is_late for load in recommendation.loads)
         since_when = " with the present settings" if was_late else ""
-        return f"No load has missed the objective{since_when}. You may {change}."
-    return f"{capitalise(change)}. {_describe_effect(recommendation)}".strip()
+        return _Statement(f"You may {change}", f". No load has missed the objective{since_when}.")
+    return _Statement(capitalise(change), f". {_describe_effect(recommendation)}".strip())
 
 
-def _describe_sufficient_settings(recommendation: Recommendation) -> str:
+def _describe_step(advice: Advice) -> str:
+    parts = [] if advice.upgrade is None else [advice.upgrade.summary]
+    changes = {
+        name: format_setting_change(name, knob.current, knob.value) for name, knob in advice.knobs() if knob.moves
+    }
+    if advice.min_cpu_cores and SettingName.CPU in changes:
+        changes[SettingName.CPU] = f"CPU limit to at least {format_setting(SettingName.CPU, advice.min_cpu_cores)}"
+    if changes:
+        parts.append(f"set {', '.join(changes.values())}")
+    return ", and ".join(parts) or "go back to the earlier release"
+
+
+def _describe_sufficient_settings(recommendation: Recommendation) -> _Statement:
     """Say that the present settings "suffice", if every load was seen to be in time with them or with lower settings.
 
     A load that has also been late with the present settings is no such proof; `is_served_with` has the details. If the
@@ -111,12 +145,12 @@ def _describe_sufficient_settings(recommendation: Recommendation) -> str:
     present_values = recommendation.advice.present_values
     loads = _name_loads(recommendation)
     if all(is_served_with(load, present_values) for load in recommendation.loads):
-        return f"Change nothing: the present settings suffice for {loads}."
+        return _Statement("Change nothing", f": the present settings suffice for {loads}.")
     conditions = _describe_conditions(recommendation)
-    return f"Change nothing: the present settings are expected to suffice for {loads}{conditions}."
+    return _Statement("Change nothing", f": the present settings are expected to suffice for {loads}{conditions}.")
 
 
-def _describe_missed_objective(recommendation: Recommendation) -> str:
+def _describe_missed_objective(recommendation: Recommendation) -> _Statement:
     """Say that the present settings do not meet the objective, although no better settings are known.
 
     The miss is only a prediction as long as no load has been late with these settings, and no load or backlog has
@@ -129,9 +163,10 @@ def _describe_missed_objective(recommendation: Recommendation) -> str:
     loads = _name_loads(recommendation)
     was_late = any(is_late_with(load, present_values) for load in recommendation.loads)
     if not was_late and recommendation.met_capacity is None:
-        return (
-            f"Change nothing yet: the present settings may still miss the objective on {loads}. "
-            "The next such load will show whether a further step is safe."
+        return _Statement(
+            "Change nothing yet",
+            f": the present settings may still miss the objective on {loads}. "
+            "The next such load will show whether a further step is safe.",
         )
     if recommendation.state is RecommendationState.LATE:
         other_settings = "nothing shows that others do better"
@@ -139,10 +174,12 @@ def _describe_missed_objective(recommendation: Recommendation) -> str:
         other_settings = "no others do better"
     remaining_delay = _describe_remaining_delay(recommendation)
     limit = advice.next_limit or f"Keep the concurrency: {advice.concurrency.reason}."
-    return f"The present settings miss the objective, but {other_settings} on {loads}{remaining_delay}. {limit}"
+    return _Statement(
+        f"The present settings miss the objective, but {other_settings}", f" on {loads}{remaining_delay}. {limit}"
+    )
 
 
-def _explain_unknown_status(recommendation: Recommendation) -> str:
+def _explain_unknown_status(recommendation: Recommendation) -> _Statement:
     """Say why the data cannot tell whether the present settings suffice, for example because it has no load yet.
 
     The text gives the first of these reasons that holds: the objective is missed for an unknown reason; requests are
@@ -150,19 +187,25 @@ def _explain_unknown_status(recommendation: Recommendation) -> str:
     says that a burst came close to the objective's limit.
     """
     if recommendation.meets_objective is False:
-        return "The present settings miss the objective, and the data leaves open whether one of them is the reason."
-    if recommendation.state is RecommendationState.LATE:
-        return "Change nothing yet: requests are late now, and nothing shows so far that a setting is the reason."
-    if not recommendation.loads:
-        return "Change nothing: so far, the data shows no load by which the settings could be judged."
-    if any(load.occurrences[-1].is_disturbed for load in recommendation.loads):
-        return (
-            "Change nothing yet: the last such load met slower writes than the one before it. "
-            "The next will show whether the API server has changed."
+        return _Statement(
+            "The present settings miss the objective", ", and the data leaves open whether one of them is the reason."
         )
-    return (
-        "Change nothing: the metrics prove no late request, but a burst came close to the objective's limit. "
-        "The watcher measures each request."
+    if recommendation.state is RecommendationState.LATE:
+        return _Statement(
+            "Change nothing yet", ": requests are late now, and nothing shows so far that a setting is the reason."
+        )
+    if not recommendation.loads:
+        return _Statement("Change nothing", ": so far, the data shows no load by which the settings could be judged.")
+    if any(load.occurrences[-1].is_disturbed for load in recommendation.loads):
+        return _Statement(
+            "Change nothing yet",
+            ": the last such load met slower writes than the one before it. "
+            "The next will show whether the API server has changed.",
+        )
+    return _Statement(
+        "Change nothing",
+        ": the metrics prove no late request, but a burst came close to the objective's limit. "
+        "The watcher measures each request.",
     )
 
 
@@ -212,10 +255,12 @@ def _describe_remaining_delay(recommendation: Recommendation) -> str:
     no such load has a prediction.
     """
     late_loads = (load for load in recommendation.loads if load.meets_objective is False)
-    seconds = max((load.then_seconds or 0.0 for load in late_loads), default=0.0)
-    if not seconds:
+    slowest = max(late_loads, key=lambda load: load.then_seconds or 0.0, default=None)
+    if slowest is None or not slowest.then_seconds:
         return ""
-    return f": the mean operator delay would still be about {format_value(seconds, Unit.SECONDS)}"
+    if slowest.forecast is None:
+        return f": the mean operator delay would still be {forecast_wording.format_roughly(slowest.then_seconds)}"
+    return f": the mean operator delay would still be {forecast_wording.format_forecast(slowest.forecast)}"
 
 
 def is_offer(recommendation: Recommendation) -> bool:

@@ -5,8 +5,10 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
+from advisor.advice.load_model import DELAY
 from advisor.advice.loads.naming import format_values
 from advisor.analysis.whatif import wording as whatif_wording
+from advisor.analysis.whatif.answer import read_answer
 from advisor.diagnosis.leading import get_leading_incident
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.advice import Patch, Recommendation
@@ -25,6 +27,7 @@ from advisor.report.documents import comparison_wording
 from advisor.report.summary import make_summary, readiness_wording
 from advisor.report.summary.entries import drop_distracting_preparation
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
+from advisor.report.summary.recommendation_wording import describe_forecast as describe_gain
 from advisor.report.summary.recommendation_wording import describe_headroom, describe_last_change, describe_status
 from advisor.report.summary.server_failures import describe_own_failures
 from advisor.service.mcp.answer_text import (
@@ -170,6 +173,7 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
 def _describe_standing(standing: Recommendation) -> Paragraph:
     yield f"Standing recommendation: {describe_status(standing)}"
     sentences = (
+        describe_gain(standing),
         describe_last_change(standing) if standing.preparation is None else "",
         readiness_wording.describe_prepared(standing),
         readiness_wording.describe_cost(standing),
@@ -309,6 +313,8 @@ def describe_forecast(result: WhatIf, latest: LatestReport) -> Iterator[Paragrap
     now, mark = result.now, Marker(latest.report)
     assert now is not None
     then = next((cell for cell in result.cells if not cell.is_now), now)
+    answer = read_answer(result)
+    yield [answer.summary, *map(mark, answer.list_remarks())]
     yield [
         f"Simulated: {whatif_wording.describe_settings(now)} (in force) -> {whatif_wording.describe_settings(then)}.",
         whatif_wording.INTERVAL_NOTE,
@@ -320,7 +326,7 @@ def describe_forecast(result: WhatIf, latest: LatestReport) -> Iterator[Paragrap
         f"- {describe_quantity(after.quantity)}: {whatif_wording.format_interval(before)} -> "
         f"{whatif_wording.format_interval(after)}{measured.get(after.quantity, '')}"
         for after in then.estimates
-        if (before := now.estimate(after.quantity)) is not None
+        if after.quantity != DELAY and (before := now.estimate(after.quantity)) is not None
     )
     doubts = (("?", then.is_beyond), ("!", not then.is_complete), ("=", then.no_gain))
     yield make_list("About these settings", (whatif_wording.MARKS[sign] for sign, holds in doubts if holds))

@@ -19,7 +19,7 @@ from advisor.analysis.inputs.prometheus_source import get_time_range
 from advisor.analysis.whatif.candidate_settings import parse_candidate
 from advisor.analysis.whatif.forecast import ForecastRequest, forecast_settings
 from advisor.analysis.whatif.runner import RunLimits
-from advisor.analysis.whatif.scenario import WhatIfSnapshot, scenario_from_snapshot, take_snapshot
+from advisor.analysis.whatif.scenario import WhatIfSnapshot, analyse_input, scenario_from_snapshot, take_snapshot
 from advisor.errors import AdvisorError, NothingToAnalyseError
 from advisor.model.report import Report
 from advisor.model.results.whatif import WhatIf
@@ -191,9 +191,9 @@ class LocalOperators:
     def _analyse(self, name: str) -> _Analysis:
         source = self._sources[name]
         loaded = load_entry(source, self._clock()) if isinstance(source, FleetEntry) else source()
-        report = make_report(loaded, self._options)
+        report, leading = analyse_input(loaded, self._options)
         try:
-            snapshot: WhatIfSnapshot | str = take_snapshot(name, loaded, report)
+            snapshot: WhatIfSnapshot | str = take_snapshot(name, loaded, report, leading)
         except NothingToAnalyseError as error:
             snapshot = str(error)
         return _Analysis(self._clock(), report, snapshot)

@@ -12,6 +12,7 @@ from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, get_la
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.pipeline import Past, follow_operator
 from advisor.analysis.standing.collecting import Standing
+from advisor.analysis.whatif.leading_load import find_leading_load
 from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.errors import NothingToAnalyseError
@@ -73,7 +74,8 @@ def analyse_loaded(whole: LoadedInput, task: AnalysisTask) -> AnalysisResult:
     result = AnalysisResult(report, objects, installation, standing=standing)
     if not task.with_snapshot:
         return result
+    leading = find_leading_load(report, standing, task.options)
     try:
-        return result._replace(snapshot=encode_snapshot(take_snapshot(spec.name, loaded, report)))
+        return result._replace(snapshot=encode_snapshot(take_snapshot(spec.name, loaded, report, leading)))
     except NothingToAnalyseError as error:
         return result._replace(missing=error.message)

@@ -10,6 +10,7 @@ from advisor.model.formatting import capitalise, describe_quantity, format_value
 from advisor.model.results.comparison import ChangePrediction, ChangeState, Outcome, PredictionResult
 from advisor.model.signal import Unit
 from advisor.report.documents.comparison_wording import format_load_delay, name_load
+from advisor.report.forecast_wording import format_range
 from advisor.report.report_wording import format_utc
 from advisor.report.summary.entries import choose_patches
 from advisor.service.state.change_log import Change
@@ -74,11 +75,13 @@ def _choose_wait(predicted: ChangePrediction | None, measured: Set[str]) -> str:
 
 
 def describe_forecast(prediction: Prediction) -> str:
-    """Describe a forecast: an 80 % interval if simulated, a range from formulas, or an unproven best case."""
+    """Describe a forecast: an 80 % interval if simulated, a range, or an unproven best case."""
     then, low, high = (
         format_value(value, prediction.unit) for value in (prediction.then, prediction.low, prediction.high)
     )
-    if prediction.condition:
+    if prediction.is_range:
+        return format_range(prediction.low, prediction.high)
+    if prediction.is_best_case:
         return f"{then} at best, {prediction.condition}"
     return f"{then} (80 % interval: {low} to {high})" if prediction.simulated else f"{low} to {high} (calculated range)"
 

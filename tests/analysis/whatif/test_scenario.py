@@ -42,7 +42,9 @@ def test_decoded_snapshot_gives_the_same_scenario(load: Callable[[], LoadedInput
     loaded = load()
     basis = decode_snapshot(encode_snapshot(take_snapshot("x", loaded, make_report(loaded, Options()))))
     situation = scenario_from_snapshot(basis)
-    assert situation == scenario_from_inputs([("x", loaded)], None, lambda _: None)
+    direct = scenario_from_inputs([("x", loaded)], None, lambda _: None)
+    assert situation == replace(direct, advised=situation.advised, leading=None)
+    assert situation.advised.values == direct.advised.values
     assert basis.settings == situation.settings
     assert basis.window.seconds > 0.0
 

@@ -72,7 +72,7 @@ def test_band_covers_the_proven_points_and_the_unproven_line_joins_them(proven_c
     picture = draw(points=[replace(point, is_unproven=n >= proven_count) for n, point in enumerate(POINTS)])
     assert {path.get("class"): path.get("d").count("L") + 1 for path in picture.findall("div//path")} == corners
     assert len(picture.findall("figcaption/span")) == legend_count
-    assert ("at best" in picture.find(".//g/text").text) is (proven_count < 2)
+    assert ("between" in picture.find(".//g/text").text) is (proven_count < 2)
 
 
 @table("is_simulated", {"simulated": True, "calculated": False})

@@ -168,7 +168,7 @@ STEPS = (AdvisedInstruction.RAISE_QPS, "kubectl get", "look", "ask")
     "parts, label, facts",
     {
         "formulas": ({"predictions": (predict(),)}, "Expect", ["between 3", "and 7"]),
-        "simulated": ({"predictions": (predict(simulated=True),)}, "Expect", ["-> 5", "interval 3"]),
+        "simulated": ({"predictions": (predict(simulated=True),)}, "Expect", ["between 3", "!formulas"]),
         "best case": (
             {"predictions": (predict(simulated=True, condition="if so"),)},
             "Expect",

@@ -99,7 +99,7 @@ def check_moment(moment: Mapping[str, str]) -> Iterator[Contradiction]:
     pages = {channel: read_page(text) for channel, text in moment.items()}
     found = [(kind, channel, one, other) for channel, page in pages.items() for kind, one, other in _list_pairs(page)]
     for channel, page in pages.items():
-        keep = _find(r"Keep the settings: nothing shows that others do better", page.text)
+        keep = _find(r"(?:Keep the settings:|objective, but) (?:nothing shows that|no) others do better", page.text)
         found.append(("needed but no better", channel, keep, _find(r"the loads need [^.]+", page.text)))
     if "overview" in pages and "advisory" in pages:
         overview, advisory = pages["overview"], pages["advisory"]

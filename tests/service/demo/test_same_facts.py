@@ -236,10 +236,10 @@ def test_verdicts_on_changes(moments: list[Moment]) -> None:
 def test_step_during_the_stream_has_its_result_and_ends_the_backlog(moments: list[Moment]) -> None:
     overviews = [moment.read("overview").text + moment.read("overview", "advice").text for moment in moments]
     stages = (
-        Mentions("all reconcile workers are busy ... the backlog grows ... Set concurrency to"),
+        Mentions("all reconcile workers are busy ... the backlog grows ... Set concurrency"),
         Mentions("it clears in ... Before the rollout"),
         Mentions("The last change helped: ... Pods a minute"),
-        Mentions("The operator keeps up now ... Keep the settings"),
+        Mentions("The operator keeps up now ... Change nothing"),
     )
     remaining = iter(overviews)
     assert [stage for stage in stages if stage not in remaining] == []  # each is looked for after the one before it

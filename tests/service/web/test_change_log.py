@@ -215,7 +215,9 @@ class TestPage:
     @pytest.mark.parametrize("condition", ["", "if writes stay at 27 ms"])
     def test_best_case_has_no_interval_to_draw_or_to_judge_by(self, condition: str) -> None:
         watched, report = Watched(), before()
-        predictions = (msgspec.structs.replace(made, condition=condition) for made in report.predictions)
+        predictions = (
+            msgspec.structs.replace(made, condition=condition, is_range=False) for made in report.predictions
+        )
         watched.sees(BEGIN, msgspec.structs.replace(report, predictions=tuple(predictions)))
         for time in (SEEN, LATER):
             watched.sees(time, advised(time - 30.0))

@@ -143,4 +143,4 @@ def test_late_burst_leads_with_its_gain_instead_of_a_preparation():
         platform.run(minutes=6, arrivals=make_sweep(60.0))
         answers = read_answers(serve(platform))
     assert not any("prepare" in text for text in answers.values())
-    assert answers["overview"] == Mentions("Set concurrency to ... delay of the hardest load ... \N{RIGHTWARDS ARROW}")
+    assert answers["overview"] == Mentions("Set concurrency ... operator delay of a burst ... between")

@@ -7,6 +7,7 @@ from unittest import mock
 import pytest
 from msgspec.structs import replace
 
+from advisor.advice.values import keep_settings
 from advisor.model.advice import Status, Upgrade, keep_setting, raise_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Blame, Category, Incident, Objective, Request, RequestKind
@@ -296,9 +297,7 @@ class TestAdvisory:
 
     def test_values_and_patch_stand_once_beside_the_curve(self) -> None:
         seen = self.show()
-        assert seen.text == Mentions(
-            "Set concurrency to 4 ... 24 s ... 6 s ... 80% interval 4 s to 8 s ... One restart"
-        )
+        assert seen.text == Mentions("Set concurrency 1 ... 4 ... 24 s ... 6 s ... one restart")
         assert all(label in seen.text for label in ("objective", "recommended: 6 s", "measured: 25 s"))
         assert seen.has_row("Concurrency", "1", "4")
         assert seen.text.count("reconcileConcurrency") == 1
@@ -309,7 +308,7 @@ class TestAdvisory:
         (objective,) = (float(found["y1"][:-1]) for _, found in elements if found.get("class") == "line limit")
         assert measured < objective < chosen
 
-    @pytest.mark.parametrize(("current", "cost"), [(0.1, "+0.4 cores"), (None, "Up to 0.5 cores")])
+    @pytest.mark.parametrize(("current", "cost"), [(0.1, "+0.4 cores"), (None, "up to 0.5 cores")])
     def test_cost_is_the_added_cpu(self, current: float | None, cost: str) -> None:
         assert cost in self.show(advice=replace(report().advice, cpu_cores=raise_setting(current, 0.5, ""))).text
 
@@ -324,12 +323,14 @@ class TestAdvisory:
         assert (advice.cpu_cores.reason in text) is has_backlog
 
     def test_values_that_no_load_needs_are_optional(self) -> None:
-        assert "optional You may set concurrency to 4" in self.show(meets_objective=True).text
+        assert "optional You may set concurrency 1" in self.show(meets_objective=True).text
 
     def test_upgrade_comes_first(self) -> None:
         advice = replace(report().advice, upgrade=Upgrade(release="1.5", reason="it has --qps"))
-        assert "Upgrade to KubeRay 1.5 and set" in self.show(advice=advice).text
+        assert self.show(advice=advice).text == Mentions("Upgrade to KubeRay 1.5 ... and set")
 
     @pytest.mark.parametrize("status", [Status.SUFFICES, Status.NEAREST, Status.UNKNOWN])
     def test_no_change_has_no_cost_and_no_load_no_chart(self, status: Status) -> None:
-        assert self.show(status=status, loads=(), curve=None).text == Mentions("nothing to change ... no chart")
+        text = self.show(status=status, advice=keep_settings({"concurrency": 1.0}, ""), loads=(), curve=None).text
+        assert "no chart" in text
+        assert "Cost" not in text

@@ -161,7 +161,7 @@ class TestRun:
         ]
         assert waits[1] < 0.5 * waits[0]
         assert found["phase"] == "done"
-        assert re.search(r"4 workers, QPS 100 .*burst 200: .*queue wait \S+ .*, now \S+", page.text)
+        assert re.search(r"4 workers, QPS 100 .*burst 200, .*operator delay .* between \d", page.text)
         assert re.search(r"mean queue wait\s*8\.31 s\s*8\.\d+ s.*-\d\d%", page.text, re.DOTALL)
         pictures = [found["class"] for tag, found in page.elements if tag == "svg"]
         assert any("heat" in str(picture) for picture in pictures)

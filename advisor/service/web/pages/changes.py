@@ -116,15 +116,26 @@ def _make_row(change: Change, *, is_linked: bool) -> Row:
     )
     if (rates := _format_trial_rates(change)) is not None:
         before, after = rates
-        return (*about, _TRIAL_FIGURE, before, "not predicted", after)
+        return (*about, _TRIAL_FIGURE, before, _describe_prediction(change, is_in_backlog=True), after)
     wait = get_wait(change)
     return (
         *about,
         wait.title,
         format_seconds(wait.before),
-        "not predicted" if wait.predicted is None else describe_forecast(wait.predicted),
+        _describe_prediction(change, is_in_backlog=False),
         format_seconds(wait.measured),
     )
+
+
+def _describe_prediction(change: Change, *, is_in_backlog: bool) -> str:
+    """Give the forecast, or say why there is none. The row of a change during a backlog has Pods, and not a wait."""
+    wait = get_wait(change)
+    if wait.predicted is not None:
+        forecast = describe_forecast(wait.predicted)
+        return f"{wait.title}: {forecast}" if is_in_backlog else forecast
+    if change.predicted is not None and not change.predicted.had_recommendation:
+        return "no change was recommended"
+    return "no forecast during a backlog" if is_in_backlog else "not predicted"
 
 
 def _describe(service: Service, name: str, change: Change, now: float) -> Iterator[Block]:
@@ -149,7 +160,7 @@ def _describe(service: Service, name: str, change: Change, now: float) -> Iterat
 
 def _get_interval(prediction: Prediction | None) -> Interval | None:
     """Return the interval of a forecast. A best case has none: simulated runs say nothing about an untried server."""
-    return None if prediction is None or prediction.condition else Interval(prediction.low, prediction.high)
+    return None if prediction is None or prediction.is_best_case else Interval(prediction.low, prediction.high)
 
 
 def _describe_way_back(service: Service, name: str) -> Iterator[Block]:

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from flask import Response, request, url_for
 
+from advisor.analysis.whatif.answer import read_answer
 from advisor.analysis.whatif.candidate_settings import (
     FIELDS,
     CandidateSettings,
@@ -32,6 +33,7 @@ from advisor.report.rendering.markup import Markup, element
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.page_layout import View, make_time_span, redirect_to, render_view
+from advisor.service.web.pages.components import use_arrows
 from advisor.service.web.pages.parts.whatif_result import name_cell, result_sections, summarise_result
 from advisor.service.web.request_args import abort_unknown_run, get_status_or_empty
 from advisor.service.web.whatif_requests import (
@@ -171,7 +173,7 @@ def _get_advised(report: Report | None, now: CandidateSettings) -> dict[str, str
     """Return the recommended values that differ from the current ones."""
     if report is None:
         return {}
-    advice, current = report.advice, now.texts()
+    advice, current = report.preparation or report.advice, now.texts()
     knobs = {"concurrency": advice.concurrency, "qps": advice.qps, "burst": advice.burst, "cpu": advice.cpu_cores}
     advised = {field: f"{knob.value:.12g}" for field, knob in knobs.items() if knob.moves and knob.value is not None}
     return {field: text for field, text in advised.items() if text != current[field]}
@@ -207,6 +209,7 @@ def _header(name: str, run: WhatIfRun | None, warnings: Sequence[Block], time: f
     notes = list(warnings)
     if run is not None and run.answer is not None:
         notes.append(Paragraph(Span(summarise_result(run.answer), "strong")))
+        notes += [Paragraph(use_arrows(remark)) for remark in read_answer(run.answer).list_remarks()]
     return Headline(f"What if {name} had other settings?", blocks=[*notes, since])
 
 

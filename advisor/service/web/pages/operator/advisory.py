@@ -1,4 +1,4 @@
-"""The page of an operator's recommendation: what to set, why, at what cost and risk."""
+"""The page of an operator's recommendation: the values, their patch and gain, one reason and one risk."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -6,11 +6,22 @@ from typing import Final
 from flask import url_for
 
 from advisor.advice.loads.kept import get_last_with
-from advisor.model.advice import KEPT_SECONDS, Advice, Day, HardLoad, Knob, Recommendation, RecommendationState, Status
+from advisor.advice.loads.naming import name_load
+from advisor.model.advice import (
+    KEPT_SECONDS,
+    Advice,
+    Day,
+    Direction,
+    Knob,
+    KnobAdvice,
+    Recommendation,
+    Status,
+)
 from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_instant, format_setting, get_setting_name
 from advisor.model.incident import LoadDelay
 from advisor.model.setting_table import SettingName
 from advisor.model.signal import Window
+from advisor.report import forecast_wording
 from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragraph, Row, Section, Span, Table
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import recommendation_wording
@@ -27,14 +38,12 @@ from advisor.service.web.pages.components import COLLECTING_BADGE, format_second
 from advisor.service.web.pages.parts.present_state import list_doubts
 from advisor.service.web.pages.parts.readiness import (
     explain_readiness,
-    get_quiet_readiness,
     list_readiness_tiles,
     summarise_readiness,
 )
 from advisor.service.web.request_args import get_status_or_empty
 
 _MAX_CHANGES: Final = 3
-_NO_COST: Final = ("None", "nothing to change")
 _BADGES: Final = {
     Status.CHANGE: ("warning", "change"),
     Status.SUFFICES: ("info", "no change"),
@@ -42,63 +51,18 @@ _BADGES: Final = {
     Status.PENDING: ("unknown", "pending"),
     Status.UNKNOWN: ("", "no advice"),
 }
-_SUMMARIES: Final = {
-    Status.SUFFICES: "Keep the settings",
-    Status.NEAREST: "Keep the settings: nothing shows that others do better",
-    Status.PENDING: "A setting is too low; the data gives no value",
-    Status.UNKNOWN: "The data does not show whether other settings are needed",
-}
-
-
-def summarise_recommendation(recommendation: Recommendation | None) -> str:
-    """Say in one line what to set."""
-    if recommendation is None:
-        return "None yet"
-    if recommendation.preparation is not None:
-        return f"To prepare for a burst, {_describe_step(recommendation.preparation)}"
-    if recommendation.status is Status.UNKNOWN and get_quiet_readiness(recommendation) is not None:
-        return _SUMMARIES[Status.SUFFICES]
-    if recommendation.state is RecommendationState.HELD and recommendation.status is not Status.CHANGE:
-        return "Keep the settings for now: a finding forbids the needed values"
-    if recommendation.awaits_backlog and recommendation.status is not Status.CHANGE:
-        return "Keep the settings for now"
-    if recommendation.status is Status.NEAREST and recommendation.state is RecommendationState.AWAITING:
-        return "Keep the settings until the next such load has shown their effect"
-    if recommendation.status is not Status.CHANGE:
-        return _SUMMARIES[recommendation.status]
-    step = _describe_step(recommendation.advice)
-    return f"You may {step}" if recommendation_wording.is_offer(recommendation) else capitalise(step)
 
 
 def summarise_gain(recommendation: Recommendation) -> str:
     """Say what the recommended values gain, or else what the operator can take; "" if neither is known."""
     if recommendation.status is Status.CHANGE and recommendation.preparation is None:
-        load = _get_charted_load(recommendation)
-        if load is None or load.now_seconds is None or load.then_seconds is None:
+        load = recommendation.leading_load
+        if load is None or load.forecast is None:
             return ""
-        figure, _ = _describe_effect(recommendation)
-        is_best_case = load.meets_objective is None or bool(recommendation.condition)
-        return f"Predicted delay of the hardest load: {figure}{' at best' if is_best_case else ''}."
+        return f"{forecast_wording.describe_delay(load.forecast, name_load(load))}."
     readiness = recommendation.readiness
-    is_calm = recommendation.status is Status.SUFFICES or get_quiet_readiness(recommendation) is not None
+    is_calm = recommendation.status is Status.SUFFICES or recommendation.quiet_readiness is not None
     return summarise_readiness(readiness) if readiness is not None and is_calm else ""
-
-
-def _get_charted_load(recommendation: Recommendation) -> HardLoad | None:
-    if not recommendation.loads:
-        return None
-    return recommendation.loads[0 if recommendation.curve is None else recommendation.curve.load]
-
-
-def _describe_step(advice: Advice) -> str:
-    values = [
-        f"{get_setting_name(name)} to {_format_advised(advice, name, knob)}"
-        for name, knob in advice.knobs()
-        if knob.moves
-    ]
-    steps = [] if advice.upgrade is None else [f"upgrade to KubeRay {advice.upgrade.release}"]
-    steps += [f"set {', '.join(values)}"] if values else []
-    return " and ".join(steps) or "go back to the earlier release"
 
 
 def _format_advised(advice: Advice, name: str, knob: Knob) -> str:
@@ -133,28 +97,30 @@ def make_view(service: Service, name: str) -> View:
     history = recommendation_wording.describe_last_change(recommendation)
     standing = Paragraph(history if recommendation.preparation is None else recommendation.why, is_note=True)
     is_about_earlier_loads = name in service.store.record.get_ongoing(name) and not recommendation.has_backlog
-    settings = _list_settings(name, recommendation, is_about_earlier_loads=is_about_earlier_loads)
     report = service.readable_report(status.report)
     failures = [] if report is None else describe_own_failures(report)
     why = _explain(recommendation, () if report is None else report.load_delays)
+    reasons = _list_reasons(recommendation, is_about_earlier_loads=is_about_earlier_loads)
+    loads = [*document.list_load_blocks(recommendation), standing]
+    day_blocks = list(_list_days(service, name, days, recommendation))
     sections = [
         *_list_tiles(recommendation),
-        Section("Why", [*why, *map(Paragraph, failures)], document.SECTION, "two-thirds"),
-        Section("Settings", list(settings), "settings", "third"),
-        Section("What earlier changes did", [_list_changes(service, name)], "earlier"),
-        Section("The loads behind it", [*document.list_load_blocks(recommendation), standing], "loads"),
-        Section("The objective, day by day", list(_list_days(service, name, days, recommendation)), "days"),
+        Section("Failures", [*map(Paragraph, failures)], "failures"),
+        *_list_settings(name, recommendation),
+        Section("Details", [Fold("The calculation and its chart", list(why)), *reasons], document.SECTION),
+        Section("Earlier changes", [Fold("What they did", [_list_changes(service, name)])], "earlier"),
+        Section("Loads", [Fold("The loads behind the recommendation", loads)], "loads"),
+        Section("The objective", [Fold("Day by day", day_blocks)], "days"),
     ]
     context = (name, ", as of ", make_minute_span(status.report.time))
     tone, badge = _choose_badge(recommendation)
-    headline = Headline(
-        summarise_recommendation(recommendation), tone, badge, [context], blocks=[make_export_menu(), *doubts]
-    )
+    summary = use_arrows(recommendation_wording.summarise_recommendation(recommendation))
+    headline = Headline(summary, tone, badge, [context], blocks=[make_export_menu(), *doubts])
     return View(title=title, headline=headline, sections=sections, data=recommendation, operator=name)
 
 
 def _choose_badge(recommendation: Recommendation) -> tuple[str, str]:
-    readiness = get_quiet_readiness(recommendation)
+    readiness = recommendation.quiet_readiness
     if readiness is not None and readiness.is_assumed:
         return "", "assumed"
     if recommendation.preparation is not None or recommendation_wording.is_offer(recommendation):
@@ -177,63 +143,77 @@ def _list_days(service: Service, name: str, days: Sequence[Day], recommendation:
 
 
 def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
-    if (readiness := get_quiet_readiness(recommendation)) is not None:
+    """Yield the gain, one reason and one risk. On a quiet day, the reason is what the operator can take."""
+    if (readiness := recommendation.quiet_readiness) is not None:
         yield from list_readiness_tiles(readiness)
-        preparation = recommendation.preparation
-        yield make_tile("cost", "Cost", *(_NO_COST if preparation is None else _describe_cost(preparation)))
-        return
-    yield make_tile("effect", "Delay of the hardest load", *_describe_effect(recommendation))
+    else:
+        load = recommendation.leading_load
+        title = "Operator delay" if load is None else f"Operator delay of {name_load(load)}"
+        yield make_tile("effect", title, *_describe_effect(recommendation))
+        yield Section("Why", [Paragraph(use_arrows(_give_reason(recommendation)))], "reason", "tile third")
+    yield make_tile("risk", "Risk", *_describe_risk(recommendation))
+
+
+def _give_reason(recommendation: Recommendation) -> str:
     if recommendation.status is not Status.CHANGE:
-        is_pending = recommendation.status is Status.PENDING
-        cost = (UNKNOWN, "there are no values") if is_pending else _NO_COST
-        yield make_tile("cost", "Cost", *cost)
-        yield make_tile("risk", "Risk", "Larger loads", "the recommendation covers only the loads that were seen")
-        return
-    yield make_tile("cost", "Cost", *_describe_cost(recommendation.advice))
-    risk = recommendation.advice.risk
-    figure, note = ("None is known", "") if risk is None else ("More load on the API server", risk.summary)
-    yield make_tile("risk", "Risk", figure, note)
+        return recommendation_wording.describe_status(recommendation)
+    reasons = (f"{capitalise(knob.reason)}." for _, knob in recommendation.advice.knobs() if knob.moves)
+    return next(reasons, recommendation.why)
+
+
+def _describe_risk(recommendation: Recommendation) -> tuple[str, str]:
+    """Return the risk that matters most, and a note on it."""
+    if recommendation.preparation is None and recommendation.status is not Status.CHANGE:
+        return "Larger loads", "The recommendation covers only the loads that were seen."
+    advice = recommendation.preparation or recommendation.advice
+    if advice.risk is None:
+        return "None is known", ""
+    note = "Delays may grow if it or an admission webhook is nearly full."
+    if advice.concurrency.direction is Direction.RAISE and recommendation.webhooks != ():
+        note += " If a webhook with failurePolicy Ignore times out, Pods skip it."
+    return "More load on the API server", note
 
 
 def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
-    """Return the delay of the charted load, and where that figure comes from."""
-    curve, load = recommendation.curve, _get_charted_load(recommendation)
+    """Return the delay of the leading load, and where that figure comes from."""
+    load = recommendation.leading_load
     if load is None:
         return UNKNOWN, "no load to judge yet"
+    if (forecast := load.forecast) is not None:
+        before, after = (
+            forecast_wording.format_roughly(forecast.now_seconds),
+            forecast_wording.format_forecast(forecast),
+        )
+        note = f"Mean, without and with the change. {forecast_wording.describe_doubt(forecast)}"
+        if load.meets_objective is False:
+            note += " That still misses the objective."
+        return use_arrows(f"{before} -> {after}"), note
+    if recommendation.status is Status.CHANGE and load.now_seconds and load.then_seconds:
+        # The reports of earlier releases have no range.
+        before, after = map(forecast_wording.format_roughly, (load.now_seconds, load.then_seconds))
+        return use_arrows(f"{before} -> {after}"), "Mean without the change, and at best with it."
     seen = get_last_with(load, recommendation.advice.present_values)
-    if seen is not None and seen.delay_seconds is not None and recommendation.status is not Status.CHANGE:
+    if seen is not None and seen.delay_seconds is not None:
         return format_seconds(seen.delay_seconds), "as last measured"
-    if load.then_seconds is None:
-        measured = load.occurrences[-1].delay_seconds
-        return format_seconds(measured), "not measured" if measured is None else "as last measured"
-    figure, note = format_seconds(load.then_seconds), "predicted mean"
-    if curve is not None:
-        interval = "80% interval" if curve.is_simulated else "calculated range"
-        for point in curve.points:
-            if point.value == curve.recommended:
-                figure = format_seconds(point.seconds)
-                low, high = format_seconds(point.low_seconds), format_seconds(point.high_seconds)
-                spread = f"; {interval} {low} to {high}" if low != high else ""
-                note += " at best: more parallel writes than were measured" if point.is_unproven else spread
-    if recommendation.status is Status.CHANGE and load.now_seconds is not None:
-        figure = use_arrows(f"{format_seconds(load.now_seconds)} -> {figure}")
-        note = f"without and with the change; {note}"
-    return figure, note
+    if load.now_seconds is not None:
+        return forecast_wording.format_roughly(load.now_seconds), "predicted mean with the present settings"
+    measured = load.occurrences[-1].delay_seconds
+    return format_seconds(measured), "not measured" if measured is None else "as last measured"
 
 
-def _describe_cost(advice: Advice) -> tuple[str, str]:
+def _describe_cost(advice: Advice) -> str:
     parts = []
     for name, knob in ((SettingName.CPU, advice.cpu_cores), (SettingName.MEMORY, advice.memory_bytes)):
         if knob.moves and knob.value is not None and knob.value > (knob.current or 0.0):
             added = format_setting(name, knob.value - (knob.current or 0.0))
             parts.append(f"up to {added}" if knob.current is None else f"+{added}")
     if parts:
-        return capitalise(", ".join(parts)), "as a limit, and one restart of the operator"
-    return "One restart", "of the operator; no limit of CPU or memory rises"
+        return f"Cost: one restart of the operator, and {', '.join(parts)} on its node and in its quota."
+    return "Cost: one restart of the operator."
 
 
 def _explain(recommendation: Recommendation, recent: Sequence[LoadDelay] = ()) -> Iterator[Block]:
-    if (readiness := get_quiet_readiness(recommendation)) is not None:
+    if (readiness := recommendation.quiet_readiness) is not None:
         yield from explain_readiness(recommendation, readiness, recent)
         return
     sentences = (
@@ -241,39 +221,55 @@ def _explain(recommendation: Recommendation, recent: Sequence[LoadDelay] = ()) -
         recommendation_wording.describe_headroom(recommendation),
     )
     yield Paragraph(use_arrows(" ".join(filter(None, sentences))))
-    yield Paragraph(f"{recommendation.advice.arithmetic} {recommendation.advice.timing}".strip())
+    yield Paragraph(recommendation.advice.arithmetic)
     yield from document.list_curve_blocks(recommendation)
     if recommendation.curve is None:
         yield Paragraph("There is no chart, since no delay was predicted for other values.", style="empty")
     yield Paragraph(describe_assumptions(recommendation), is_note=True)
 
 
-def _list_settings(name: str, recommendation: Recommendation, *, is_about_earlier_loads: bool) -> Iterator[Block]:
-    """Yield the values and their reasons. An earlier reason to keep a value is left out: it may deny the cause now."""
-    advice = recommendation.preparation or recommendation.advice
-    shown = [(setting, knob) for setting, knob in advice.knobs() if knob.current is not None or knob.should_change]
+def _select_knobs(recommendation: Recommendation) -> list[tuple[SettingName, KnobAdvice]]:
     if recommendation.preparation is not None:
-        shown = [(setting, knob) for setting, knob in shown if knob.should_change]
+        return [(setting, knob) for setting, knob in recommendation.preparation.knobs() if knob.should_change]
+    knobs = recommendation.advice.knobs()
+    return [(setting, knob) for setting, knob in knobs if knob.current is not None or knob.should_change]
+
+
+def _list_settings(name: str, recommendation: Recommendation) -> Iterator[Section]:
+    """Yield the values, and beside them their patch."""
+    advice = recommendation.preparation or recommendation.advice
     rows: list[Row] = [
         (
             capitalise(get_setting_name(setting)),
             format_setting(setting, knob.current, "not known"),
             Span(_format_advised(advice, setting, knob), "strong") if knob.should_change else "keep",
         )
-        for setting, knob in shown
+        for setting, knob in _select_knobs(recommendation)
     ]
-    yield Table("Recommended settings", ("setting", "now", "recommended"), rows, (1, 2))
-    yield from document.list_patch_blocks(advice)
-    if advice.risk is not None:
-        if recommendation.preparation is not None:  # any other advice has a tile for it
-            yield Paragraph(f"Risk: {advice.risk.summary}", is_note=True)
-        yield Paragraph(f"Afterwards, watch {advice.risk.watch}.", is_note=True)
-    explained = [(setting, knob) for setting, knob in shown if knob.should_change or not is_about_earlier_loads]
-    if reasons := [f"{capitalise(get_setting_name(setting))}: {knob.reason}" for setting, knob in explained]:
+    values = [
+        Table("Recommended settings", ("setting", "now", "recommended"), rows, (1, 2)),
+        Paragraph(_describe_cost(advice) if advice.changes_settings else "", is_note=True),
+        Paragraph(advice.timing),
+        Paragraph(Span("Try other values", href=url_for("pages.whatif", name=name))),
+    ]
+    yield Section("Settings", values, "settings", "half" if advice.patches else "")
+    if advice.patches:
+        others = Span("Other forms of the patch", href=url_for("pages.latest_report", name=name, _anchor="settings"))
+        yield Section("Apply", [*document.list_patch_blocks(advice), Paragraph(others)], "patch", "half")
+
+
+def _list_reasons(recommendation: Recommendation, *, is_about_earlier_loads: bool) -> Iterator[Block]:
+    """Yield all reasons and risks. An earlier reason to keep a value is left out: it may deny the cause now."""
+    advice = recommendation.preparation or recommendation.advice
+    reasons = [
+        f"{capitalise(get_setting_name(setting))}: {knob.reason}"
+        for setting, knob in _select_knobs(recommendation)
+        if knob.should_change or not is_about_earlier_loads
+    ]
+    if reasons:
         yield Fold("The reason for each value", [Bullets(reasons), Paragraph(advice.next_limit)])
-    others = Span("Other forms of the patch", href=url_for("pages.latest_report", name=name, _anchor="settings"))
-    more = (" \N{MIDDLE DOT} ", others) if advice.patches else ()
-    yield Paragraph((Span("Try other values", href=url_for("pages.whatif", name=name)), *more))
+    if (risk := advice.risk) is not None:
+        yield Fold("All risks, and what to watch", [Paragraph(f"{risk.summary} Afterwards, watch {risk.watch}.")])
 
 
 def _list_changes(service: Service, name: str) -> Block:

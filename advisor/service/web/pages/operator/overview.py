@@ -25,6 +25,7 @@ from advisor.report.summary.incident_wording import (
     name_counted,
 )
 from advisor.report.summary.phase_wording import describe_outlook
+from advisor.report.summary.recommendation_wording import summarise_recommendation
 from advisor.report.summary.server_failures import make_failure_entries
 from advisor.service.record.values import DelayHistory, RecordedIncident
 from advisor.service.state.change_log import Change, list_changes
@@ -43,9 +44,10 @@ from advisor.service.web.pages.components import (
     make_health_badge,
     make_range_choice,
     make_tile,
+    use_arrows,
 )
 from advisor.service.web.pages.operator import delay_chart
-from advisor.service.web.pages.operator.advisory import summarise_gain, summarise_recommendation
+from advisor.service.web.pages.operator.advisory import summarise_gain
 from advisor.service.web.pages.operator.incidents import make_incident_list
 from advisor.service.web.pages.operator.queue_keys import describe_driver, link_key
 from advisor.service.web.pages.parts.blocked import list_blocked_rows
@@ -214,7 +216,8 @@ def _make_advice_tile(
         return make_tile("advice", "A first answer", answer, (f"{ASSUMED_SETTINGS} ", *note))
     if recommendation is not None and status.incident is None and (gain := summarise_gain(recommendation)):
         note = (f"{gain} ", *note)
-    return make_tile("advice", "Recommendation", summarise_recommendation(recommendation), note)
+    summary = "None yet" if recommendation is None else use_arrows(summarise_recommendation(recommendation))
+    return make_tile("advice", "Recommendation", summary, note)
 
 
 def _list_incidents(

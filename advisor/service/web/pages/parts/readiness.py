@@ -3,25 +3,14 @@
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 
-from advisor.model.advice import Recommendation, RecommendationState, Status
+from advisor.model.advice import Recommendation
 from advisor.model.incident import LoadDelay
 from advisor.model.readiness import Readiness
 from advisor.report.document_model import Block, Chart, Paragraph, Section
+from advisor.report.forecast_wording import format_forecast, make_burst_forecast
 from advisor.report.summary import readiness_wording as wording
 from advisor.report.summary.burst_curve import draw_burst_curve
 from advisor.service.web.pages.components import make_tile, use_arrows
-
-
-def get_quiet_readiness(recommendation: Recommendation) -> Readiness | None:
-    """Return the readiness if it leads the pages; None if a load that was observed has more to say."""
-    if recommendation.preparation is not None:
-        return recommendation.readiness
-    was_late = any(seen.is_late for load in recommendation.loads for seen in load.occurrences)
-    is_steady = recommendation.state is RecommendationState.STEADY and not recommendation.awaits_backlog
-    has_answer = recommendation.status is Status.SUFFICES or (
-        recommendation.status is Status.UNKNOWN and not recommendation.loads
-    )
-    return recommendation.readiness if is_steady and has_answer and not was_late else None
 
 
 def summarise_readiness(readiness: Readiness) -> str:
@@ -32,9 +21,9 @@ def summarise_readiness(readiness: Readiness) -> str:
     )
     if not present.burst_count:
         text = f"Even a single {costs.kind} is expected to be late."
-    if (prepared := readiness.prepared) is not None:
-        before, after = (wording.format_delay(one.delay_seconds, costs) for one in (present, prepared))
-        text += f" A burst of {readiness.burst_count:,} would wait {before}; once prepared, {after} at best."
+    if readiness.prepared is not None:
+        before, after = _list_delays(readiness)
+        text += f" A burst of {readiness.burst_count:,} would wait {before}; once prepared, {after}."
     return f"Assumed: {text}" if readiness.is_assumed else text
 
 
@@ -43,11 +32,17 @@ def list_readiness_tiles(readiness: Readiness) -> Iterator[Section]:
     costs = readiness.costs
     capabilities = [capability for capability in (readiness.present, readiness.prepared) if capability is not None]
     counts = _join_figures(wording.format_estimate(capability.burst_count, costs) for capability in capabilities)
-    delays = _join_figures(wording.format_delay(capability.delay_seconds, costs) for capability in capabilities)
+    delays = _join_figures(_list_delays(readiness))
     origin = "from assumed costs" if readiness.is_assumed else "estimated"
-    note = origin if readiness.prepared is None else f"now, and at best once prepared; {origin}"
+    note = origin if readiness.prepared is None else f"now, and once prepared; {origin}"
     yield make_tile("capability", f"{costs.kind}s that it can take at the same time", counts, note)
     yield make_tile("effect", f"Mean delay in a burst of {readiness.burst_count:,}", delays, note)
+
+
+def _list_delays(readiness: Readiness) -> Iterator[str]:
+    yield wording.format_delay(readiness.present.delay_seconds, readiness.costs)
+    if readiness.prepared is not None:
+        yield format_forecast(make_burst_forecast(readiness, readiness.prepared))
 
 
 def _join_figures(figures: Iterable[str]) -> str:

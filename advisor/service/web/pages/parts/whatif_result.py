@@ -5,12 +5,12 @@ from typing import Final
 
 import msgspec
 
+from advisor.analysis.whatif.answer import read_answer
 from advisor.analysis.whatif.charts import CellLink, Curve, Curves, draw_curves, draw_heat_maps
 from advisor.analysis.whatif.wording import (
     INTERVAL_NOTE,
     describe_calibration,
     describe_load,
-    describe_now,
     describe_settings,
     describe_unfinished,
     format_interval,
@@ -23,12 +23,13 @@ from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, capitalise, describe_quantity, format_value, mention_setting
 from advisor.model.report import Report
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
-from advisor.model.setting_table import SETTINGS, SettingName
+from advisor.model.setting_table import FLAG_SETTINGS, SETTINGS, SettingName
 from advisor.model.signal import Unit
 from advisor.report.charts import draw_swatch
 from advisor.report.document_model import (
     Block,
     Bullets,
+    Fold,
     Html,
     Line,
     Paragraph,
@@ -70,13 +71,7 @@ def _get_cells(answer: WhatIf) -> tuple[SettingsCell, SettingsCell]:
 
 def summarise_result(answer: WhatIf) -> str:
     """Summarise the result in one sentence."""
-    _, then = _get_cells(answer)
-    effects = [
-        (f"{describe_quantity(quantity)} {format_interval(after)}, now {before}")
-        for quantity in _QUANTITIES[:2]
-        if (after := then.estimate(quantity)) is not None and (before := describe_now(answer, quantity))
-    ]
-    return f"With {describe_settings(then)}: {'; '.join(effects) or 'no queue wait'}."
+    return read_answer(answer).summary
 
 
 def result_sections(
@@ -87,12 +82,13 @@ def result_sections(
     `link` returns the URL that selects a cell of the map, `selected` is the name of the selected one.
     """
     now, then = _get_cells(answer)
-    yield Section("Current and new settings", list(_prediction(answer, now, then)), "prediction")
     if limitations := list(_list_limitations(now, then, around, report)):
         yield Section("Limitations", [Bullets(limitations)], "guards")
+    figures = Fold("Queue wait, time until ready and use of resources", list(_prediction(answer, now, then)))
+    yield Section("Other figures", [figures], "prediction")
     if around is not None:
         yield from _render_alternatives(answer, around, link, selected)
-    yield Section("Basis of the model", list(_basis(answer)), "basis")
+    yield Section("Basis of the model", [Fold("The simulated load and its parameters", list(_basis(answer)))], "basis")
 
 
 def name_cell(cell: SettingsCell) -> str:
@@ -118,6 +114,8 @@ def _prediction(answer: WhatIf, now: SettingsCell, then: SettingsCell) -> Iterat
     yield Paragraph(("Current: ", describe_settings(now), ". New: ", Span(describe_settings(then), "strong"), "."))
     yield Table("Current and new settings", heads, rows, numbers=range(1, 5))
     yield Paragraph(INTERVAL_NOTE, is_note=True)
+    if then.is_beyond or then.assumes_capacity:
+        yield Paragraph("These figures are a best case: they assume that writes get no slower.", is_note=True)
 
 
 def _text(interval: Interval | None) -> str:
@@ -139,21 +137,32 @@ def _list_limitations(
     now: SettingsCell, then: SettingsCell, around: WhatIf | None, report: Report | None
 ) -> Iterator[str]:
     """Yield sentences about limitations and objections."""
-    if then.is_beyond:
+    has_own_range = then.forecast is not None  # the answer says how sure it is
+    if then.is_beyond and not has_own_range:
         yield (
             "This is a guess: the settings are outside the calibrated range, or need more CPU than the limit allows. "
             "Change the operator's settings in a smaller step, and predict again from the new measurements."
         )
-    if then.assumes_capacity:
+    if then.assumes_capacity and not has_own_range:
         yield (
             "The measurements do not show how much more the API server can handle. The prediction holds only if "
             "writes stay as quick as they were."
         )
     if not then.is_complete:
         yield "Some clusters were not ready when the simulation ended: the means leave out the slowest."
+    if report is not None and _is_recommended(then, report):
+        return
     yield from _without_gain(then, around)
     if report is not None:
         yield from _advice(report, now, then)
+
+
+def _is_recommended(cell: SettingsCell, report: Report) -> bool:
+    advice = report.preparation or report.advice
+    values = advice.present_values | advice.new_values
+    return all(
+        getattr(cell, SETTINGS[name].settings_field) == values.get(name) for name in (*FLAG_SETTINGS, SettingName.CPU)
+    )
 
 
 def _without_gain(then: SettingsCell, around: WhatIf | None) -> Iterator[str]:
@@ -168,7 +177,7 @@ def _without_gain(then: SettingsCell, around: WhatIf | None) -> Iterator[str]:
 
 def _advice(report: Report, now: SettingsCell, then: SettingsCell) -> Iterator[str]:
     """Yield the report's objections to the candidate settings."""
-    advice = report.advice
+    advice = report.preparation or report.advice
     raised = (
         (SettingName.CONCURRENCY, then.concurrency > now.concurrency, advice.concurrency),
         (SettingName.QPS, _get_rate(then) > _get_rate(now), advice.qps),
@@ -209,9 +218,9 @@ def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selecte
 
 
 def _with_limit(around: WhatIf, limit: float | None) -> WhatIf:
-    """Return only the combinations with this CPU limit."""
+    """Return only the combinations with this CPU limit. The page marks no other choice than the recommendation."""
     kept = [index for index, cell in enumerate(around.cells) if cell.cpu_limit_cores == limit]
-    smallest = kept.index(around.smallest) if around.smallest in kept else None
+    smallest = kept.index(around.smallest) if around.smallest in kept and not around.difference else None
     cells = tuple(around.cells[index] for index in kept)
     return msgspec.structs.replace(around, cells=cells, smallest=smallest, best=())
 

@@ -1,0 +1,82 @@
+"""Commands, pages and agents give the same workers and the same forecast for each stored recording."""
+
+import pytest
+import yaml
+
+from advisor.analysis import Options, load_source
+from advisor.analysis.fleet import summarise_report
+from advisor.analysis.whatif.job_queue import JobQueueRules
+from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
+from advisor.analysis.whatif.scenario import analyse_input, encode_snapshot, take_snapshot
+from advisor.report.forecast_wording import format_forecast
+from advisor.report.rendering.json_report import render_json
+from advisor.report.summary.entries import describe_gain
+from advisor.sources.recordings.recording import RecordingSource
+from fakes.paths import ROOT
+from fakes.service.running_service import NOW
+from fakes.waiting import HANG_SECONDS
+from tests.service.mcp.tool_calls import call
+from tests.service.web.pages import page
+from tests.service.web.whatif_form import get_page, submit_form
+from tests.service.web.whatif_requests import WhatIfWorld
+from tests.support import run
+
+RECORDINGS = sorted((ROOT / "tests" / "shared").glob("recordings*/*/"))
+FEWEST_RUNS = RunLimits(seconds=0.0, draws=0, draws_around=0, workers=1, qps_values=1)
+OPTIONS = {"concurrency": "concurrency", "qps": "qps", "burst": "burst", "cpu_cores": "cpu"}
+
+
+def ask_what_if(world, values):
+    """Return the answers of the MCP tool and of the page."""
+    world.whatifs = WhatIfRunner(JobQueueRules(limit_seconds=10 * HANG_SECONDS), FEWEST_RUNS)
+    world.whatifs.start()
+    try:
+        answer = call(world, "what_if", **values)
+        while "the work continues" in answer:
+            answer = call(world, "what_if", **values)
+        return [answer, get_page(world.client(), submit_form(world.client(), values)).text]
+    finally:
+        world.whatifs.stop(HANG_SECONDS)
+
+
+@pytest.mark.untraced
+@pytest.mark.long_except("throttled-one-worker")
+@pytest.mark.parametrize("recording", RECORDINGS, ids=lambda path: path.name)
+def test_every_channel_has_the_same_workers_and_forecast(recording, tmp_path, capsys):
+    loaded = load_source(RecordingSource(recording))
+    report, leading = analyse_input(loaded, Options())
+
+    present_workers = int(report.advice.concurrency.current)
+    chart_values = tmp_path / "values.yaml"
+    chart_values.write_text(f"reconcileConcurrency: {present_workers}\nresources: {{limits: {{cpu: 100m}}}}\n")
+    assert run("analyze", str(recording), "--write-patch", str(chart_values)) == 0
+    assert yaml.safe_load(chart_values.read_text())["reconcileConcurrency"] == report.advice.sizing.concurrency
+
+    world = WhatIfWorld()
+    world.store.add_report("one", NOW, summarise_report(report), render_json(report).encode())
+    advisory, diagnosis = page(world, "/advisory/one").text, call(world, "diagnose")
+    workers = report.advice.new_values.get("concurrency")
+    if workers is not None:
+        assert f"reconcileConcurrency: {workers:g}\n" in f"{diagnosis}\n"
+        assert f"concurrency {present_workers} \N{RIGHTWARDS ARROW} {workers:g}" in advisory
+    if leading is None or leading.published is None:
+        return
+
+    figure = format_forecast(leading.published)
+    assert figure in advisory
+    if report.predictions:
+        assert figure in describe_gain(report)
+        assert figure in diagnosis
+
+    stated = {OPTIONS[name]: value for name, value in leading.recommended.items() if name in OPTIONS}
+    values = {name: value if name == "cpu" else int(value) for name, value in stated.items()}
+    capsys.readouterr()
+    assert run("whatif", "--recording", str(recording), *(f"--{name}={value}" for name, value in values.items())) == 0
+    printed = " ".join(capsys.readouterr().out.split())
+    world.store.set_whatif_snapshot("one", NOW, encode_snapshot(take_snapshot("one", loaded, report, leading)))
+    for answer in (printed, *ask_what_if(world, values)):
+        forecast, _, recommendation = answer.partition("Recommendation: ")
+        assert leading.name in forecast
+        assert figure in forecast
+        assert figure in recommendation
+        assert "Choose" not in forecast
