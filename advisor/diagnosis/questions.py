@@ -60,7 +60,7 @@ _OBJECTS: Final = _FigureGuide(
 )
 _GUIDES: Final = {
     "limiter_wait_seconds_mean": _FigureGuide(
-        "how long API requests wait in the client's limiter",
+        "how long API requests wait in the client's limiter on average",
         query=_MEAN.format("rest_client_rate_limiter_duration_seconds", ""),
         other_way="'Waited for ... due to client-side throttling' lines in the operator's log",
     ),

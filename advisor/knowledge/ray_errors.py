@@ -380,6 +380,16 @@ ERRORS: Final = {
             is_distinct=False,
         ),
     ),
+    "vllm-project/vllm ray_utils.py, and its executor for Ray": (
+        KnownError(
+            r"Current node has no GPU available|Ray does not allocate any GPUs on the driver node",
+            "Ray has no free GPU for vLLM on the node where it starts",
+            "See in `ray status -v` whether that node has GPUs, and whether they are reserved. If it has none, start "
+            "vLLM in a Pod with a limit for nvidia.com/gpu. If vLLM's own deployment or task holds them with num_gpus, "
+            "ask for them in the bundles of its placement group instead.",
+            ends_job=True,
+        ),
+    ),
     # These wrap other errors, whose rows say more.
     "ray-project/ray python/ray/{util/client,serve/_private/deployment_state.py} src/ray/util/logging.cc": (
         KnownError(

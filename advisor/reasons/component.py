@@ -127,7 +127,7 @@ class Pattern:
     is_generic: bool = False  # says how a call failed but not why, so a cause that the figures prove comes first
     is_routine: bool = False  # means nothing before it has lasted longer than usual, even if it was pasted
     is_last_word: bool = False  # supersedes its object's other statements of the same kind
-    is_independent_of_load: bool = False  # although its kind is not in `kinds.INDEPENDENT_OF_LOAD`
+    is_independent_of_load: bool | None = None  # if it differs from what `kinds.INDEPENDENT_OF_LOAD` says
     is_node_loss: bool = False  # the Pod went with its node, which is no loop however often it happens
     is_unexplained: bool = False  # only our model of KubeRay says that the object waits
     ended_by: frozenset[str] | None = None

@@ -39,6 +39,7 @@ class Blocked:
     is_ongoing: bool
     is_usual: bool = False
     loops: tuple[Loop, ...] = ()
+    is_serving: bool = False  # a RayService that answers requests all the same
 
     @classmethod
     def from_holds(cls, top: ObjectId, holds: Sequence[Hold], now: float, *, is_ongoing: bool) -> Self:
@@ -108,10 +109,11 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
     shown = first.hold if first.hold.retry_by is None else join_retries([blocked.hold for blocked in group])
     explanation = explain(shown, first.top)
     who = "the operator" if is_operator else _format_group(group)
-    predicate = _get_predicate(first, is_several=len(group) > 1 and not is_operator)
+    predicate = _get_predicate(group, is_several=len(group) > 1 and not is_operator)
     # An error that was pasted alone does not show that anything waits.
     is_alone = who == UNNAMED and (match.stage in _OF_ERRORS or source is StatementSource.CONTAINER_LOG)
-    names_itself = is_operator and who in explanation.meaning
+    is_head_service = first.top.kind == "Service" and match.kind is ReasonKind.WAITS_FOR_HEAD
+    names_itself = is_head_service or (is_operator and who in explanation.meaning)
     lead = f"{who}{predicate} because" if is_operator and predicate else f"{who}{predicate}:"
     summary = explanation.meaning if is_alone or names_itself else f"{lead} {explanation.meaning}"
     namespaces = Counter(blocked.top.namespace for blocked in group if blocked.top.namespace)
@@ -143,7 +145,8 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
     return structs.replace(reason, owner=get_owner(reason))
 
 
-def _get_predicate(blocked: Blocked, *, is_several: bool) -> str:
+def _get_predicate(group: Sequence[Blocked], *, is_several: bool) -> str:
+    blocked = group[0]
     stage = blocked.hold.match.stage
     is_one_line = blocked.hold.statement.source is StatementSource.LOG and blocked.count == 1
     if blocked.loops:
@@ -156,8 +159,12 @@ def _get_predicate(blocked: Blocked, *, is_several: bool) -> str:
         return " only wait for a retry" if is_several else " only waits for a retry"
     if blocked.is_ongoing and blocked.hold.is_queueing and stage is Stage.SCHEDULING:
         return " queue for a node" if is_several else " queues for a node"
-    verb = ("are" if is_several else "is") if blocked.is_ongoing else ("were" if is_several else "was")
-    return f" {verb} held up"
+    singular, plural = " was held up", " were held up"
+    if all(member.is_serving for member in group):
+        singular, plural = " still serves", " still serve"
+    elif blocked.is_ongoing:
+        singular, plural = " is held up", " are held up"
+    return plural if is_several else singular
 
 
 def _format_object(subject: ObjectId) -> str:

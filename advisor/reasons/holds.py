@@ -88,7 +88,8 @@ class Hold:
         """Whether it is known that no number of reconcile workers, QPS or CPU of the operator changes it."""
         if self.subject.kind == OPERATOR_KIND or self.circumstance is Circumstance.INTERMITTENT:
             return False
-        return self.match.kind in INDEPENDENT_OF_LOAD or self.match.pattern.is_independent_of_load
+        own = self.match.pattern.is_independent_of_load
+        return self.match.kind in INDEPENDENT_OF_LOAD if own is None else own
 
     @property
     def lasting_seconds(self) -> float:

@@ -53,6 +53,8 @@ _RECONCILE_SECONDS: Final = 30.0
 """A reconcile that has been silent for that long has ended."""
 _NEW_LEADER: Final = "new leader"
 """Stands for the ID of the reconcile with which a new leader begins, which may log nothing."""
+_MAY_STOP_SERVING: Final = frozenset({ReasonKind.DASHBOARD_UNREACHABLE, ReasonKind.SERVE_DEPLOY_FAILED})
+"""Beside these, a RayService's readiness does not show that its applications answer."""
 _PAST_FACTOR: Final = 5.0
 """A hold that has ended is reported if it lasted this many times as long as usual."""
 _PAST_SECONDS: Final = 3600.0
@@ -348,9 +350,18 @@ class Judge:
                 current.setdefault(self.get_top(held), {}).setdefault(hold.match.kind, []).append(hold)
         for top, by_kind in current.items():
             candidates = [_make_ongoing(top, holds, now, get_usual) for holds in by_kind.values()]
+            if self._is_serving(top) and _MAY_STOP_SERVING.isdisjoint(by_kind):
+                candidates = [replace(blocked, is_serving=True) for blocked in candidates]
             causes = [blocked for blocked in candidates if not blocked.hold.match.is_symptom]
             yield from causes or [min(candidates, key=lambda blocked: rank_hold(blocked.hold, now))]
         yield from filter(None, expired)
+
+    def _is_serving(self, top: ObjectId) -> bool:
+        """Whether a RayService is ready by its status. That may be stale if none of its known heads is ready."""
+        if top.kind != "RayService" or not self._objects.get(top, _RayObject()).is_settled:
+            return False
+        heads = {known.is_head_ready for known in self._objects.values() if known.owner == top}
+        return True in heads or False not in heads
 
     def _is_usual_start(self, held: ObjectId, hold: Hold, waiting: Container[ObjectId], now: float) -> bool:
         """Whether a hold only says that a start takes long, and the start's own time has not run out.

@@ -24,14 +24,22 @@ from advisor.reasons.ranking import rank_reason
 _YOUNG_SECONDS: Final = 120.0
 
 
-def judge_log(judge: Judge, end: float, *, is_excerpt: bool) -> tuple[Reason, ...]:
-    """Return the reasons at the Unix time of a log's last line."""
+def judge_log(
+    judge: Judge, end: float, *, is_excerpt: bool, first_failures: Collection[tuple[str, str, float]] = ()
+) -> tuple[Reason, ...]:
+    """Return the reasons at the Unix time of a log's last line.
+
+    In a long log, an error must last as long as it does in a healthy start. But if an object has failed since its first
+    logged reconcile, the log does not show that the error is recent, however many other lines it has.
+    ``first_failures`` has namespace, name and time of such errors.
+    """
 
     def get_usual_seconds(hold: Hold) -> float:
         usual = hold.usual_seconds
         if hold.match.is_routine:
             return usual
-        return 0.0 if usual == ONLY_IF_PASTED or is_excerpt else min(usual, _YOUNG_SECONDS)
+        is_age_unknown = is_excerpt or (hold.subject.namespace, hold.subject.name, hold.first) in first_failures
+        return 0.0 if usual == ONLY_IF_PASTED or is_age_unknown else min(usual, _YOUNG_SECONDS)
 
     return judge.list_reasons(-math.inf, end, get_usual_seconds)
 

@@ -3,6 +3,7 @@ import pytest
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.inputs.work import Key
 from advisor.model.signal import Quality, Window
+from advisor.signals.objects.log_signals import generalise_error
 from advisor.signals.work.history import KeyTotals
 from tests.signals.builders import digest, record
 
@@ -149,14 +150,15 @@ class TestCommonestError:
             record(2, Subject.ERROR, detail='pods "b-cpu-1zzzz" is forbidden: exceeded quota'),
             record(3, Subject.ERROR, detail="time out"),
         )
-        assert found.commonest_error(WINDOW) == "pods … is forbidden: exceeded quota"
+        assert "b-cpu" in found.commonest_error(WINDOW)
+        assert generalise_error(found.commonest_error(WINDOW)) == "pods … is forbidden: exceeded quota"
         assert found.commonest_error(Window(2.5, 9)) == "time out"
 
     def test_no_errors_give_no_commonest_error(self) -> None:
         assert digest(record(1, Subject.ERROR, detail="x")).commonest_error(Window(5, 9)) == ""
 
     def test_error_text_is_cut_at_200_characters(self) -> None:
-        assert digest(record(1, Subject.ERROR, detail="x" * 500)).commonest_error(WINDOW) == "x" * 200
+        assert generalise_error("x" * 500) == "x" * 200
 
 
 def test_reconcile_that_was_silent_for_years_costs_no_time() -> None:

@@ -169,7 +169,10 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
 
 def _collect_details(excerpts: "Collection[LogExcerpt]", scraped: "ScrapeEvidence | None") -> Details:
     """Return what the facts leave out; of several logs the first one counts, as it does for their facts."""
-    details = Details(throttling=next((excerpt.throttling for excerpt in excerpts if excerpt.throttling), None))
+    details = Details(
+        throttling=next((excerpt.throttling for excerpt in excerpts if excerpt.throttling), None),
+        commonest_error=next((excerpt.commonest_error for excerpt in excerpts if excerpt.commonest_error), ""),
+    )
     load = next((excerpt.load for excerpt in excerpts if excerpt.load is not None and excerpt.load.keys), None)
     if load is not None:
         details = details._replace(keys=load.keys, window=load.window)

@@ -321,6 +321,11 @@ def _suspect(case: Case) -> Candidate | None:
         else:
             reason = "QPS 0 selects the client's default, and the limiter's wait is not known"
 
+    longest_wait = case.signals.log.throttle_wait_seconds_peak.value
+    if longest_wait is not None and not case.signals.client.limiter_wait_seconds_mean.known:
+        wait = format_value(longest_wait, Unit.SECONDS)
+        reason = f"API requests have waited up to {wait} in the limiter, but their mean wait is not known"
+
     if are_requests_slow and not case.seems_idle:
         support = Support.FIGURE
     elif qps:

@@ -23,6 +23,8 @@ from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingC
 from advisor.model.formatting import format_names
 from advisor.model.reason import ReasonKind
 from advisor.model.signals import ControllerSignals
+from advisor.reasons.matching import find_quoted_message
+from advisor.signals.objects.log_signals import generalise_error
 
 _PAGE = Page(
     code=FindingCode.ERROR_RETRIES,
@@ -64,6 +66,9 @@ _MAX_NAMED_CONTROLLERS = 3
 ERROR_LABEL = "most frequent error: "
 """The start of a line of evidence, which an error message from the operator's log follows. That message is untrusted
 text, and the MCP server finds it by this label in order to quote it."""
+_READ_ERRORS = (
+    'read the errors in the operator\'s log ("Reconciler error"); if an admission webhook fails, they name it'
+)
 FAILING_WRITES = "The API server answered many of the operator's writes with 5xx, or not at all."
 
 
@@ -102,12 +107,9 @@ def _examine(case: Case) -> Finding | None:
     other_names = [controller.controller for controller in failing_controllers if controller is not worst]
     if other_names:
         summary += f" Those of {format_names(other_names, _MAX_NAMED_CONTROLLERS)} fail as well."
-    if signals.log.commonest_error:
-        instruction = "fix the cause of the most frequent error; the operator then recovers by itself"
-    else:
-        instruction = (
-            f'read the errors{of_controller} in the operator\'s log ("Reconciler error"), or give that log to analyze'
-        )
+    ask_for_log = (
+        f'read the errors{of_controller} in the operator\'s log ("Reconciler error"), or give that log to analyze'
+    )
 
     return finding(
         case,
@@ -118,10 +120,24 @@ def _examine(case: Case) -> Finding | None:
         summary=summary,
         shown=_list_evidence(case, worst, failed_ratio, is_about_one_controller=is_about_one_controller),
         checks=(_check_harmless_errors(case),),
-        next_steps=(instruction,),
+        next_steps=(_describe_fix(case) or ask_for_log,),
         subject=worst.controller,
         lost_seconds=overall_ratio * case.lost_seconds,
     )
+
+
+def _describe_fix(case: Case) -> str:
+    """Say what to do about the most frequent error in the operator's log; "" if no error is known.
+
+    A standard error, such as a timeout, is too vague to lead a report that has this finding, so it is explained here.
+    """
+    message = case.signals.log.commonest_error
+    if not message:
+        return ""
+    match = find_quoted_message(message)
+    if match is None or not match.pattern.is_generic:
+        return "fix the cause of the most frequent error; the operator then recovers by itself"
+    return f"fix the most frequent error: {match.pattern.meaning}. {match.pattern.fix.removesuffix('.')}"
 
 
 def _is_failing(case: Case, controller: ControllerSignals) -> bool:
@@ -215,7 +231,7 @@ def _quote_commonest_error(case: Case) -> tuple[Evidence, ...]:
     message = case.signals.log.commonest_error
     if not message:
         return ()
-    return (Evidence(text=f"{ERROR_LABEL}{message}", origin="operator log"),)
+    return (Evidence(text=f"{ERROR_LABEL}{generalise_error(message)}", origin="operator log"),)
 
 
 def _check_harmless_errors(case: Case) -> Check:
@@ -251,7 +267,7 @@ def describe_failing_writes(case: Case) -> Finding:
         summary="Objects wait for the retry of a failed write, and not for a reconcile worker.",
         shown=(evidence("answers 5xx", signals.client.server_error_ratio), *error_rates, *_quote_commonest_error(case)),
         next_steps=(
-            'read the errors in the operator\'s log ("Reconciler error"); if an admission webhook fails, they name it',
+            _describe_fix(case) or _READ_ERRORS,
             "kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations",
         ),
     )

@@ -208,6 +208,7 @@ def _list_known_figures(case: Case) -> tuple[Evidence, ...]:
     name = controller.controller
     figures = (
         evidence(f"queue wait of {name}, mean", controller.queue_wait_seconds_mean),
+        evidence("longest wait in the client's limiter", case.signals.log.throttle_wait_seconds_peak),
         evidence(f"objects of {name} waiting, mean", controller.depth_mean),
         evidence(f"reconcile workers of {name} busy", controller.utilisation),
         evidence(f"time of one {name} reconcile, mean", controller.work_seconds_mean),

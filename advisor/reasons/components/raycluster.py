@@ -46,6 +46,18 @@ CONDITIONS: Final = {
 CERTIFICATES_ISSUED: Final = frozenset({"MTLSPKIReady"})
 _make_wait: Final = partial(Pattern, Kind.CLUSTER_NOT_READY, usual_seconds=600.0, is_symptom=True)
 _make_head_wait: Final = partial(Pattern, Kind.WAITS_FOR_HEAD, usual_seconds=120.0, is_symptom=True)
+HEAD_NOT_SELECTED: Final = "HeadNotSelected"
+NO_ENDPOINTS: Final = "NoEndpoints"
+"""Our reasons for what a head's pasted Service shows."""
+_make_service_fault: Final = partial(
+    Pattern,
+    Kind.WAITS_FOR_HEAD,
+    r"the Service (?P<service>\S+)",
+    is_quotable=False,
+    stage=Stage.CONFIG,
+    commands=("kubectl get pods --namespace {namespace} --selector ray.io/node-type=head --show-labels",),
+    owner=Owner.WORKLOAD,
+)
 _make_suspension: Final = partial(Pattern, Kind.QUEUED, usual_seconds=ONLY_IF_PASTED)
 _make_loss: Final = partial(Pattern, detail=0, usual_seconds=math.inf, is_routine=True)
 """One replaced Pod is no reason; `sequences.lost_pods` counts them."""
@@ -237,6 +249,21 @@ _PATTERNS: Final = {
         _make_wait(
             on=r"status (?:NotReady|Pending|ContainerCreating|PodInitializing|Init:\d\S*)",
             is_fallback=True,
+        ),
+    ),
+    "ray-project/kuberay ray-operator/controllers/ray/common/service.go": (
+        _make_service_fault(
+            on=f"status {HEAD_NOT_SELECTED}",
+            meaning="the Service {service} does not lead to the head Pod",
+            fix="The head Pod must have each label of the Service's selector. Correct the label that differs, in the "
+            "head's Pod template or in the Service.",
+        ),
+        _make_service_fault(
+            on=f"status {NO_ENDPOINTS}",
+            meaning="the head's Service {service} has no endpoints",
+            fix="Check that the head Pod exists and is ready. If it is, compare its labels with the Service's "
+            "selector.",
+            is_independent_of_load=False,  # the operator may not have created the head yet
         ),
     ),
     "ray-project/kuberay ray-operator/controllers/ray/common/pod.go": (

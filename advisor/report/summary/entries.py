@@ -20,6 +20,7 @@ from msgspec.structs import replace
 
 from advisor.advice.action import decide_action, get_question, is_step_back
 from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.diagnosis.findings.error_retries import ERROR_LABEL
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, get_measured_period, has_own_figures
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.action import Situation
@@ -65,6 +66,7 @@ from advisor.report.summary.recommendation_wording import (
     describe_status,
 )
 from advisor.report.summary.server_failures import make_failure_entries
+from advisor.signals.objects.log_signals import generalise_error
 
 _LANGUAGE_BY_PATCH_KIND: Final = {
     "helm-values": "yaml",
@@ -224,6 +226,8 @@ def _select_evidence_texts(report: Report) -> list[str]:
     without_number = [evidence.text for evidence in usable_evidence if evidence.value is None]
     possible_causes = {f"{cause.code.value}: {cause.reason}" for cause in report.candidates}
     quotes = [text for text in without_number if text not in possible_causes]
+    if (error := find_unexplained_error(report)) is not None:  # it has the entry "Error"
+        quotes = [text for text in quotes if text != ERROR_LABEL + generalise_error(error.message)]
     return [*figures[:_MAX_EVIDENCE], *quotes[:_MAX_EVIDENCE]]
 
 

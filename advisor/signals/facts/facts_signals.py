@@ -64,6 +64,7 @@ class Details(NamedTuple):
     throttling: LoggedThrottling | None = None
     keys: tuple[KeyLoad, ...] = ()  # the busiest objects of a log
     window: Window = HOUR  # the time of that log, in which they were counted
+    commonest_error: str = ""  # of the reconciles in a log
 
 
 _NO_DETAILS: Final = Details()
@@ -265,7 +266,7 @@ def _log(origins: Origins, facts: ClientFacts, details: Details) -> LogSignals:
         "client",
         None,
         throttled_kind="",
-        commonest_error="",
+        commonest_error=details.commonest_error,
         throttle_lines=_signal(origins, lines, "throttle_lines", "client.throttle_lines_per_hour"),
         throttle_wait_seconds_peak=_lower_bound(
             origins, facts.limiter_wait_seconds_max, "throttle_wait_seconds_peak", "client.limiter_wait_seconds_max"

@@ -213,9 +213,15 @@ class LogDigest:
                 yield (key, group), start, math.inf
 
     def commonest_error(self, window: Window) -> str:
-        """Return the most frequent error text without names in it; "" without errors."""
-        texts = (_REFUSED_DETAIL.sub("…", failure.text) for failure in self.failures_in(window))
-        return _find_most_common(" ".join(text.split())[:200] for text in texts)
+        """Return the last of the most frequent errors, which may differ in their names; "" without errors."""
+        texts = [failure.text for failure in self.failures_in(window)]
+        commonest = _find_most_common(map(generalise_error, texts))
+        return next((text for text in reversed(texts) if generalise_error(text) == commonest), "")
+
+
+def generalise_error(text: str) -> str:
+    """Return the beginning of an error in one line, without the names in it."""
+    return " ".join(_REFUSED_DETAIL.sub("…", text).split())[:200]
 
 
 def _name_longest_blocked(blocked: Mapping[tuple[Key, str], float]) -> str:

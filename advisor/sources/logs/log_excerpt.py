@@ -56,6 +56,7 @@ class LogExcerpt(NamedTuple):
     load: LoggedLoad | None = None
     throttling: LoggedThrottling | None = None
     other_controllers: frozenset[str] = frozenset()  # that are not KubeRay's; they too identify the operator
+    commonest_error: str = ""  # of its reconciles
 
     def with_load(self, load: LoggedLoad) -> "LogExcerpt":
         """Return the excerpt with a load, whose figures are added to the facts."""
@@ -176,5 +177,8 @@ def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None]
         ),
         process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(max(scanner.lease_lines.values(), default=0))),
     )
-    excerpt = LogExcerpt(facts, frozenset(scanner.groups), scanner.lines, (), throttling=throttling)
+    error = digest.commonest_error(Window(-math.inf, math.inf))
+    excerpt = LogExcerpt(
+        facts, frozenset(scanner.groups), scanner.lines, (), throttling=throttling, commonest_error=error
+    )
     return excerpt.with_load(measure_load(digest, scanner.dated.window, has_every_reconcile=True))

@@ -75,6 +75,7 @@ class LogErrors:
 
     ``explaining`` has the first statement that is the likely cause of each kind of reason, if there is such a reason.
     ``lasting`` has the errors that have repeated for too long to be called harmless, by their explanation.
+    ``first_failures`` has namespace, name and time of the errors in each object's first logged reconcile.
 
     Args:
         reference: Unix time near the log's, for lines without a year or a time.
@@ -88,6 +89,8 @@ class LogErrors:
         self.last_unknown = ""  # below error level, but with an error's field or words
         self.harmless: dict[str, tuple[str, int]] = {}
         self.lasting: dict[str, ErrorRun] = {}
+        self.first_failures: set[tuple[str, str, float]] = set()
+        self._first_reconciles: dict[_Key, str] = {}  # their IDs
         self.cancellations = Cancellations()
         self._discovery: ErrorRun | None = None  # since the operator's last start
         self._runs: dict[_Key, ErrorRun] = {}
@@ -138,6 +141,7 @@ class LogErrors:
             self._take_time(record.time)
             self._tracker.add_record(record)
             key = _Key(record.controller, record.namespace, record.name)
+            self._first_reconciles.setdefault(key, record.reconcile_id)
             if key in self._runs and self._is_after_success(key, record):
                 del self._runs[key]
 
@@ -228,6 +232,9 @@ class LogErrors:
             self._count_harmless(ROUTINE, record.detail)
         elif match.kind is not ReasonKind.CLUSTER_NOT_READY:
             self.last_error = record.detail
+            first_id = self._first_reconciles.setdefault(key, record.reconcile_id)
+            if first_id and first_id == record.reconcile_id:
+                self.first_failures.add((key.namespace, key.name, record.time))
         if match.stops_operator and not key.name:
             self._tracker.add_record(self._make_record(Subject.FAILURE, _Key(), "", record.detail))
         else:

@@ -166,7 +166,10 @@ def _continues(before: str, line: str) -> bool:
 
 def _join(pieces: Sequence[str]) -> str:
     """Return the message alone, without the field's name or the sentence around it."""
-    text = _LABEL.sub("", join_wrapped(pieces).replace('\\"', '"')).removesuffix('"}')
+    line = join_wrapped(pieces).replace('\\"', '"')
+    text = _LABEL.sub("", line).removesuffix('"}')
+    if line.startswith("message: '"):  # as kubectl quotes it in YAML
+        text = text.removesuffix("'")
     return next((code for code in text.split("`")[1::2] if find_quoted_message(code)), text)
 
 

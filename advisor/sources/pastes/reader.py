@@ -27,6 +27,7 @@ from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_new
 from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
 from advisor.sources.logs.ray.log_lines import quote_line
 from advisor.sources.logs.ray.pasted_logs import MAX_LINES
+from advisor.sources.pastes.head_services import add_head_services
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import is_other_program
@@ -67,8 +68,11 @@ _REUSE_CLIENT: Final = (
     "reuses its client, or raise that client's burst"
 )
 _MEASURE_LIMITER: Final = (
-    "to see whether QPS and burst are too low, give several minutes of the log, or the operator's metrics: "
-    "`kuberay-advisor analyze --scrape URL`"
+    "to see whether QPS and burst are too low, give the operator's metrics: `kuberay-advisor analyze --scrape URL`"
+)
+_ASK_CLUSTER: Final = (
+    "if a Ray object is stuck, run `kubectl kuberay-advisor why` for it; if the operator is slow, run "
+    "`kubectl kuberay-advisor analyze` while users wait"
 )
 _MAX_NAMED: Final = 3
 _ABOUT_RAY: Final = re.compile(r"(?<![a-z])(?:[Kk]ube)?[Rr]ay|RAY_|-(?:head|worker)-[a-z0-9]{5}\b")
@@ -91,7 +95,7 @@ class Pasted(NamedTuple):
     all_clear: str  # what to say if there is no reason
     signs: Signs
     other_operator: ObjectId | None = None  # the Pod or Deployment of the log, if nothing in the texts is about Ray
-    remedy: str = ""  # for lines that are no fault, but cost time
+    remedy: str = ""  # what to do if there is no reason
     is_about_ray: bool = False  # whether any text names Ray, its objects or its Pods
 
 
@@ -137,7 +141,7 @@ class PasteReader:
         output, reader = self._output, LineReader(path, limit=LOG_LIMIT)
         head = list(islice(LineReader(path, limit=LOG_LIMIT), _MAX_KEPT_LINES + 1))
         self._saved_at = max(self._saved_at, path.stat().st_mtime)
-        parts, other_lines = len(output.objects) + len(output.events), len(output.other_lines)
+        parts, other_lines = output.count_parts(), len(output.other_lines)
         splitter, last_lines = Splitter(output), deque[bytes](maxlen=_MAX_SIGN_LINES)
         if len(head) > _MAX_KEPT_LINES:
             entries: Iterable[bytes] = splitter.split(_keep(reader.with_rest(oldest_first(reader)), last_lines))
@@ -152,7 +156,7 @@ class PasteReader:
         others = output.other_lines[other_lines:]
         ray_texts = list(list_ray_texts(others, output.containers))
         self._ray_texts += ray_texts
-        has_objects = len(output.objects) + len(output.events) > parts or bool(ray_texts)
+        has_objects = output.count_parts() > parts or bool(ray_texts)
         self._last_lines.append("\n".join(clean_line(line[:_MAX_SIGN_BYTES]) for line in last_lines))
         is_known = (
             errors.entries or has_objects or excerpt.facts != Facts() or find_known_bugs({"": self._last_lines[-1]})
@@ -165,7 +169,7 @@ class PasteReader:
             del output.other_lines[other_lines:]
             return excerpt
         is_excerpt = errors.entries <= _MAX_EXCERPT_ENTRIES
-        reasons = pasted.judge_log(tracker, errors.end, is_excerpt=is_excerpt)
+        reasons = pasted.judge_log(tracker, errors.end, is_excerpt=is_excerpt, first_failures=errors.first_failures)
         of_states = pasted.judge_log(errors.judge_states(), errors.end, is_excerpt=is_excerpt)
         self._state_reasons += add_logged_times(of_states, is_dated=errors.has_dates)
         messages = [reader.problem, *_describe_other_errors(errors, reasons), *cuts]
@@ -201,6 +205,7 @@ class PasteReader:
         snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at, other and other.name)
         add_loose_messages(snapshot.changes, self._output.other_lines)
         add_ray_texts(snapshot, self._ray_texts)
+        add_head_services(snapshot, self._output.services, self._output.objects)
         reasons = [*self._reasons, *_judge(snapshot)]
         reasons += pasted.select_lasting_errors(self._routine_errors, reasons)
         if pasted.lacks_cause([reason for reason in reasons if reason.kind is not ReasonKind.RAY_ERROR]):
@@ -249,12 +254,15 @@ class PasteReader:
         return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other, remedy, is_about_ray)
 
     def _choose_remedy(self) -> str:
-        """Return what to do about lines that are no fault, but cost time; "" without such lines."""
+        """Return what to do if no cause is found; "" if the usual request for descriptions of the objects fits."""
         if self._longest_wait_seconds:
             return _MEASURE_LIMITER
         if self._has_repeated_discovery:
             return _REUSE_CLIENT
-        return find_remedy({lines.meaning for lines in self._harmless})
+        if remedy := find_remedy({lines.meaning for lines in self._harmless}):
+            return remedy
+        described = {view.subject.kind for view in self._output.objects if view.has_status and not view.has_ages}
+        return _ASK_CLUSTER if "Pod" in described and described & RAY_KINDS else ""
 
     def _describe_all_clear(self, snapshot: PastedState, *, has_unread_error: bool) -> str:
         """Return what to say if neither a reason nor a figure shows a cause."""

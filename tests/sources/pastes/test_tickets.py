@@ -54,6 +54,8 @@ def test_error_is_found_without_what_surrounds_it(text):
         ("ConnectionError: Could not find any running Ray instance.", "no Ray node"),
         ("TimeoutError: GetOrCreateRuntimeEnv request failed after 5 attempts.", "no_proxy"),
         ("The deployment failed to start 3 times in a row.", "constructor"),
+        ("(EngineCore_DP0 pid=7) ValueError: Current node has no GPU available. current_node_resource={}", "bundles"),
+        ("ERROR 02-09 02:31:11 engine.py:389] Ray does not allocate any GPUs on the driver node.", "bundles"),
         ("(pid=7) RuntimeError: No CUDA GPUs are available", "num_gpus"),
         ("(pid=7) OSError: [Errno 28] No space left on device", "df"),
         ("(pid=7) OSError: [Errno 24] Too many open files", "ulimit"),

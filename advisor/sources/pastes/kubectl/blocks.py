@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from advisor.model.reason import ObjectId, StatementSource
 from advisor.sources.logs.ray.pasted_logs import BLOCK_END
-from advisor.sources.pastes.kubectl import describe, events, pod_rows, tables
+from advisor.sources.pastes.kubectl import describe, events, pod_rows, services, tables
 from advisor.sources.pastes.kubectl.documents import find_documents
 from advisor.sources.pastes.kubectl.manifests import read_tree
 from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
@@ -48,11 +48,16 @@ class KubectlOutput:
     def __init__(self) -> None:
         self.objects: list[PastedObject] = []
         self.events: list[PastedEvent] = []
+        self.services: list[services.HeadService] = []
         self.other_lines: list[tuple[str, ObjectId]] = []
         self.containers: dict[ObjectId, str] = {}  # of the Pods whose log was asked for; "" if none was named
         self._history = pod_rows.PodHistory()
         self._subject = _UNKNOWN  # what the lines so far are about
         self._is_about_operator = False
+
+    def count_parts(self) -> int:
+        """Return how many objects, Events and Services have been read."""
+        return len(self.objects) + len(self.events) + len(self.services)
 
     def note_topic(self, line: str) -> None:
         """Remember whether a line is about the operator's Pod or Ray's, to assign objects without a name."""
@@ -90,7 +95,9 @@ class KubectlOutput:
                 table = []
             if not (is_row or row or tables.is_header(line)):
                 header = header if line.strip() else ""
-                pending.append(line)
+                listed = services.read_row(line, header, command.namespace)
+                self.services += listed
+                pending.append("" if listed else line)
                 continue
             if pending:
                 yield from self._read_structure(pending)
@@ -134,12 +141,14 @@ class KubectlOutput:
         """Read YAML and JSON documents up to the first description, and descriptions from there on."""
         first = next((index for index, line in enumerate(lines) if describe.is_start(line)), len(lines))
         yield from self._read_documents(lines[:first])
+        self.services += services.read_description(lines[:first], self._subject)
         starts = [
             index for index in range(first + 1, len(lines) - 1) if describe.is_next_object(*lines[index : index + 2])
         ]
         for start, end in zip((first, *starts), (*starts, len(lines)), strict=True) if first < len(lines) else ():
             if lines[start].lstrip().startswith("Name:") and start != first:
                 self._subject = self._subject._replace(name="")
+            self.services += services.read_description(lines[start:end], self._subject)
             manifest = describe.read_description(lines[start:end], self._subject.kind)
             if not self._add_tree(manifest, is_whole=False):
                 kind, named = str(manifest.get("kind", self._subject.kind)), manifest["metadata"]
@@ -152,7 +161,9 @@ class KubectlOutput:
         for document in find_documents(lines):
             entries = list(_list_log_entries(document.tree))
             yield from entries
-            if entries or self._add_tree(document.tree, is_whole=document.is_whole):
+            found = list(services.read_tree(document.tree, self._subject.namespace, is_whole=document.is_whole))
+            self.services += found
+            if entries or self._add_tree(document.tree, is_whole=document.is_whole) or found:
                 used.update(document.lines)
         for index, line in enumerate(lines):
             self.note_topic("" if index in used else line)

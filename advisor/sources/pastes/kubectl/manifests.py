@@ -30,6 +30,10 @@ _MARKS: Final = {
     "Pod": {"containerStatuses", "initContainerStatuses", "PodScheduled", "ContainersReady", "qosClass", "phase"},
 }
 """Fields and conditions of a status that show its kind; the first kind that fits is taken."""
+_SHARED_MARKS: Final = frozenset({"ReplicaFailure", "state", "phase"})
+"""Deployments, volume claims and many other kinds have these too."""
+_REPLICA_SET_REASONS: Final = ("FailedCreate", "FailedDelete")
+"""Of the condition ReplicaFailure; KubeRay's reasons go on, as in FailedCreateHeadPod."""
 _PATH: Final = re.compile(r" - at `\$(.+)`$")
 _MAX_REPAIRS: Final = 10
 _WAITING_PHASES: Final = (None, "Pending", "Inqueue", "Unknown")
@@ -44,31 +48,38 @@ def read_tree(tree: Any, default: ObjectId, *, is_listed: bool = False) -> Itera
             for item in items:
                 yield from read_tree(item, default._replace(name=""), is_listed=len(items) > 1)
             return
-        tree = {"conditions" if any("type" in _as_dict(item) for item in items) else "containerStatuses": items}
-    manifest = _complete(_as_dict(tree))
+        tree = {"conditions" if any("type" in as_dict(item) for item in items) else "containerStatuses": items}
+    manifest = _complete(as_dict(tree))
     if "involvedObject" in manifest or "regarding" in manifest:
         yield from _read_event(manifest, is_listed=is_listed)
         return
-    status, metadata = _as_dict(manifest.get("status")), _as_dict(manifest.get("metadata"))
-    kind = _as_text(manifest.get("kind")) or _find_kind(status) or (default.kind if status or metadata else "")
+    status, metadata = as_dict(manifest.get("status")), as_dict(manifest.get("metadata"))
+    kind = (
+        as_text(manifest.get("kind"))
+        or _find_kind(status, default.kind)
+        or (default.kind if status or metadata else "")
+    )
     if kind not in _MARKS:
         return
-    name = _as_text(metadata.get("name")) or (default.name if default.kind == kind else "")
-    subject = ObjectId(kind, _as_text(metadata.get("namespace")) or default.namespace, name)
+    name = as_text(metadata.get("name")) or (default.name if default.kind == kind else "")
+    subject = ObjectId(kind, as_text(metadata.get("namespace")) or default.namespace, name)
     if (pasted := _read_object(manifest, subject, is_listed=is_listed)) is not None:
         yield pasted
         yield from _list_nested_clusters(status, subject)
 
 
-def _as_dict(value: Any) -> dict[str, Any]:
+def as_dict(value: Any) -> dict[str, Any]:
+    """Return a node of a document if it is a mapping, and else an empty one."""
     return value if isinstance(value, dict) else {}
 
 
-def _as_list(value: Any) -> list[dict[str, Any]]:
-    return [_as_dict(item) for item in value] if isinstance(value, list) else []
+def as_list(value: Any) -> list[dict[str, Any]]:
+    """Return the items of a node as mappings; none if it is no list."""
+    return [as_dict(item) for item in value] if isinstance(value, list) else []
 
 
-def _as_text(value: Any) -> str:
+def as_text(value: Any) -> str:
+    """Return a node if it is a text, and else an empty text."""
     return value if isinstance(value, str) else ""
 
 
@@ -87,18 +98,22 @@ def _complete(part: dict[str, Any]) -> dict[str, Any]:
     elif "applicationStatuses" in part:
         part = {"pendingServiceStatus": part}
     elif "rayClusterStatus" in part and not _find_kind(part):
-        part = _as_dict(part["rayClusterStatus"])
+        part = as_dict(part["rayClusterStatus"])
     is_status = "conditions" in part or _find_kind(part)
     return {"metadata": part.get("metadata"), "kind": part.get("kind"), "status": part} if is_status else part
 
 
-def _find_kind(status: dict[str, Any]) -> str:
-    conditions = _as_list(status.get("conditions"))
-    if not any(_as_list(status.get("containerStatuses"))) and "containerStatuses" in status:
+def _find_kind(status: dict[str, Any], asked_kind: str = "") -> str:
+    """Return the kind that a status shows, or ""; ``asked_kind`` is that of the command before it."""
+    conditions = as_list(status.get("conditions"))
+    if not any(as_list(status.get("containerStatuses"))) and "containerStatuses" in status:
         return ""
-    marks = {*status, *(_as_text(condition.get("type")) for condition in conditions)}
-    if any("ServeEndpoints" in _as_text(condition.get("reason")) for condition in conditions):
+    marks = {*status, *(as_text(condition.get("type")) for condition in conditions)}
+    if any("ServeEndpoints" in as_text(condition.get("reason")) for condition in conditions):
         return "RayService"
+    is_of_replica_set = any(condition.get("reason") in _REPLICA_SET_REASONS for condition in conditions)
+    if is_of_replica_set or (asked_kind and asked_kind not in _MARKS):
+        marks -= _SHARED_MARKS
     return next((kind for kind, own in _MARKS.items() if own & marks), "")
 
 
@@ -141,7 +156,7 @@ def _list_job_statements(change: ObjectChange) -> Iterator[Statement]:
 
 
 def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool) -> PastedObject | None:
-    status, stated = _as_dict(manifest.get("status")), _as_dict(manifest.get("metadata"))
+    status, stated = as_dict(manifest.get("status")), as_dict(manifest.get("metadata"))
     metadata = {**stated, "name": subject.name, "namespace": subject.namespace, "resourceVersion": "0"}
     observed = _decode({**manifest, "metadata": metadata, "status": status}, subject.kind)
     change = as_object_change(0.0, Change(ChangeType.CREATE, None, observed, is_initial_list=True))
@@ -150,7 +165,7 @@ def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool
     if subject.kind == "PodGroup":
         change = msgspec.structs.replace(change, statements=tuple(_list_group_statements(status)))
     change = msgspec.structs.replace(change, statements=(*_list_job_statements(change), *change.statements))
-    containers = [*_as_list(status.get("initContainerStatuses")), *_as_list(status.get("containerStatuses"))]
+    containers = [*as_list(status.get("initContainerStatuses")), *as_list(status.get("containerStatuses"))]
     if subject.kind == "Pod":
         change = _allow_for_gaps(change, status, containers)
         if "deletionTimestamp" in stated and isinstance(finalizers := stated.get("finalizers"), list):
@@ -158,9 +173,9 @@ def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool
                 source=StatementSource.STATUS, reason="Terminating", message=", ".join(map(str, finalizers))
             )
             change = msgspec.structs.replace(change, statements=(stays,), phase=None)
-    runs = {run for container in containers for key in ("state", "lastState") for run in _as_dict(container.get(key))}
-    specs = _as_list(_as_dict(manifest.get("spec")).get("containers"))
-    own = next((spec for spec in (*specs, *containers) if names.is_operator(_as_text(spec.get("name")))), None)
+    runs = {run for container in containers for key in ("state", "lastState") for run in as_dict(container.get(key))}
+    specs = as_list(as_dict(manifest.get("spec")).get("containers"))
+    own = next((spec for spec in (*specs, *containers) if names.is_operator(as_text(spec.get("name")))), None)
     times = map(parse_iso_time, re.findall(STAMP, str((status, stated))))
     return PastedObject(
         change=change,
@@ -169,6 +184,7 @@ def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool
         is_scheduled=bool(runs) or change.phase == "Running",
         has_started=bool(runs & {"running", "terminated"}),
         has_status=bool(status),
+        labels={key: as_text(value) for key, value in as_dict(stated.get("labels")).items()},
         latest=max((time for time in times if time and time > 0.0), default=None),
         memory_limit_bytes=_get_memory_limit(own or next(iter(specs), {})),
     )
@@ -176,7 +192,7 @@ def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool
 
 def _allow_for_gaps(pod: ObjectChange, status: dict[str, Any], containers: list[dict[str, Any]]) -> ObjectChange:
     """Return a Pod without the defaults of fields that were not pasted: not ready, and no restarts."""
-    if not any(condition.get("type") == "Ready" for condition in _as_list(status.get("conditions"))):
+    if not any(condition.get("type") == "Ready" for condition in as_list(status.get("conditions"))):
         flags = {str(container["ready"]).lower() for container in containers if "ready" in container}
         pod = msgspec.structs.replace(pod, ready=False if "false" in flags else None)
     elif pod.phase is None:
@@ -195,14 +211,14 @@ def _omit_restarts(statement: Statement) -> Statement:
 
 
 def _get_memory_limit(container: dict[str, Any]) -> float | None:
-    limit = _as_text(_as_dict(_as_dict(container.get("resources")).get("limits")).get("memory"))
+    limit = as_text(as_dict(as_dict(container.get("resources")).get("limits")).get("memory"))
     return parse_kubernetes_quantity(limit) if re.fullmatch(r"\d{1,6}[MG]i?", limit) else None
 
 
 def _list_group_statements(status: dict[str, Any]) -> Iterator[Statement]:
     if status.get("phase") in _WAITING_PHASES and status:
-        conditions = [item for item in _as_list(status.get("conditions")) if item.get("type") == "Unschedulable"]
-        message = mask_secrets(_as_text(conditions[-1].get("message"))) if conditions else ""
+        conditions = [item for item in as_list(status.get("conditions")) if item.get("type") == "Unschedulable"]
+        message = mask_secrets(as_text(conditions[-1].get("message"))) if conditions else ""
         if message or "phase" in status:
             yield Statement(source=StatementSource.STATUS, reason="PodGroup", message=message or status["phase"])
 
@@ -211,19 +227,19 @@ def _list_nested_clusters(status: dict[str, Any], owner: ObjectId) -> Iterator[P
     """Yield the RayClusters whose status a RayJob or a RayService has a copy of."""
     if owner.kind not in RAY_KINDS or status.get("jobDeploymentStatus") in ("Complete", "Failed", "Suspended"):
         return
-    for holder in (status, _as_dict(status.get("activeServiceStatus")), _as_dict(status.get("pendingServiceStatus"))):
-        nested = _as_dict(holder.get("rayClusterStatus"))
+    for holder in (status, as_dict(status.get("activeServiceStatus")), as_dict(status.get("pendingServiceStatus"))):
+        nested = as_dict(holder.get("rayClusterStatus"))
         if nested.keys() & {"conditions", "reason"}:
             metadata = {"ownerReferences": [{"kind": owner.kind, "name": owner.name}]}
-            subject = ObjectId("RayCluster", owner.namespace, _as_text(holder.get("rayClusterName")))
+            subject = ObjectId("RayCluster", owner.namespace, as_text(holder.get("rayClusterName")))
             if pasted := _read_object({"metadata": metadata, "status": nested}, subject, is_listed=False):
                 yield pasted
 
 
 def _read_event(manifest: dict[str, Any], *, is_listed: bool) -> Iterator[PastedEvent]:
-    involved = _as_dict(manifest.get("involvedObject") or manifest.get("regarding"))
-    subject = ObjectId(*(_as_text(involved.get(key)) for key in ("kind", "namespace", "name")))
-    metadata = {**_as_dict(manifest.get("metadata")), "name": "", "resourceVersion": "0"}
+    involved = as_dict(manifest.get("involvedObject") or manifest.get("regarding"))
+    subject = ObjectId(*(as_text(involved.get(key)) for key in ("kind", "namespace", "name")))
+    metadata = {**as_dict(manifest.get("metadata")), "name": "", "resourceVersion": "0"}
     older = {"message": manifest.get("note", ""), "firstTimestamp": manifest.get("eventTime")}
     observed = _decode({**older, **manifest, "involvedObject": subject._asdict(), "metadata": metadata}, "Event")
     for statement in () if observed is None else observed.statements:

@@ -1,7 +1,8 @@
 """Results of the readers of kubectl's output, and a parser of kubectl's ages."""
 
 import re
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import msgspec
@@ -27,6 +28,7 @@ class PastedObject:
     has_status: bool = True
     latest: float | None = None  # the last Unix time that it names
     memory_limit_bytes: float | None = None
+    labels: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def subject(self) -> ObjectId:
