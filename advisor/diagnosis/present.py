@@ -284,6 +284,15 @@ def _drop_weak_reasons(reasons: Iterable[Reason]) -> list[Reason]:
     return [reason for reason in reasons if not (reason.is_vague or reason.kind.may_follow_from_load)]
 
 
+def _list_errors_of_hot_object(verdict: Diagnosis, reasons: Iterable[Reason]) -> list[Reason]:
+    """Return the repeated errors of the hot object that leads a diagnosis. Its many reconciles do not explain them."""
+    if verdict.primary.code is not FindingCode.HOT_KEY:
+        return []
+    errors = (reason for reason in reasons if get_finding_code(reason) is not FindingCode.BOTTLENECK_ELSEWHERE)
+    repeated = (error for error in errors if error.count >= verdict.case.thresholds.fewest_errors)
+    return [error for error in repeated if any(name.endswith(f" {verdict.primary.subject}") for name in error.objects)]
+
+
 def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, grounds: Grounds) -> Present:
     """Return the findings of a report without an ongoing incident, with what still holds before what is over.
 
@@ -369,7 +378,7 @@ def _judge_without_times(verdict: Diagnosis, grounds: Grounds) -> Present:
     has_problem_in_figures = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
     ongoing_reasons = [reason for reason in reasons if reason.is_ongoing]
     if has_problem_in_figures:
-        ongoing_reasons = _drop_weak_reasons(ongoing_reasons)
+        ongoing_reasons = _drop_weak_reasons(ongoing_reasons) or _list_errors_of_hot_object(verdict, ongoing_reasons)
 
     if ongoing_reasons:
         findings = list(verdict.findings)

@@ -23,6 +23,7 @@ from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingC
 from advisor.model.formatting import format_names
 from advisor.model.reason import ReasonKind
 from advisor.model.signals import ControllerSignals
+from advisor.reasons.kinds import PAGES
 from advisor.reasons.matching import find_quoted_message
 from advisor.signals.objects.log_signals import generalise_error
 
@@ -129,15 +130,17 @@ def _examine(case: Case) -> Finding | None:
 def _describe_fix(case: Case) -> str:
     """Say what to do about the most frequent error in the operator's log; "" if no error is known.
 
-    A standard error, such as a timeout, is too vague to lead a report that has this finding, so it is explained here.
+    A standard error such as a timeout, or a refusal by the client's limiter, does not lead a report that has this
+    finding. So these are explained here.
     """
     message = case.signals.log.commonest_error
     if not message:
         return ""
     match = find_quoted_message(message)
-    if match is None or not match.pattern.is_generic:
+    if match is None or not (match.pattern.is_generic or match.kind is ReasonKind.CLIENT_LIMITED):
         return "fix the cause of the most frequent error; the operator then recovers by itself"
-    return f"fix the most frequent error: {match.pattern.meaning}. {match.pattern.fix.removesuffix('.')}"
+    words = match.pattern if match.pattern.is_generic else PAGES[match.kind]
+    return f"fix the most frequent error: {words.meaning}. {words.fix.removesuffix('.')}"
 
 
 def _is_failing(case: Case, controller: ControllerSignals) -> bool:

@@ -232,9 +232,10 @@ class LogErrors:
             self._count_harmless(ROUTINE, record.detail)
         elif match.kind is not ReasonKind.CLUSTER_NOT_READY:
             self.last_error = record.detail
-            first_id = self._first_reconciles.setdefault(key, record.reconcile_id)
-            if first_id and first_id == record.reconcile_id:
-                self.first_failures.add((key.namespace, key.name, record.time))
+        first_id = self._first_reconciles.setdefault(key, record.reconcile_id)
+        is_plain_wait = match.kind is ReasonKind.CLUSTER_NOT_READY and match.is_vague
+        if first_id and first_id == record.reconcile_id and not is_plain_wait:
+            self.first_failures.add((key.namespace, key.name, record.time))
         if match.stops_operator and not key.name:
             self._tracker.add_record(self._make_record(Subject.FAILURE, _Key(), "", record.detail))
         else:

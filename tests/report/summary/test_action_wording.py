@@ -136,7 +136,7 @@ THROTTLED = lead(FindingCode.CLIENT_THROTTLED)
         "instruction": (
             Situation.FINDING_HAS_INSTRUCTION,
             lead(RETRYING.code, next_steps=("is it up?",)),
-            ["Is it up?", "!?.", "No operator setting"],
+            ["Is it up?", "!?.", "!No operator setting"],
         ),
         "past command": (
             Situation.FINDING_HAS_INSTRUCTION,

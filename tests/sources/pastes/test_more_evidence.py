@@ -16,7 +16,9 @@ from tests.sources.pastes.pasting import EXAMPLES, read
 
 START = datetime(2026, 9, 3, 8, 30, tzinfo=UTC)
 _ROWS = [line.split(" | ") for line in (ROOT / "tests/reasons/messages.txt").read_text(encoding="utf-8").splitlines()]
-ERRORS = [row[1] for row in _ROWS if row[0] == "log" and find_quoted_message(row[1])]
+_MATCHES = {row[1]: match for row in _ROWS if row[0] == "log" and (match := find_quoted_message(row[1]))}
+ERRORS = [text for text, match in _MATCHES.items() if not (match.kind == "cluster-not-ready" and match.is_vague)]
+"""The known messages of a log, without the waits that each healthy start logs."""
 ASKS_FOR_LOG = re.compile(r"give (?:that|the operator's|several minutes of the) log|read the errors", re.IGNORECASE)
 ERROR_LINE = re.compile(r"\bWarning\b|\bERROR\b|\"error\"|^E\d{4} |^\w+Error: ")
 
@@ -87,3 +89,12 @@ def test_described_objects_without_a_fault_are_not_asked_for_again(analyse):
     head = "kind: Pod\nmetadata:\n  name: train-head-k2x9q\nstatus:\n  phase: Running\n"
     assert "describe" in analyse(cluster)["findings"][0]["next_steps"][0]
     assert "describe" not in analyse(f"{cluster}---\n{head}")["findings"][0]["next_steps"][0]
+
+
+@pytest.mark.parametrize(
+    "size", [{"healthy": 400, "seconds": 100}, {"clusters": 4, "seconds": 600}], ids=["hot object", "all fail"]
+)
+def test_refusal_by_the_limiter_keeps_its_fix_when_the_log_is_long_enough_for_figures(analyse, size):
+    error = "client rate limiter Wait returned an error: rate: Wait(n=1) would exceed context deadline"
+    report = msgspec.convert(analyse(make_log(error, failures=150, **size)), Report)
+    assert "Raise QPS" in describe_action(report).text
