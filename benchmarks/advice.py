@@ -25,10 +25,10 @@ _PROGRAM: Final = "import sys; from advisor.cli import main; sys.exit(main())"
 _WITHOUT_SIMULATION: Final = ("--set", "policy.most_simulated_pods=0")
 
 
-def measure(recording: Path, *options: str, checkout: Path = _TESTS.parent) -> float:
-    """Return the CPU seconds of one report."""
+def measure(recording: Path, *options: str, name: str = "analyze", checkout: Path = _TESTS.parent) -> float:
+    """Return the CPU seconds of one command."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    command = [sys.executable, "-c", _PROGRAM, "analyze", "--recording", str(recording.resolve()), *options]
+    command = [sys.executable, "-c", _PROGRAM, name, "--recording", str(recording.resolve()), *options]
     subprocess.run(command, stdout=subprocess.DEVNULL, check=True, cwd=checkout)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
@@ -53,6 +53,8 @@ def main() -> None:
             pairs = [(measure(path), measure(path, *_WITHOUT_SIMULATION)) for _ in range(runs)]
             seconds, plain_seconds = map(statistics.median, zip(*pairs, strict=True))
             print(f"{path.name:24} {seconds:5.2f} s, {seconds / plain_seconds:.1f} times a report without simulation")
+            ratio = statistics.median(measure(path, "--concurrency=4", name="whatif") for _ in range(runs)) / seconds
+            print(f"{'':24} {ratio:5.2f} times that for whatif with one value")
             if baseline := os.environ.get("ADVISOR_BASELINE"):
                 ratio = statistics.median(measure(path) / measure(path, checkout=Path(baseline)) for _ in range(runs))
                 print(f"{'':24} {ratio:5.2f} times the baseline")

@@ -32,6 +32,7 @@ from advisor.advice.results.backlog_wording import advise_timing, explain_needed
 from advisor.advice.results.curve import make_curve
 from advisor.advice.results.explanation import (
     API_SERVER_IS_LIMIT,
+    WORKERS_OVERLAP_WRITES,
     describe_full_server,
     describe_next_limit,
     describe_risk,
@@ -42,6 +43,7 @@ from advisor.advice.results.upgrade import upgrade_for_qps
 from advisor.advice.results.webhook_wording import add_webhook_limit, add_webhook_risk
 from advisor.advice.values import list_moves, lowers_workers
 from advisor.model.advice import Advice, DelayCurve, DelayForecast, Direction, Prediction, keep_setting
+from advisor.model.finding import FindingCode
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import Sizing
 
@@ -162,6 +164,9 @@ def make_choice(
     is_for_backlog = method is SizingMethod.FIRST_STEP or leading.measured != inputs.present.sizing
     if inputs.backlog is not None and is_for_backlog and advice.concurrency.direction is Direction.RAISE:
         advice = replace(advice, arithmetic=explain_needed_workers(inputs.backlog, chosen, inputs))
+    adds_workers = chosen.concurrency > inputs.present.workers
+    if adds_workers and leading.load.cause is FindingCode.API_SERVER_SLOW:
+        advice = replace(advice, arithmetic=f"{WORKERS_OVERLAP_WRITES} {advice.arithmetic}".strip())
 
     risk = describe_risk(advice, leading.load, predicted.predictions, is_kuberay=inputs.target.profile.is_kuberay)
     forecasts = predicted.forecasts

@@ -37,6 +37,10 @@ from advisor.model.setting_table import RESOURCE_LIMITS, SIZING_SETTINGS, Settin
 from advisor.model.setting_values import UNLIMITED, Sizing
 
 API_SERVER_IS_LIMIT: Final = "The API server is the limit: API requests take longer the more of them are in flight."
+WORKERS_OVERLAP_WRITES: Final = (
+    "A reconcile worker waits for each slow write in turn. More workers send them side by side, which helps unless "
+    "the API server is full."
+)
 _MORE_WORKERS_GAIN_LITTLE: Final = "more reconcile workers would hardly shorten the wait"
 _MIN_QPS_ROOM_FACTOR: Final = 1.5
 """A QPS that cannot be raised is named as the next bottleneck if it allows less than this many times the throughput

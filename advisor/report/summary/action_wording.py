@@ -151,8 +151,8 @@ def _describe_new_settings(action: Action, report: Report) -> str:
 
     The first of these rules that applies decides. If the action names an earlier load that was late, the text begins
     with "Before the next load like", that load and its time. If the first finding is over, it begins with "For the next
-    such load". If that finding is mere information, it begins with "Nothing is urgent; you may". Otherwise the text is
-    just "Set --qps from 5 to 20."
+    such load". If that finding is mere information, it begins with "Nothing is urgent; you may", unless a burst that
+    the user has announced would be late. Otherwise the text is just "Set --qps from 5 to 20."
 
     During a backlog, a second sentence says whether a restart now is quicker than waiting. That sentence is left out if
     the first finding is over.

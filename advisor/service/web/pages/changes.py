@@ -135,7 +135,9 @@ def _describe_prediction(change: Change, *, is_in_backlog: bool) -> str:
         return f"{wait.title}: {forecast}" if is_in_backlog else forecast
     if change.predicted is not None and not change.predicted.had_recommendation:
         return "no change was recommended"
-    return "no forecast during a backlog" if is_in_backlog else "not predicted"
+    awaited = None if change.predicted is None else change.predicted.awaited
+    was_behind = awaited is not None and awaited.is_late and not awaited.is_complete
+    return "no forecast during a backlog" if is_in_backlog or was_behind else "not predicted"
 
 
 def _describe(service: Service, name: str, change: Change, now: float) -> Iterator[Block]:

@@ -16,6 +16,7 @@ from advisor.analysis.whatif.candidate_settings import (
 )
 from advisor.analysis.whatif.job_queue import Phase
 from advisor.analysis.whatif.runner import BusyError, WhatIfRun
+from advisor.analysis.whatif.scenario import read_advised
 from advisor.errors import NothingToAnalyseError
 from advisor.model.formatting import capitalise, format_age
 from advisor.model.report import Report
@@ -30,6 +31,7 @@ from advisor.report.document_model import (
     Span,
 )
 from advisor.report.rendering.markup import Markup, element
+from advisor.report.summary.recommendation_wording import summarise_recommendation
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
 from advisor.service.web.page_layout import View, make_time_span, redirect_to, render_view
@@ -107,7 +109,8 @@ def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], pr
         _hints(name, now, report),
     ]
     sections = [Section("Settings to try", form, "settings"), *_result(run, report, given.get("cell", ""))]
-    headline = _header(name, run, [*_render_warnings(status, stored, now, run)], stored.time, service.clock())
+    warnings = [*_render_warnings(status, stored, now, run), *_warn_of_new_recommendation(run, report)]
+    headline = _header(name, run, warnings, stored.time, service.clock())
     return View(
         title=f"What-if of {name}",
         headline=headline,
@@ -203,9 +206,19 @@ def _render_warnings(
             yield Paragraph(note, style="stale")
 
 
+def _warn_of_new_recommendation(run: WhatIfRun | None, report: Report | None) -> Iterator[Block]:
+    """Yield the present recommendation if a result, which keeps that of its own analysis, shows another."""
+    if run is None or run.answer is None or report is None or report.recommendation is None:
+        return
+    summary = summarise_recommendation(report.recommendation)
+    advised = run.answer.advised
+    if advised is not None and advised.values != read_advised(report).values:
+        yield Paragraph(use_arrows(f"The recommendation below is outdated. It is now: {summary}."), style="stale")
+
+
 def _header(name: str, run: WhatIfRun | None, warnings: Sequence[Block], time: float, now: float) -> Headline:
     time = time if run is None else run.basis_time
-    since = Paragraph(("Load observed until ", make_time_span(time), f", {format_age(now - time)} ago."))
+    since = Paragraph(("Operator observed until ", make_time_span(time), f", {format_age(now - time)} ago."))
     notes = list(warnings)
     if run is not None and run.answer is not None:
         notes.append(Paragraph(Span(summarise_result(run.answer), "strong")))

@@ -7,6 +7,7 @@ from flask import url_for
 
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.loads.naming import name_load
+from advisor.advice.results.explanation import WORKERS_OVERLAP_WRITES
 from advisor.model.advice import (
     KEPT_SECONDS,
     Advice,
@@ -15,8 +16,10 @@ from advisor.model.advice import (
     Knob,
     KnobAdvice,
     Recommendation,
+    RecommendationState,
     Status,
 )
+from advisor.model.finding import FindingCode
 from advisor.model.formatting import UNKNOWN, capitalise, format_clock, format_instant, format_setting, get_setting_name
 from advisor.model.incident import LoadDelay
 from advisor.model.setting_table import SettingName
@@ -157,6 +160,14 @@ def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
 def _give_reason(recommendation: Recommendation) -> str:
     if recommendation.status is not Status.CHANGE:
         return recommendation_wording.describe_status(recommendation)
+    if recommendation.state is RecommendationState.GOING_BACK:
+        return recommendation.why
+    if recommendation.advice.concurrency.direction is Direction.RAISE:
+        # That value's own reason has a queue wait, which would read as a second figure for the delay.
+        load = recommendation.leading_load
+        if load is not None and load.cause is FindingCode.API_SERVER_SLOW:
+            return WORKERS_OVERLAP_WRITES
+        return "A worker serves one object at a time, while the others wait. More workers serve them side by side."
     reasons = (f"{capitalise(knob.reason)}." for _, knob in recommendation.advice.knobs() if knob.moves)
     return next(reasons, recommendation.why)
 
@@ -168,6 +179,11 @@ def _describe_risk(recommendation: Recommendation) -> tuple[str, str]:
     advice = recommendation.preparation or recommendation.advice
     if advice.risk is None:
         return "None is known", ""
+    if (readiness := recommendation.quiet_readiness) is not None and readiness.is_assumed:
+        return (
+            "The costs are assumed",
+            "Slow Pods may allow fewer workers. Let a few clusters start before you apply this.",
+        )
     note = "Delays may grow if it or an admission webhook is nearly full."
     if advice.concurrency.direction is Direction.RAISE and recommendation.webhooks != ():
         note += " If a webhook with failurePolicy Ignore times out, Pods skip it."
