@@ -98,6 +98,8 @@ def _has_just_rolled_out(report: Report) -> bool:
         return False
     if recommendation is None or not report.advice.changes_settings:
         return True
+    if report.change is not None:  # the rollout has been judged already
+        return False
     phase_since = incident.leading_phase.since
     # A trial is dated by the start of the new process. The phase begins up to `USUAL_HANDOVER_SECONDS` later, when that
     # process has got the lease. A trial from before that time belongs to an earlier rollout.

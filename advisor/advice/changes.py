@@ -16,7 +16,7 @@ times are corrected, only the newest `_MAX_CORRECTING_CHANGES` errors count, and
 """
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -33,7 +33,7 @@ from advisor.model.results.comparison import (
     PredictionCheck,
     PredictionResult,
 )
-from advisor.model.setting_table import RESOURCE_LIMITS
+from advisor.model.setting_table import RESOURCE_LIMITS, SettingName
 from advisor.model.setting_values import SettingValues
 from advisor.model.signal import Unit
 
@@ -91,7 +91,11 @@ class Ceiling(NamedTuple):
     """
 
     value: float
-    reason: str  # "" leaves the reason for an unchanged setting to the findings
+    reason: str
+    # If a webhook gives the bound: its name, and a sentence on its rate. Such a bound exists on quiet days too, so it
+    # is named only where it holds workers back.
+    webhook: str = ""
+    evidence: str = ""
 
 
 def find_ceilings(
@@ -122,13 +126,18 @@ def find_ceilings(
 
 
 def advise_going_back(
-    present: SettingValues, settings: Sequence[ChangedSetting], target: Target, subject: str
+    present: SettingValues,
+    settings: Sequence[ChangedSetting],
+    target: Target,
+    subject: str,
+    exceptions: Mapping[SettingName, KnobAdvice] | None = None,
 ) -> Advice:
     """Return the advice to undo a change, with its patches.
 
     Each of the changed `settings` goes back to its old value, and all other settings keep their `present` value. If the
     change installed another release, the first patch says in words to install the old release again. `subject` is the
     controller whose workers the patches set, for operators with a flag for each controller; "" means all controllers.
+    The `exceptions` are settings that get another value than their old one.
     """
     old, new = get_old_values(settings), get_new_values(settings)
     raised = new.select_above(old)
@@ -137,7 +146,10 @@ def advise_going_back(
     for name in old:
         direction = Direction.LOWER if name in raised else Direction.RAISE
         knobs[name] = KnobAdvice(direction=direction, current=new[name], value=old[name], reason=reason)
+    knobs.update((exceptions or {}).items())
     advice = replace(keep_settings(present, "undo the change first, and see what remains"), **knobs)
+    if not present.is_known(SettingName.CPU):
+        advice = replace(advice, min_cpu_cores=advice.cpu_cores.value)
     advice = add_patches(advice, target, subject)
 
     old_releases = [changed.before for changed in settings if changed.setting == RELEASE]

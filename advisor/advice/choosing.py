@@ -4,8 +4,8 @@
 a load with its settings and its measured delay. What was measured outranks what a model says, so the first of these
 methods that applies gives the values for the kept loads:
 
-1. `CAPACITY`: if a step has passed the API server's capacity, the workers step back to that capacity. They step up to
-   it if the user has gone back too far (`capacity_step.py`). The backlog then adds nothing.
+1. `CAPACITY`: workers that have done harm at the API server step back. They step up again if they have gone back too
+   far (`capacity_step.py`). The backlog then adds nothing.
 2. `MEASURED`: if higher settings have served these loads in a trial, those settings are chosen again.
 3. `WAIT`: once a step is applied, these loads get no further step until one of them has been late or doubtful with the
    new settings. (A run is doubtful if its data leaves open whether it was in time.) A load that deserves a try (item 5)
@@ -33,7 +33,7 @@ from msgspec.structs import replace
 from advisor.advice.backlog import size_for_backlog
 from advisor.advice.bounds import raise_to, search_within, step_within
 from advisor.advice.capacity_step import find_step_to_capacity
-from advisor.advice.ceilings import list_forbidden, select_allowed
+from advisor.advice.ceilings import bound_by_capacity, list_forbidden, select_allowed
 from advisor.advice.changes import Ceiling, find_ceilings
 from advisor.advice.deciding_loads import is_worth_restart, select_deciding, select_sizable
 from advisor.advice.earlier_choice import add_earlier_forecasts, make_basis, reuse_choice
@@ -44,7 +44,6 @@ from advisor.advice.results.choice import Choice, SizingMethod, make_choice
 from advisor.advice.results.upgrade import find_upgraded_target, upgrade_for_workers
 from advisor.advice.search import size_burst
 from advisor.advice.values import list_moves
-from advisor.advice.webhook_bound import limit_workers
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues, Sizing
 
@@ -71,13 +70,9 @@ def _choose(inputs: AdviceInputs) -> Choice:
     ceilings = list_forbidden(inputs)
 
     at_capacity = find_step_to_capacity(models, inputs)
-    if at_capacity is not None:
-        at_capacity = at_capacity.with_value(SettingName.CONCURRENCY, limit_workers(at_capacity.concurrency, inputs))
-        # A step down is always allowed. A step up to the capacity must not pass the ceiling of the workers.
-        # If it would, the other methods choose instead.
-        max_workers = max(inputs.present.workers, ceilings[SettingName.CONCURRENCY].value)
-        if at_capacity != inputs.present.sizing and at_capacity.concurrency <= max_workers:
-            return make_choice(models, sized, at_capacity, ceilings, inputs, SizingMethod.CAPACITY)
+    if at_capacity is not None and inputs.capacity is not None:
+        ceilings[SettingName.CONCURRENCY] = bound_by_capacity(inputs.capacity, inputs)  # it has the step's reason
+        return make_choice(models, sized, at_capacity, ceilings, inputs, SizingMethod.CAPACITY)
 
     method, chosen = _find_values(deciding, ceilings, inputs)
     # If the values would repeat a change that did worse, the values before that change become ceilings too.

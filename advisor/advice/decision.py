@@ -23,16 +23,16 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.advice.ceilings import list_forbidden, select_allowed
-from advisor.advice.changes import HarmfulChange, advise_going_back
+from advisor.advice.ceilings import find_worker_ceiling, list_forbidden, select_allowed
 from advisor.advice.choosing import choose_values
+from advisor.advice.going_back import make_way_back, must_go_back
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.kept import is_doubtful_with, is_late_with
 from advisor.advice.readiness.preparation import prepare
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice
 from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
+from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.states import Trigger, find_next_state
 from advisor.advice.values import (
     get_values,
@@ -42,10 +42,8 @@ from advisor.advice.values import (
     lowers_workers,
     select_unapplied,
 )
-from advisor.advice.webhook_bound import limit_earlier_values
-from advisor.model.advice import Advice, Direction, Prediction, Recommendation, RecommendationState
-from advisor.model.inputs.change import get_old_values
-from advisor.model.setting_table import SIZING_SETTINGS, SettingName
+from advisor.model.advice import Advice, Prediction, Recommendation, RecommendationState
+from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues
 
 _MAX_CALM_SHARE: Final = 0.5
@@ -85,7 +83,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     """
     previous = previous or Previous()
     last = previous.recommendation
-    inputs = limit_earlier_values(_add_needed_values(inputs, last))
+    inputs = _limit_unapplied_workers(_add_needed_values(inputs, last))
     inputs = dataclasses.replace(inputs, backlog=_select_backlog(inputs))
 
     choice = choose_values(inputs, previous.choice)
@@ -99,7 +97,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
 
     change = inputs.harmful
     if state is RecommendationState.GOING_BACK and change is not None:
-        advice = advise_going_back(inputs.present, change.settings, inputs.target, inputs.findings.episode.subject)
+        advice = make_way_back(change, last, inputs)
         recommendation = replace(recommend_going_back(advice, change, inputs), readiness=readiness)
         return Decision(assign_revision(recommendation, last, inputs), (), {}, choice)
     needed = _list_next_needed(state, advice, inputs)
@@ -130,8 +128,8 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
 
     If the user has changed the objective since then, the old values were for another goal, and none is added.
 
-    If the last recommendation was to go back, no value counts as unapplied. The applied values also include the present
-    value of a setting that was raised once and is to rise further (`_list_earlier_steps`).
+    The applied values also include the present value of a setting that was raised once and is to rise further
+    (`_list_earlier_steps`).
     """
     if last is None or last.objective != inputs.objective:
         return inputs
@@ -140,11 +138,23 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
     for name, value in last.needed.items():
         if name not in unapplied and inputs.present.is_at_least({name: value}):
             applied[name] = value
-    if get_state(last) is RecommendationState.GOING_BACK:
+    if get_state(last) is RecommendationState.GOING_BACK and inputs.cut is None:
         # Each analysis decides anew whether to go back. Otherwise the old values would be asked for after the harm
-        # has ended.
+        # has ended. But values that a late load has lacked are needed for the next such load too.
         unapplied = SettingValues()
     return dataclasses.replace(inputs, applied=applied, unapplied=unapplied)
+
+
+def _limit_unapplied_workers(inputs: AdviceInputs) -> AdviceInputs:
+    """Cut the workers that are recommended but not applied to a webhook's bound, which may have fallen since."""
+    ceiling = find_worker_ceiling(inputs)
+    workers = inputs.unapplied.get(SettingName.CONCURRENCY, 0.0)
+    if not ceiling.webhook or workers <= max(ceiling.value, inputs.present.workers):
+        return inputs
+    unapplied = inputs.unapplied.with_values({SettingName.CONCURRENCY: ceiling.value})
+    if ceiling.value <= inputs.present.workers:
+        del unapplied[SettingName.CONCURRENCY]
+    return dataclasses.replace(inputs, unapplied=unapplied)
 
 
 def _list_unapplied(last: Recommendation, present: SettingValues) -> SettingValues:
@@ -198,15 +208,16 @@ def _find_triggers(choice: Choice, advice: Advice, last: Recommendation | None, 
     has_new_values = bool(list_moves(advice))
     needs_new_values = has_new_values and not _rests_on_forecast(choice, inputs)
     is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
+    has_met_capacity = inputs.capacity is not None and SAME_FACTOR * present.workers >= inputs.capacity.workers
     is_found = {
         Trigger.OVERLOAD: choice.method is SizingMethod.CAPACITY and lowers_workers(advice),
-        Trigger.HARM: _must_go_back(choice, advice, last, inputs),
+        Trigger.HARM: must_go_back(choice, advice, last, inputs),
         Trigger.BLIND: not present.is_known(SettingName.CONCURRENCY),
         Trigger.FORBIDDEN: is_forbidden and not is_in_time and inputs.capacity is None,
         Trigger.BACKLOG: needs_new_values and choice.method is SizingMethod.FIRST_STEP,
         Trigger.SHORTAGE: needs_new_values and not is_in_time,
         Trigger.GAIN: has_new_values,
-        Trigger.FULL: inputs.capacity is not None and not is_in_time,
+        Trigger.FULL: has_met_capacity and not is_in_time,
         Trigger.BEHIND: inputs.findings.is_behind and not inputs.is_measuring_rollout,
         Trigger.UNTRIED: choice.method is SizingMethod.WAIT and not is_in_time,
         Trigger.LATE: any(is_late_with(kept.load, present) for kept in inputs.loads),
@@ -247,76 +258,3 @@ def _list_next_needed(state: RecommendationState, advice: Advice, inputs: Advice
     if state is not RecommendationState.OFFERED:
         needed |= get_values(list_moves(advice))
     return needed
-
-
-def _must_go_back(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> bool:
-    """Whether the last change of settings did harm, and undoing it is better than applying the chosen values.
-
-    A change is never undone if its old values have at least as many workers as have done harm at the API server. Nor is
-    it undone if it lowered one setting but raised another that a late load lacked (`_has_fixed_shortage`).
-
-    Otherwise, if the ongoing problem began with the change, the answer is yes: the old values are known to work,
-    whereas the chosen ones rest on a forecast. The exception is a change that the values recommended before it would
-    undo anyway (`_is_undone_by_standing_values`).
-
-    If the change only did worse by some figure, it is undone only if the advice changes no setting, and the old values
-    are at least as high as the values that the loads need.
-    """
-    change = inputs.harmful
-    if change is None:
-        return False
-    old_values = get_old_values(change.settings)
-    if _overloads_server(old_values, inputs) or _has_fixed_shortage(change, inputs):
-        return False
-    needed = SettingValues(inputs.applied)
-    if not inputs.is_in_time:
-        needed |= get_values(list_moves(choice.advice))
-    if not change.is_blamed:
-        return not advice.changes_settings and old_values.is_at_least(needed)
-    return not _is_undone_by_standing_values(change, advice, needed, last)
-
-
-def _overloads_server(values: SettingValues, inputs: AdviceInputs) -> bool:
-    """Whether some settings have at least as many workers as have done harm at the API server.
-
-    That number is the workers with which the latest known capacity was met. The result is False if no capacity is
-    known, if that capacity is not marked as harmful, or if ``values`` has no concurrency.
-    """
-    capacity = inputs.capacity
-    if capacity is None or not capacity.is_harmful:
-        return False
-    return values.get(SettingName.CONCURRENCY, 0.0) >= capacity.tried_workers
-
-
-def _is_undone_by_standing_values(
-    change: HarmfulChange, advice: Advice, needed: SettingValues, last: Recommendation | None
-) -> bool:
-    """Whether values that were recommended before a harmful change would raise what that change has lowered.
-
-    Suppose that 2 cores have been recommended for a week, and the user cuts the limit from 1 core to 0.1. Applying the
-    2 cores undoes the cut too. So the recommendation stays, and does not switch to 1 core and back.
-
-    The last recommendation must date from before the change, and must have needed exactly the values that are needed
-    now. It is enough that the advice raises one of the lowered settings. The result is False if the change also
-    installed another release, or raised the concurrency, QPS or Burst (`HarmfulChange.list_lowered`).
-    """
-    has_stood = last is not None and last.needed == needed and last.since <= change.time
-    moves = list_moves(advice)
-    raised = {name for name in moves.keys() & needed.keys() if moves[name].direction is Direction.RAISE}
-    return has_stood and bool(raised & change.list_lowered())
-
-
-def _has_fixed_shortage(change: HarmfulChange, inputs: AdviceInputs) -> bool:
-    """Whether a change has lowered one setting, but has also raised another that a late load lacked.
-
-    Suppose that one rollout raised the workers from 1 to 10 and cut the CPU limit. Undoing that rollout would bring
-    back the shortage of workers, so it is better to raise only the CPU limit. Only the concurrency, QPS and the CPU
-    limit count here, not Burst or the memory limit.
-    """
-    before = inputs.present.with_values(get_old_values(change.settings)).sizing
-    has_lowered_any = not inputs.present.sizing.is_at_least(before)
-    if not has_lowered_any:
-        return False
-    raised = [name for name in SIZING_SETTINGS if before.get(name) < inputs.present.get_limit(name)]
-    late_models = [LoadModel(kept.model, inputs, kept) for kept in inputs.loads if kept.modelled.is_late]
-    return any(model.is_short_of(name, before) for model in late_models for name in raised)

@@ -67,7 +67,7 @@ def _is_quick_without_news(inputs: AdviceInputs) -> bool:
     """
     has_backlog = inputs.backlog is not None or any(kept.model.has_just_begun for kept in inputs.loads)
     capacity = inputs.capacity
-    is_overloading = capacity is not None and capacity.has_failures and inputs.present.workers > capacity.workers
+    is_overloading = capacity is not None and capacity.is_harmful and inputs.present.workers >= capacity.tried_workers
     return inputs.is_quick and not has_backlog and not is_overloading
 
 

@@ -15,10 +15,12 @@ from advisor.advice.loads.findings import Findings
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_served_with
 from advisor.advice.patches import Target
 from advisor.advice.search import Model
-from advisor.advice.server.rows import SAME_FACTOR, Row
+from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.values import list_likely_cpu_limits
-from advisor.model.advice import Capacity, Day, RolloutTrial
+from advisor.model.advice import Capacity, Cut, Day, RolloutTrial
+from advisor.model.finding import FindingCode
 from advisor.model.incident import Objective
+from advisor.model.inputs.change import has_added_workers
 from advisor.model.inputs.policy import Policy
 from advisor.model.readiness import Costs
 from advisor.model.setting_table import SettingName
@@ -53,6 +55,8 @@ class AdviceInputs:
     # The last change of the settings, if the ongoing problem began with it, or if it was measured to do worse and the
     # latest comparison still shows a longer delay and a late load. Otherwise None.
     harmful: HarmfulChange | None = None
+    # Lowered settings that had served. It is passed on to the next analysis; `harmful` says when to undo it.
+    cut: Cut | None = None
     # The admission webhooks that can see Ray's Pods; None if their configurations have not been read.
     webhooks: tuple[MeasuredWebhook, ...] | None = None
     # How well the objective was met on each day, the oldest day first. The days are only passed on to the
@@ -63,7 +67,7 @@ class AdviceInputs:
     # A setting can be in both: if the user has raised the workers to 10 for a late load and 16 are needed now,
     # `applied` has the 10 and `unapplied` has the 16. A setting that cannot be seen counts as applied once the needed
     # values that can be seen are all reached, provided that there is such a value. Both fields stay empty if the
-    # objective has changed since the last recommendation, and `unapplied` stays empty if that was to go back.
+    # objective has changed since the last recommendation.
     applied: SettingValues = field(default_factory=SettingValues)
     unapplied: SettingValues = field(default_factory=SettingValues)
     # The work that fills the reconcile workers now: late requests queue behind it, or it has nearly filled the workers
@@ -74,8 +78,7 @@ class AdviceInputs:
     # The Pods before and after the last rollout, if that met a backlog. They are only passed on to the recommendation,
     # for the verdict on that change.
     trial: RolloutTrial | None = None
-    # The observations of the API server, and the capacity that they show (`advisor.advice.server`).
-    server_rows: Sequence[Row] = ()
+    # The capacity that the observations of the API server show (`advisor.advice.server`).
     capacity: Capacity | None = None
     # What this observation shows of the platform's usual object; None if the operator is not KubeRay.
     costs: Costs | None = None
@@ -90,6 +93,12 @@ class AdviceInputs:
     def present(self) -> SettingValues:
         """The values that the operator runs with now."""
         return self.target.settings.values
+
+    @property
+    def bounding_webhooks(self) -> list[MeasuredWebhook]:
+        """The webhooks that fail open, without those that the user has exempted."""
+        failing_open = (known for known in self.webhooks or () if known.webhook.is_failing_open)
+        return [known for known in failing_open if known.webhook.name not in self.policy.exempt_webhooks]
 
     @property
     def is_measuring_rollout(self) -> bool:
@@ -118,16 +127,21 @@ class AdviceInputs:
     def valid_changes(self) -> list[MeasuredChange]:
         """The earlier changes of settings whose values are not recommended again if they made things worse.
 
-        Two kinds of change are left out:
+        Three kinds of change are left out:
 
         - A change from before the API server's capacity last rose. 32 workers that overloaded a webhook may do well
           once that webhook has more replicas.
         - A change that was rolled out during a backlog, and judged by the rate of Pods before and after the rollout.
           That measurement gives the API server's capacity, which is a more exact bound.
+        - More workers that met a slow or full API server. Only its failures show whether they were too many.
         """
         capacity_rose_at = max((kept.load.capacity_rose_at or 0.0 for kept in self.loads), default=0.0)
         recent_changes = [change for change in self.changes if change.time >= capacity_rose_at]
-        return [change for change in recent_changes if change.comparison.trial is None]
+        return [change for change in recent_changes if not self._is_up_to_server(change)]
+
+    def _is_up_to_server(self, change: MeasuredChange) -> bool:
+        has_met_server = self.capacity is not None or change.comparison.after.primary is FindingCode.API_SERVER_SLOW
+        return change.comparison.trial is not None or (has_met_server and has_added_workers(change.settings))
 
     def may_be_at_unknown_limit(self, used_cores: float) -> bool:
         """Whether the operator's CPU limit is unknown, and a use of some cores is about what a likely limit allows.

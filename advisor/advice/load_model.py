@@ -31,9 +31,9 @@ from advisor.advice.loads.load import Load
 from advisor.advice.loads.queues import Queue
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.search import Outcome, size_burst
-from advisor.advice.server.rows import CLEAR_FACTOR, SAME_FACTOR
+from advisor.advice.server.rows import SAME_FACTOR
 from advisor.diagnosis import causes
-from advisor.model.advice import DelayForecast, Occurrence, Prediction, Writes, narrow_to_pods
+from advisor.model.advice import DelayForecast, Occurrence, Prediction, Writes
 from advisor.model.formatting import format_value
 from advisor.model.incident import Category
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
@@ -323,25 +323,6 @@ class LoadModel:
         if self._most_parallel_writes is None or self.write_seconds is None:
             return None
         return self._most_parallel_writes.pod_seconds
-
-    @property
-    def has_slowed_down(self) -> bool:
-        """Whether the load's writes got slower when more of them were sent at the same time.
-
-        The run with the most parallel writes is compared with each run that had fewer by at least `CLEAR_FACTOR`. The
-        result is true if a write took at least `SAME_FACTOR` times as long as in one of these runs. If both runs have
-        the time of a Pod, that time is compared. The result is false if there is no such run, or if the time of a write
-        is unknown.
-        """
-        if self._most_parallel_writes is None or self.write_seconds is None:
-            return False
-        for trial in self._trials:
-            if trial.writes is None:
-                continue
-            fewer, most = narrow_to_pods(trial.writes, self._most_parallel_writes)
-            if CLEAR_FACTOR * fewer.parallel <= most.parallel and most.seconds >= SAME_FACTOR * fewer.seconds:
-                return True
-        return False
 
     @property
     def may_wait_in_limiter(self) -> bool:

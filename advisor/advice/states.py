@@ -33,14 +33,12 @@ class Trigger(enum.StrEnum):
     """
 
     OVERLOAD = "overload"
-    """Fewer workers were chosen, because they would get as many Pods through the API server. Either too many workers
-    have done harm there, or the present workers are at least `FAR_FACTOR` times those that reach the capacity, and a
-    late load was quicker with fewer. `capacity_step._must_step_back` has the rules. Workers that are lowered only
-    because a finding calls them too many do not count."""
+    """Fewer workers were chosen, because the present ones have done harm at the API server (`capacity_step.py`).
+    Workers that are lowered only because a finding calls them too many do not count."""
     HARM = "harm"
     """The last change of settings did harm, and is to be undone. Usually the ongoing problem began with that change. A
     change that was only measured to do worse counts only if no other change of settings is recommended.
-    `decision._must_go_back` has the exceptions."""
+    `going_back.must_go_back` has the exceptions."""
     BLIND = "blind"
     """The operator's number of workers is unknown, as when its new Pod shows no settings while it waits for the lease.
     Whether the other settings are known does not matter."""

@@ -4,8 +4,7 @@ A recording with one worker says nothing about 32 parallel writes: a webhook may
 step goes a bounded way beyond the parallel writes that were measured, as in TCP's slow start. That is
 `policy.largest_step` times as many, and at least `policy.first_step_workers`. Suppose that these are 4 and 10. A load
 that sent 1 write at a time may get 10 workers. If it then sends 9 writes at a time and they stay quick, the next step
-may go to 32. If they became slower, `capacity_step.py` leads back. A step is smaller if writes are slow or have already
-become slower, and loads that are known to be in time do not get the minimum. `_count_step_writes` has the details.
+may go to 32. A step is smaller if writes are slow, and loads that are known to be in time do not get the minimum.
 
 Polls of running RayJobs and RayServices write nothing. So the polls of the usual work get the workers that they need in
 one step. A burst also creates Pods, so the workers for its polls are bounded by the time that its writes may take.
@@ -17,8 +16,7 @@ from typing import Final
 
 from advisor.advice.load_model import LoadModel
 from advisor.advice.search import round_down, round_up
-from advisor.advice.server.capacity import MIN_SERVED_WRITES
-from advisor.advice.server.rows import CLEAR_FACTOR
+from advisor.advice.server.rows import CLEAR_FACTOR, MIN_SERVED_WRITES
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
@@ -27,11 +25,7 @@ from advisor.model.setting_table import SettingName
 _SLOW_WRITES_FACTOR: Final = 2.0
 """The factor of a step for a kept load whose writes could take longer after a whole step than the shortest timeout that
 a webhook can have (`MIN_WEBHOOK_TIMEOUT_SECONDS`). It takes the place of `policy.largest_step`. The factor is not used
-if the policy limits the time of a write or is cautious, or if the load's writes have already become slower with their
-number. With this factor, the minimum of `policy.first_step_workers` still holds, unless all loads are known to be in
-time."""
-_CAUTIOUS_WRITE_SECONDS: Final = 1.0
-"""The value of ``policy.max_write_seconds`` under a cautious policy that does not set it."""
+if the policy limits the time of a write. The minimum of `policy.first_step_workers` still holds."""
 _NOISE_FACTOR: Final = 1.15
 """The parallel writes of a step are multiplied by this factor before they are rounded down. Four workers are measured
 as about 3.9 parallel writes. Without this allowance, 4 x 3.9 would be rounded down to 8 workers instead of 16."""
@@ -72,22 +66,10 @@ def get_step_qps(models: Sequence[LoadModel], workers: float, policy: Policy) ->
 
 
 def _count_step_writes(models: Sequence[LoadModel], policy: Policy) -> float:
-    """Return the most parallel writes of one step. It starts from the load that has sent most writes at a time.
-
-    If the writes of that load have already become slower with their number, the step is only the smallest one whose
-    effect can be measured: `CLEAR_FACTOR` times the measured parallel writes, rounded up, even if that is less than
-    `policy.first_step_workers`. Otherwise `_count_writes_within` decides if the policy limits the time of a write, as a
-    cautious policy always does (to `_CAUTIOUS_WRITE_SECONDS`, unless it sets another limit).
-    `_count_writes_before_timeouts` decides for any other policy.
-    """
+    """Return the most parallel writes of one step. It starts from the load that has sent most writes at a time."""
     widest = max(models, key=lambda model: (model.parallel_writes, model.write_seconds or 0.0))
-    if widest.has_slowed_down:
-        return _count_smallest_step(widest)
-    max_write_seconds = policy.max_write_seconds
-    if not max_write_seconds and policy.cautious:
-        max_write_seconds = _CAUTIOUS_WRITE_SECONDS
-    if max_write_seconds:
-        return _count_writes_within(max_write_seconds, widest, models, policy)
+    if math.isfinite(policy.write_limit_seconds):
+        return _count_writes_within(policy.write_limit_seconds, widest, models, policy)
     return _count_writes_before_timeouts(widest, models, policy)
 
 

@@ -25,8 +25,7 @@ from advisor.advice.server.rows import (
     has_more_failures,
     pool_pods,
 )
-from advisor.model.advice import Writes
-from advisor.signals.pod_spans import PodSpan
+from advisor.model.advice import PodSpan, Writes
 
 _PEAK_SHARE: Final = 1.0 / 3.0
 """The peaks of a load are its busiest spans that together have this share of its Pods."""

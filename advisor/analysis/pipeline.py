@@ -122,15 +122,20 @@ def _read_inputs(loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *,
 
 def _add_webhooks(inputs: AdviceInputs, observed: "Observations", past: Past | None) -> AdviceInputs:
     """Add the webhooks for Ray's Pods. While their configurations cannot be read, the measured ones stay."""
+    from advisor.analysis.server_rows import list_all_spans  # facts load faster without
+
     last = None if past is None else past.changes.recommendation
     earlier = () if last is None else last.webhooks or ()
     webhooks = observed.list_pod_webhooks()
+    spans = list_all_spans(observed) if webhooks else []
     if webhooks is None:
         webhooks = [known.webhook for known in earlier if known.load is not None]
         if not webhooks:
             return inputs
     now = inputs.findings.window.end
-    measured = (follow_webhook(webhook, observed.list_webhook_loads(webhook), earlier, now) for webhook in webhooks)
+    measured = (
+        follow_webhook(webhook, observed.list_webhook_loads(webhook, spans), earlier, now) for webhook in webhooks
+    )
     return dataclasses.replace(inputs, webhooks=tuple(measured))
 
 
@@ -160,13 +165,23 @@ def _add_changes(
         return report, inputs
     # Imported here: most reports have no change, and are faster without.
     from advisor.analysis.comparing.change_history import ChangeHistory, find_harm
-    from advisor.analysis.inputs.rollouts import get_last_rollout, name_change_of_phase, name_last_rollout
+    from advisor.analysis.comparing.cuts import find_harm_of_cut, follow_cut, name_cut
+    from advisor.analysis.inputs.rollouts import (
+        get_last_rollout,
+        list_rollouts,
+        name_change_of_phase,
+        name_last_rollout,
+    )
 
     history = ChangeHistory() if past is None else past.changes
     report = name_last_rollout(report, loaded, options.comparison)
     report = name_change_of_phase(report, loaded)
     report, harmful = find_harm(report, history, get_last_rollout(loaded))
-    return report, dataclasses.replace(inputs, harmful=harmful, changes=history.measured)
+    cut = follow_cut(report, history, list_rollouts(loaded), inputs)
+    if cut is not None and (harm_of_cut := find_harm_of_cut(cut, report, history.last, inputs)):
+        harmful = harm_of_cut
+        report = name_cut(report, cut)
+    return report, dataclasses.replace(inputs, harmful=harmful, cut=cut, changes=history.measured)
 
 
 def _add_loads(
@@ -225,9 +240,9 @@ def _add_capacity(inputs: AdviceInputs, standing: "Standing") -> AdviceInputs:
     """Add what the table of observations shows of the API server."""
     from advisor.analysis.standing.hardest import add_capacity
 
-    capacity = find_capacity(standing.server.rows)
+    capacity = find_capacity(standing.server.rows, inputs.policy.write_limit_seconds)
     loads = [add_capacity(kept, capacity) for kept in inputs.loads]
-    return dataclasses.replace(inputs, loads=loads, server_rows=standing.server.rows, capacity=capacity)
+    return dataclasses.replace(inputs, loads=loads, capacity=capacity)
 
 
 def _add_backlog(

@@ -24,12 +24,12 @@ from advisor.advice.server.table import ServerTable
 from advisor.analysis.options import Options
 from advisor.analysis.peak_rows import find_peak_row
 from advisor.delay.work import TRIAL_SECONDS
-from advisor.model.advice import KEPT_SECONDS, RolloutTrial, Writes
+from advisor.model.advice import KEPT_SECONDS, PodSpan, RolloutTrial, Writes
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
-from advisor.signals.pod_spans import PodSpan, list_pod_spans
+from advisor.signals.pod_spans import list_pod_spans
 from advisor.signals.samples.curves import select_scrapes
 
 _ROW_SECONDS: Final = 60.0
@@ -82,7 +82,8 @@ class RowReader:
             for stretch in _split_into_stretches(spans):
                 rows += _make_rows(stretch, workers)
             rows += _list_peak_rows(spans, workers)
-        return [row for row in rows if _is_measurable(row, self._observed.answered_scrapes[-1])]
+        measurable = (row for row in rows if _is_measurable(row, self._observed.answered_scrapes[-1]))
+        return [replace(row, can_skip_unseen=self._observed.can_skip_unseen) for row in measurable]
 
     def measure_pods(self, window: Window) -> Writes | None:
         """Return the Pods of one process in a window, at their mean rate; None if there were too few."""
@@ -163,6 +164,13 @@ class RowReader:
         possible_cores = [cores for cores in self._likely_cores if mean_cores <= SAME_FACTOR * cores]
         may_be_at_limit = any(peak_cores >= self._cpu_used_ratio * cores for cores in possible_cores)
         return may_be_at_limit and not span.are_only_pods_slow
+
+
+def list_all_spans(observed: Observations) -> list[PodSpan]:
+    """Return the spans with Pods of all the operator's processes, also of those before the last rollout."""
+    whole = observed.with_earlier_time()
+    lifetimes = (select_scrapes(whole.answered_scrapes, lifetime) for lifetime in _list_working_times(whole))
+    return [span for scrapes in lifetimes for span in list_pod_spans(whole, scrapes)]
 
 
 def find_working_since(observed: Observations) -> float | None:

@@ -91,3 +91,5 @@ MAX_EVENTS_PER_OBJECT: Final = 25
 """Most Events of one object in a burst, before 1.7 (kubernetes/client-go, tools/record/events_cache.go)."""
 MIN_WEBHOOK_TIMEOUT_SECONDS: Final = 1.0
 """The least `timeoutSeconds` that Kubernetes allows an admission webhook."""
+GATEKEEPER_TIMEOUT_SECONDS: Final = 3.0
+"""Its validating webhook fails open after this time (open-policy-agent/gatekeeper, deploy/gatekeeper.yaml)."""

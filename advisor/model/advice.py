@@ -1,16 +1,18 @@
 """Advice on settings with its patches and predicted effects, and the standing recommendation."""
 
 import enum
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
 from advisor.model.finding import FindingCode
 from advisor.model.forecast_range import find_range
-from advisor.model.incident import Arrivals, Category, CategoryShare, Objective
+from advisor.model.incident import Arrivals, Category, CategoryShare, LoadDelay, Objective
+from advisor.model.inputs.change import ChangedSetting
 from advisor.model.readiness import Readiness
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues, Sizing
+from advisor.model.signal import Window
 from advisor.model.signals import KeyLoad, NamespaceLoad
 from advisor.model.webhooks import MeasuredWebhook
 
@@ -277,6 +279,18 @@ class Writes(msgspec.Struct, frozen=True, kw_only=True):
         return self.parallel * self.count / self.attempt_count
 
 
+class PodSpan(NamedTuple):
+    """The Pods between two scrapes."""
+
+    window: Window
+    pods: Writes
+    has_backlog: bool  # whether objects waited for a worker
+    # The part of the span in which the Pods were sent. A short burst fills the workers for only a part of a span.
+    sending_seconds: float
+    are_only_pods_slow: bool  # whether other requests were far quicker, so that no CPU limit explains the time
+    workers: float
+
+
 def narrow_to_pods(*writes: Writes) -> list[Writes]:
     """Return several writes in a form in which they can be compared: the Pods alone, if each has the time of a Pod.
 
@@ -310,10 +324,16 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     tried_workers: float  # of that observation
     before: Writes  # with fewer in parallel; if timeouts alone showed the limit, ``after`` without its failures
     after: Writes
-    workers: float  # the fewest that reach it
-    is_harmful: bool  # whether writes failed, or further workers only slowed other clients
+    workers: float  # the fewest that reach it; after harm, the most that may be recommended
+    is_harmful: bool  # whether writes failed, or queued for longer than a Pod may take
     reached_per_second: float | None = None  # the Pods that got through each second; null beside failures
     has_failures: bool = False  # whether Pods failed or skipped a webhook because there were too many
+    may_skip_unseen: bool = False  # whether Pods were slow enough to skip a webhook, which the data would not show
+
+    @property
+    def lets_pods_skip(self) -> bool:
+        """Whether Pods were admitted unchecked, or may have been."""
+        return bool(self.after.unchecked_count) or self.may_skip_unseen
 
     @property
     def is_compared(self) -> bool:
@@ -441,6 +461,14 @@ class DelayCurve(msgspec.Struct, frozen=True, kw_only=True):
     is_simulated: bool
 
 
+class Cut(msgspec.Struct, frozen=True, kw_only=True):
+    """Settings that had served a load, and were then lowered without a recommendation."""
+
+    time: float  # Unix time at which the lower values took effect
+    settings: tuple[ChangedSetting, ...]  # those that are still below their earlier value
+    load: LoadDelay  # the busiest that the earlier values have served
+
+
 class RecommendationState(enum.StrEnum):
     """Where a recommendation stands between a late load and the result of a step."""
 
@@ -499,6 +527,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     # Settings for the reference burst, with their patches; null if there is nothing to apply, or other advice goes
     # first. In the state ``offered``, as for a stated burst, it is also the ``advice``.
     preparation: Advice | None = None
+    cut: Cut | None = None  # until it is undone, or the lower values have served a similar load in time
 
     @property
     def quiet_readiness(self) -> Readiness | None:

@@ -50,8 +50,14 @@ class Readiness(msgspec.Struct, frozen=True, kw_only=True):
     bound: str = ""  # a sentence on what keeps the prepared workers from being more
     values: dict[str, float] = {}  # of the preparation; they stay once it is applied, or while other advice goes first
     is_final: bool = False  # whether those values hold, since the costs were measured or the values applied
+    limiting_webhook: str = ""  # the webhook that fails open, if that is the bound
 
     @property
     def is_assumed(self) -> bool:
         """Whether no creation of a Pod was measured, on whose time all figures depend."""
         return "pod_seconds" in self.costs.assumed
+
+    @property
+    def is_held_back(self) -> bool:
+        """Whether the burst stays late with the workers that a webhook allows."""
+        return bool(self.limiting_webhook) and not (self.prepared or self.present).meets_objective

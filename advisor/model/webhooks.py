@@ -19,7 +19,7 @@ class PodWebhook(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class WebhookLoad(msgspec.Struct, frozen=True, kw_only=True):
-    """The calls that a webhook got for creations, from all clients, in one span of time."""
+    """The calls that a webhook got for creations, from all clients, and the operator's Pods of the same time."""
 
     since: float
     until: float
@@ -28,15 +28,23 @@ class WebhookLoad(msgspec.Struct, frozen=True, kw_only=True):
     failed_ratio: float = 0.0  # the share of the calls that failed open, or whose timeout refused a Pod
     own_ratio: float = 1.0  # the share of the calls that can have been the operator's
     workers: float  # the most reconcile workers that the operator had; 0 if unknown
+    pod_count: int = 0  # of the operator
+    pod_seconds: float | None = None  # the most that the webhook can have spent on one; null in earlier releases
 
     @property
     def mean_seconds(self) -> float:
-        """The mean time of a call, whether or not it was answered."""
-        return self.call_seconds / self.call_count
+        """The mean time of a call, whether or not it was answered; 0 if no call was read."""
+        return self.call_seconds / self.call_count if self.call_count else 0.0
+
+    @property
+    def pods_per_second(self) -> float:
+        """The rate of the operator's Pods, whether or not their calls were answered."""
+        return self.pod_count / (self.until - self.since)
 
 
 class MeasuredWebhook(msgspec.Struct, frozen=True, kw_only=True):
     """A webhook, with the load that shows best how many calls it can answer."""
 
     webhook: PodWebhook
-    load: WebhookLoad | None = None  # null if no calls were seen, or if the webhook answers none
+    load: WebhookLoad | None = None  # null if it has judged no Pod of the operator
+    better_load: WebhookLoad | None = None  # from before the webhook became slower; it counts again if that ends

@@ -12,6 +12,7 @@ import msgspec
 from advisor.delay.measure import CALM_SECONDS
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS, USUAL_HANDOVER_SECONDS
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
+from advisor.model.advice import PodSpan
 from advisor.model.incident import Arrivals, Request
 from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
@@ -39,7 +40,7 @@ from advisor.signals.metrics.server_parts import Calls
 from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from advisor.signals.metrics.timeline import make_timeline
 from advisor.signals.metrics.unchecked_calls import OwnCreations, count_own_timeouts, find_unchecked_calls
-from advisor.signals.metrics.webhook_loads import list_pod_webhooks, list_webhook_loads
+from advisor.signals.metrics.webhook_loads import can_skip_unseen, list_pod_webhooks, list_webhook_loads
 from advisor.signals.objects.log_signals import LogDigest, log_signals, missing_external_signals
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import CpuResize, OperatorSignals
@@ -463,16 +464,20 @@ class Observations:
         slower = self._client.list_slower_creations(MIN_WEBHOOK_TIMEOUT_SECONDS, times) or counts
         rows = zip(slower, calls, strict=True)
         slow_counts = [min(count, timed.seconds / MIN_WEBHOOK_TIMEOUT_SECONDS) for count, timed in rows]
-        error_counts = self._client.list_creations(times, lambda code: code.startswith("5"))
-        return OwnCreations(times, calls, slow_counts, [count or 0.0 for count in workers], error_counts)
+        return OwnCreations(times, calls, slow_counts, [count or 0.0 for count in workers])
 
     def list_pod_webhooks(self) -> list[PodWebhook] | None:
         """Return the webhooks that can see Ray's Pods; None if they were not read, or for another operator."""
         return list_pod_webhooks(self._store) if self._profile.is_kuberay else None
 
-    def list_webhook_loads(self, webhook: PodWebhook) -> list[WebhookLoad]:
-        """Return a webhook's calls over time, also those before the last rollout."""
-        return list_webhook_loads(self._store, webhook, self._own_creations)
+    def list_webhook_loads(self, webhook: PodWebhook, spans: Sequence[PodSpan]) -> list[WebhookLoad]:
+        """Return what a webhook has taken during some spans of the operator's Pods."""
+        return list_webhook_loads(self._store, webhook, spans)
+
+    @cached_property
+    def can_skip_unseen(self) -> bool:
+        """Whether Pods may skip a webhook without a trace in the data."""
+        return can_skip_unseen(self._store)
 
     def measure_loop(self, loop: Loop) -> Loop:
         """Return a loop with its shares of the operator's work during its last minutes."""

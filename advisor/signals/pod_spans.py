@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
-from advisor.model.advice import CREATIONS_PER_POD, Writes
+from advisor.model.advice import CREATIONS_PER_POD, PodSpan, Writes
 from advisor.model.signal import Window
 from advisor.signals.metrics.controllers import ControllerSeries
 from advisor.signals.observations import Observations
@@ -33,17 +33,6 @@ _MIN_QUEUE_FACTOR: Final = 2.0
 own last reconcile, but never longer than that takes."""
 
 
-class PodSpan(NamedTuple):
-    """The Pods between two scrapes."""
-
-    window: Window
-    pods: Writes
-    has_backlog: bool  # whether objects waited for a worker
-    # The part of the span in which the Pods were sent. A short burst fills the workers for only a part of a span.
-    sending_seconds: float
-    are_only_pods_slow: bool  # whether other requests were far quicker, so that no CPU limit explains the time
-
-
 def list_pod_spans(observed: Observations, scrapes: Sequence[float]) -> Iterator[PodSpan]:
     """Yield the spans between some scrapes of one process in which Pods got through, which leaves out any outage."""
     series = observed.select_series()
@@ -62,7 +51,8 @@ def list_pod_spans(observed: Observations, scrapes: Sequence[float]) -> Iterator
     earlier_errors = 0.0
     for (start, end), created_count, error_count, rejected_count, unchecked_count in zip(*columns, strict=True):
         window = Window(start, end)
-        has_outage = error_count and any(window.overlap(outage.start, outage.end) for outage in outages)
+        # The span in which an outage ends has its last errors beside many successes.
+        has_outage = error_count and any(outage.start < end and start <= outage.end for outage in outages)
         if created_count >= _MIN_CREATIONS and not has_outage:
             object_count = sum(gauge.get(end) or 0.0 for gauge in series.object_counts) or math.inf
             first_errors = min(error_count, max(0.0, object_count - earlier_errors))
@@ -131,7 +121,9 @@ def _measure_span(
         is_distorted=writing_seconds < _MIN_WRITING_SHARE * busy_seconds,
         pod_share=1.0 if is_counted else 0.0,
     )
-    return PodSpan(window, pods, has_backlog, sending_seconds, are_only_pods_slow=slow_creations is not None)
+    return PodSpan(
+        window, pods, has_backlog, sending_seconds, are_only_pods_slow=slow_creations is not None, workers=workers
+    )
 
 
 def _estimate_pod_count(window: Window, creations: _Creations, observed: Observations) -> float:

@@ -1,5 +1,7 @@
 """Rows of the API server's table with round figures."""
 
+import math
+
 from msgspec.structs import replace
 
 from advisor.advice.server.capacity import find_capacity
@@ -33,9 +35,9 @@ def make_table(*observations, pause_seconds=0.0):
     return table
 
 
-def learn(*observations, **options):
+def learn(*observations, max_write_seconds=math.inf, **options):
     """Return the capacity that some observations leave."""
-    return find_capacity(make_table(*observations, **options).rows)
+    return find_capacity(make_table(*observations, **options).rows, max_write_seconds)
 
 
 def tabulate_bursts(*occurrences):

@@ -57,7 +57,7 @@ def test_more_work_never_gets_fewer_workers(workers, arriving, more, waiting_sec
         pytest.param(Ruling(Effect.USELESS, "retries"), None, id="failing retries"),
         pytest.param(Ruling(Effect.HARMFUL, "429"), None, id="a server that sheds load"),
         pytest.param(Ruling(Effect.USELESS, "slow", is_untried=True), 10, id="slow writes"),
-        pytest.param(Ruling(Effect.HARMFUL, "slow", is_untried=True), 3, id="slow writes that seem to queue"),
+        pytest.param(Ruling(Effect.HARMFUL, "slow", is_untried=True), 10, id="a queue, as earlier releases ruled"),
     ],
 )
 def test_findings_of_the_last_minutes_say_whether_workers_can_help(ruling, advised):

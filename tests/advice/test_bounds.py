@@ -65,10 +65,9 @@ def test_more_memory_lifts_only_a_ceiling_that_its_lack_has_set(is_for_memory, l
     assert list_forbidden(loads, target=target) == ({} if is_lifted else {"concurrency": 4})
 
 
-def test_try_lifts_only_the_ceiling_of_slow_writes():
+def test_queue_that_an_earlier_release_stored_as_harmful_is_no_ceiling():
     slow = forbid(4, is_untried=True)
-    assert list_forbidden([], episode=slow.model) == {"concurrency": 4}
-    assert list_forbidden([slow]) == {"concurrency": 6}
+    assert list_forbidden([slow]) == {}
     assert list_forbidden([slow, forbid(4)]) == {"concurrency": 4}
 
 

@@ -1,5 +1,7 @@
 """What the table of observations shows of the API server's capacity, and the workers that follow from it."""
 
+import math
+
 import msgspec
 import pytest
 from hypothesis import given
@@ -24,11 +26,12 @@ SLOWED = make_pods(10, 10.0 / 3.0)
 """Each Pod takes three times as long as in `ROOMY`."""
 
 
-def follow(*history, last=None, **backlog):
+def follow(*history, last=None, max_write_seconds=math.inf, **backlog):
     """Return the recommendation while an inherited backlog grows, whose Pods are the last of the history."""
-    pods, rows = history[-1], make_table(*history).rows
+    rows = make_table(*history).rows
+    pods = rows[-1].pods
     growing = make_backlog(pods.parallel, arriving=1.2 * pods.parallel, is_inherited=True, writes=pods, **backlog)
-    return recommend(pods.parallel, growing, last, server_rows=rows, capacity=find_capacity(rows))
+    return recommend(pods.parallel, growing, last, capacity=find_capacity(rows, max_write_seconds))
 
 
 def count_workers(*history, **options):
@@ -41,10 +44,10 @@ def calm(seconds, workers=10):
 
 
 def peaks(served_count, pod_seconds=1.0, workers=10):
-    """Return peaks at which twice as many Pods were under way as a webhook serves at a time."""
+    """Return peaks at which over twice as many Pods were under way as a webhook serves at a time."""
     per_second = served_count / pod_seconds
     between = make_pods(0.6 * served_count, 0.6 * per_second)
-    return make_row(make_pods(2 * served_count, per_second), workers, Pressure.PEAKS, between)
+    return make_row(make_pods(2.2 * served_count, per_second), workers, Pressure.PEAKS, between)
 
 
 def hanging(workers):
@@ -57,23 +60,19 @@ def hanging(workers):
     [
         pytest.param(ONE, ROOMY, None, 24, id="the rate rose with the workers"),
         pytest.param(ONE, make_pods(10, 7.0), None, 24, id="nearly so"),
-        pytest.param(ONE, make_pods(10, 6.0), 9, None, id="most workers are of use"),
-        pytest.param(ONE, FULL, 6, 6, id="most only slow other clients"),
-        pytest.param(make_pods(1, 10.0), make_pods(10, 40.0), 8, None, id="which do not notice quick writes"),
-        pytest.param(
-            make_pods(1, 10.0), make_pods(10, 55.0), None, 24, id="quick writes may take nearly twice as long"
-        ),
-        pytest.param(ONE, make_pods(10, 6.0, pod_share=0.0), None, 24, id="so may Pods that nothing has counted"),
-        pytest.param(ROOMY, make_pods(16, 10.0), 10, 10, id="no gain"),
-        pytest.param(ONE, make_pods(10, 1.0), 2, 2, id="one Pod at a time leaves a short queue"),
+        pytest.param(ONE, make_pods(10, 5.2), None, 24, id="just over half of the workers' factor"),
+        pytest.param(ONE, make_pods(10, 4.8), 7, None, id="just under half"),
+        pytest.param(ONE, FULL, 6, None, id="a queue only ends the climb"),
+        pytest.param(ROOMY, make_pods(16, 10.0), 10, None, id="no gain"),
+        pytest.param(ONE, make_pods(10, 1.0), 2, None, id="one Pod at a time"),
         pytest.param(ONE, make_pods(10, 4.0, is_distorted=True), None, 24, id="the operator's own limits"),
-        pytest.param(make_pods(4, 4.0), make_pods(10, 1.0), None, 15, id="a server with a problem of its own"),
+        pytest.param(make_pods(4, 4.0), make_pods(10, 1.0), 2, None, id="a slow minute lowers nothing"),
         pytest.param(make_pods(9, 9.0), make_pods(10, 9.0), None, 24, id="a step that is too small to tell"),
-        pytest.param(ONE, TIMING_OUT, 3, 3, id="timeouts"),
+        pytest.param(ONE, TIMING_OUT, 3, 5, id="timeouts"),
         pytest.param(ONE, replace(TIMING_OUT, unchecked_count=240), 3, 3, id="calls that fail open"),
-        pytest.param(ONE, replace(TIMING_OUT, is_distorted=True), 3, 3, id="own limits explain no failure"),
-        pytest.param(ONE, make_pods(10, 2.0, failed_count=600), 2, 2, id="a timeout that allows no queue"),
-        pytest.param(ONE, make_pods(10, 4.5, failed_count=1000), 4, 4, id="a priority level rejects immediately"),
+        pytest.param(ONE, replace(TIMING_OUT, is_distorted=True), 3, 5, id="own limits explain no failure"),
+        pytest.param(ONE, make_pods(10, 2.0, failed_count=600), 2, 5, id="a timeout that allows no queue"),
+        pytest.param(ONE, make_pods(10, 4.5, failed_count=1000), 4, 5, id="a priority level rejects immediately"),
         pytest.param(ONE, make_pods(2, 1.0, failed_count=60), 1, 1, id="even two workers time out"),
         pytest.param(ONE, make_pods(10, 9.5, failed_count=90), None, 24, id="failures without a queue"),
         pytest.param(make_pods(1, 1.0, 60), make_pods(10, 10.0, 600), None, 24, id="failures as before"),
@@ -91,7 +90,8 @@ def test_one_webhook_gets_the_same_workers_from_a_rollout_from_bursts_and_from_p
     few, many = make_pods(1, 1.0 / seconds), make_pods(64, seats / seconds)
     from_rollout = count_workers(few, many)
     from_bursts = count_workers(few, many, pause_seconds=DAY_SECONDS)
-    assert from_rollout == from_bursts == count_workers(peaks(seats, seconds, workers=64)) == 1.5 * seats
+    from_peaks = count_workers(peaks(seats, seconds, workers=64), max_write_seconds=seconds)
+    assert from_rollout == from_bursts == from_peaks == 1.5 * seats
 
 
 @given(st.integers(1, 40), st.integers(2, 64), st.floats(0.005, 0.5))
@@ -105,32 +105,34 @@ def test_learnt_workers_fill_the_seats_of_a_server_at_most_twice(seats, workers,
 
 
 @given(st.integers(1, 12), st.integers(4, 32), st.floats(0.2, 2.0), st.floats(2.0, 5.0))
-def test_step_back_from_timeouts_fills_the_seats_and_stays_within_the_timeout(seats, workers, seconds, timeout_factor):
+def test_step_back_from_skipped_calls_fills_the_seats_and_stays_within_the_timeout(
+    seats, workers, seconds, timeout_factor
+):
     answered = seats * timeout_factor
     failed_count = round(120.0 * (workers - answered) / (timeout_factor * seconds))
-    after = make_pods(workers, seats / seconds, max(0, failed_count))
+    after = make_pods(workers, seats / seconds, max(0, failed_count), unchecked_count=max(0, failed_count))
     if failed_count >= after.count / 10.0:
         assert seats <= follow(make_pods(1, 1.0 / seconds), after).advice.concurrency.value <= answered
 
 
 def test_draining_backlog_delays_the_restart_but_does_not_withdraw_the_step_back():
-    growing = follow(ONE, FULL)
-    draining = follow(ONE, FULL, last=growing, clearing_seconds=400.0)
+    growing = follow(ONE, FULL, max_write_seconds=2.0)
+    draining = follow(ONE, FULL, last=growing, max_write_seconds=2.0, clearing_seconds=400.0)
     assert list_advised(growing) == list_advised(draining) == {"concurrency": 6}
     assert "once this backlog is gone" in draining.advice.timing
     assert "once this backlog is gone" not in follow(ONE, TIMING_OUT, clearing_seconds=400.0).advice.timing
 
 
 def test_workers_that_nearly_reach_the_capacity_get_no_further_restart():
-    assert list_advised(follow(ONE, FULL, make_pods(5, 4.0))) == {}
+    assert list_advised(follow(ONE, FULL, make_pods(5, 4.0), max_write_seconds=2.0)) == {}
 
 
 def test_same_load_again_keeps_the_workers_of_its_first_measurement():
     assert count_workers(ONE, FULL, make_pods(10, 3.3), make_pods(10, 4.6)) == 6
 
 
-def test_timeouts_without_a_lighter_row_halve_the_pods_that_get_an_answer():
-    made = follow(make_pods(10, 2.0, failed_count=160))
+def test_skipped_calls_without_a_lighter_row_halve_the_pods_that_get_an_answer():
+    made = follow(make_pods(10, 2.0, failed_count=160, unchecked_count=160))
     assert (made.state, made.needed) == (State.STEPPING_BACK, {"concurrency": 3})
     assert "instead of" not in made.advice.arithmetic
 
@@ -189,8 +191,9 @@ def test_capacity_stands_after_the_step_back_until_more_pods_get_through():
     ("later", "workers"),
     [
         pytest.param([make_pods(6, 4.5)], 6, id="about as many get through"),
+        pytest.param([make_pods(6, 4.8), make_pods(6, 5.5)], None, id="more and more get through"),
         pytest.param([make_pods(6, 6.0)], None, id="half as many again"),
-        pytest.param([make_pods(10, 6.0)], 9, id="more, but they still queue"),
+        pytest.param([make_pods(12, 5.2)], 8, id="more, but they still queue"),
         pytest.param([calm(0.1, workers=6)], 6, id="a few quick Pods"),
         pytest.param([ONE], 6, id="the user goes back to one worker"),
         pytest.param([make_pods(6, 4.0), *[make_pods(6, 1.0)] * 9], 6, id="the server has a bad hour"),
@@ -236,34 +239,62 @@ def test_capacity_that_an_earlier_release_measured_in_creations_is_restored_in_p
     assert (restored.workers, restored.after.per_second) == (6, FULL.per_second)
 
 
+@pytest.mark.parametrize(("max_write_seconds", "advised"), [(math.inf, {}), (3.0, {}), (1.5, {"concurrency": 6})])
+def test_queue_at_the_peaks_leads_back_only_beyond_the_time_that_a_pod_may_take(max_write_seconds, advised):
+    assert list_advised(recommend(10, capacity=learn(peaks(4), max_write_seconds=max_write_seconds))) == advised
+
+
+def test_step_back_leaves_workers_for_the_polls():
+    queue = make_queue(steady_speedup=7.0, waits_for_calls=True)
+    polls = make_kept(replace(occur(1), writes=None), load={"kind": LoadKind.STEADY}, queues=(queue,))
+    made = recommend(16, loads=[polls], capacity=learn(peaks(4, workers=16), max_write_seconds=1.0))
+    assert list_advised(made) == {"concurrency": 8}
+
+
+def unseen(workers, seconds):
+    """Return a backlog from data that would not show skipped calls."""
+    return replace(make_row(make_pods(workers, workers / seconds)), can_skip_unseen=True)
+
+
 @pytest.mark.parametrize(
-    ("row", "capacity_workers", "advised"),
+    ("history", "advised"),
     [
-        pytest.param(peaks(4), 6, {"concurrency": 6}, id="most workers only slow other clients"),
-        pytest.param(peaks(6), 9, {}, id="most workers are of use"),
-        pytest.param(peaks(4, pod_seconds=0.4), 6, {}, id="other clients do not notice the queue"),
+        pytest.param([calm(0.6, workers=1), unseen(15, 3.0)], 3, id="Pods slow down to 3 s with the workers"),
+        pytest.param([calm(0.6, workers=1), unseen(10, 2.0)], 24, id="they stay well below that"),
+        pytest.param([calm(0.6, workers=1), SLOWED], 24, id="the API server shows that no call was skipped"),
+        pytest.param([unseen(1, 2.8), unseen(10, 3.0)], 24, id="Pods have always been that slow"),
+        pytest.param([calm(0.6), unseen(10, 3.0)], None, id="without a step, it may be a slow minute"),
+        pytest.param([ONE, ROOMY, unseen(10, 3.0)], 24, id="these workers have got more through"),
+        pytest.param([ONE, unseen(16, 3.0), unseen(5, 3.0)], 2, id="fewer workers are as slow"),
+        pytest.param([ONE, unseen(10, 3.0), unseen(2, 3.0)], 10, id="even two are, so the webhook has become slower"),
     ],
 )
-def test_peaks_show_a_capacity_although_nothing_is_late(row, capacity_workers, advised):
-    made = recommend(10, capacity=learn(row))
-    assert (made.capacity.workers, list_advised(made)) == (capacity_workers, advised)
+def test_pods_that_may_skip_a_webhook_unseen_count_as_failures(history, advised):
+    assert list_advised(follow(*history)).get("concurrency") == advised
 
 
-@pytest.mark.parametrize(("polling_workers", "steps_back"), [(7.0, True), (12.0, False)])
-def test_queue_is_no_reason_to_step_back_if_polls_need_more_than_half_of_the_workers(polling_workers, steps_back):
-    queue = make_queue(steady_speedup=polling_workers, waits_for_calls=True)
-    polls = make_kept(replace(occur(1), writes=None), load={"kind": LoadKind.STEADY}, queues=(queue,))
-    made = recommend(16, loads=[polls], capacity=learn(peaks(4, workers=16)))
-    assert (made.state is State.STEPPING_BACK) is steps_back
+REJECTED = make_pods(16, 2.0, failed_count=900)
 
 
-def test_capacity_from_harmless_peaks_keeps_a_later_backlog_from_getting_more_workers():
-    assert list_advised(follow(peaks(6), make_pods(10, 6.0))) == {}
-    assert list_advised(follow(peaks(6), ROOMY)) == {"concurrency": 24}
-
-
-def test_harmful_peaks_replace_a_harmless_capacity():
-    assert count_workers(ONE, make_pods(10, 6.0), peaks(2)) == 3
+@pytest.mark.parametrize(
+    ("history", "advised"),
+    [
+        pytest.param([ONE, REJECTED], 8, id="at most half"),
+        pytest.param([ONE, REJECTED, make_pods(8, 2.0, failed_count=300)], 4, id="and half again"),
+        pytest.param([ONE, ROOMY, REJECTED], 10, id="not below workers that have served"),
+        pytest.param([ONE, ROOMY, REJECTED, TIMING_OUT], 5, id="unless those now fail too"),
+        pytest.param([ONE, REJECTED, make_pods(2, 2.0)], 6, id="up again once the failures have ended"),
+        pytest.param([ONE, REJECTED, make_pods(8, 4.0)], None, id="but not if Pods queue already"),
+        pytest.param([ONE, REJECTED, make_pods(4, 4.0), make_pods(8, 3.0, 300)], 4, id="back to what has served"),
+        pytest.param(
+            [ONE, make_pods(32, 2.0, 1040, unchecked_count=1040), make_pods(2, 2.0)],
+            4,
+            id="skipped calls are not risked again",
+        ),
+    ],
+)
+def test_workers_are_searched_for_between_those_that_have_served_and_those_that_have_failed(history, advised):
+    assert list_advised(follow(*history)).get("concurrency") == advised
 
 
 @pytest.mark.parametrize("workers", [3, 5])
@@ -271,25 +302,17 @@ def test_queue_without_failures_after_a_step_back_leads_to_no_further_one(worker
     assert list_advised(follow(ONE, TIMING_OUT, make_pods(workers, 2.0))) == {}
 
 
-@pytest.mark.parametrize(
-    ("pods", "advised"),
-    [
-        pytest.param(SLOWED, 15, id="Pods take three times as long"),
-        pytest.param(make_pods(10, 6.0), 24, id="Pods take less than twice as long"),
-        pytest.param(make_pods(10, 3.0, is_distorted=True), 24, id="the operator's own limits make Pods slow"),
-    ],
-)
-def test_backlog_whose_pods_have_become_slower_gets_only_the_smallest_step(pods, advised):
-    assert list_advised(follow(ONE, ROOMY, *[pods] * 9)) == {"concurrency": advised}
+@pytest.mark.parametrize("history", [[ONE, ROOMY, *[SLOWED] * 9], [ONE, SLOWED, ROOMY], [SLOWED, ONE]])
+def test_slow_minutes_leave_no_capacity(history):
+    assert learn(*history) is None
 
 
 @pytest.mark.parametrize(
     ("before", "after", "workers"),
     [
-        pytest.param(SLOWED, make_pods(15, 10.0 / 3.0), 5, id="the webhook has lost seats"),
-        pytest.param(SLOWED, make_pods(15, 10.0 / 3.0, failed_count=80), 5, id="and Pods time out"),
+        pytest.param(SLOWED, make_pods(15, 10.0 / 3.0), 10, id="the webhook has lost seats"),
+        pytest.param(SLOWED, make_pods(15, 10.0 / 3.0, failed_count=80), 10, id="and Pods time out"),
         pytest.param(ROOMY, make_pods(10, 10.0 / 3.0, failed_count=80), 5, id="they do so without a step"),
-        pytest.param(make_pods(10, 1.0), make_pods(15, 1.0), 5, id="at least half of the earlier workers stay"),
         pytest.param(SLOWED, make_pods(15, 5.0), None, id="the webhook has only become slower"),
     ],
 )
@@ -297,18 +320,8 @@ def test_step_tells_a_webhook_that_lost_seats_from_one_that_became_slower(before
     assert count_workers(ONE, ROOMY, before, after) == workers
 
 
-@pytest.mark.parametrize(
-    ("failed_count", "with_five", "workers"),
-    [
-        pytest.param(0, make_pods(5, 10.0 / 3.0), 5, id="as many Pods get through"),
-        pytest.param(0, make_pods(5, 2.0), 12, id="the webhook serves eight at a time, but more slowly"),
-        pytest.param(200, make_pods(5, 2.0), 8, id="the same, with room below the timeouts"),
-        pytest.param(0, make_pods(5, 1.2), None, id="the rate fell with the workers"),
-        pytest.param(0, make_pods(5, 2.0, is_distorted=True), 5, id="the operator's own limits"),
-    ],
-)
-def test_step_back_that_loses_rate_measures_the_capacity_again(failed_count, with_five, workers):
-    assert count_workers(ONE, ROOMY, SLOWED, make_pods(15, 3.3, failed_count), with_five) == workers
+def test_step_back_that_loses_rate_is_followed_by_the_workers_that_have_served():
+    assert list_advised(follow(ONE, ROOMY, SLOWED, make_pods(15, 3.3, 200), make_pods(5, 2.0))) == {"concurrency": 10}
 
 
 @pytest.mark.parametrize(

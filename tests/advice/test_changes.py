@@ -88,7 +88,7 @@ def test_ceiling_names_the_day_of_the_change():
 
 def go_back(*changed):
     settings, target = [ChangedSetting(*values) for values in changed], Target(make_settings(32, 50.0), KUBERAY)
-    return changes.advise_going_back({"concurrency": 32.0, "qps": 50.0, "burst": 100.0}, settings, target, "")
+    return changes.advise_going_back(SettingValues(concurrency=32.0, qps=50.0, burst=100.0), settings, target, "")
 
 
 def test_going_back_restores_each_changed_value_and_keeps_the_others():

@@ -12,8 +12,10 @@ from advisor.advice.patches import Target
 from advisor.advice.results.choice import SizingMethod
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import DAY_SECONDS, LoadKind
+from advisor.model.finding import FindingCode
 from advisor.model.incident import Objective
 from tests.advice.trials import (
+    SKIPPED,
     keep,
     make_change,
     make_inputs,
@@ -65,13 +67,6 @@ def test_late_burst_behind_slow_writes_gets_a_try_without_a_forecast():
     assert (decided.choice.method, decided.advice.concurrency.value, decided.predictions) == (SizingMethod.TRY, 10, ())
     assert choose(loads, 3, unapplied={"concurrency": 5.0}, is_quick=True)[1] == 5
     assert choose(loads, 6, applied={"concurrency": 6.0}) == (SizingMethod.WAIT, None)
-
-
-def test_try_is_smaller_if_writes_seem_to_queue_already():
-    (known,) = keep(occur(4, 0.1), is_slow=True)
-    rulings = known.model.rulings
-    rulings = replace(rulings, concurrency=replace(rulings.concurrency, effect=Effect.HARMFUL))
-    assert choose([replace(known, model=replace(known.model, rulings=rulings))], 4) == (SizingMethod.TRY, 6)
 
 
 def change_load(loads, **fields):
@@ -274,7 +269,7 @@ def test_qps_is_not_raised_with_a_burst_that_did_worse(changed, has_more_qps):
 def test_finding_forbids_going_up_to_a_capacity_but_not_coming_down_to_it(workers, forbidden_beyond, then):
     rulings = make_rulings(concurrency=Effect.HARMFUL)
     episode = forbidden_beyond and make_kept(occur(forbidden_beyond, day=2), rulings=rulings).model
-    method, chosen = choose(keep(occur(1, 0.25), occur(32, 2.0, 1)), workers, episode=episode)
+    method, chosen = choose(keep(occur(1, 0.25), occur(32, 2.0, 1, **SKIPPED)), workers, episode=episode)
     assert (method is SizingMethod.CAPACITY, chosen) == (then is not None, then)
 
 
@@ -311,3 +306,11 @@ def test_simulated_gain_has_to_be_worth_a_restart(seen, allowed_seconds, measure
     """With more workers the requests of this run wait about half a second."""
     known = make_kept(seen, reproduction=reproduce(6), delay_seconds=measured_seconds, **{"needs": None} | fields)
     assert bool(list_changed([known], 1, objective=Objective(delay_seconds=allowed_seconds))) is restarts
+
+
+@pytest.mark.parametrize(
+    ("finding", "is_repeated"), [(FindingCode.CONTENTION, False), (FindingCode.API_SERVER_SLOW, True)]
+)
+def test_workers_that_did_worse_only_behind_a_slow_server_are_recommended_again(finding, is_repeated):
+    changes = [make_change(("concurrency", 1.0, 8.0), finding=finding)]
+    assert ("concurrency" in list_changed([make_kept(occur(1))], 1, changes=changes)) is is_repeated

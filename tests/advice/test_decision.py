@@ -141,9 +141,9 @@ def test_harmful_change_is_undone_rather_than_followed_by_a_forecast(harmful):
 
 
 @pytest.mark.parametrize("beside", [(), (("cpu_cores", 0.5, 1),)])
-def test_it_stands_if_it_already_raises_what_was_lowered(beside):
+def test_it_stands_if_it_already_restores_what_was_lowered(beside):
     first = decide([burst()])
-    later = decide([burst()], None, first, harmful=blame(("concurrency", 48, 1), *beside))
+    later = decide([burst()], None, first, harmful=blame(("concurrency", 4, 1), *beside))
     assert later.recommendation == first.recommendation
 
 

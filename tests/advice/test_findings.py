@@ -89,14 +89,14 @@ def test_gain_is_not_offered_beside_another_problem(decisive, overrules, is_allo
 
 
 @pytest.mark.parametrize(
-    ("overrules", "effect", "actions"), [(False, Effect.HARMFUL, ("now", "then")), (True, Effect.USELESS, ("now",))]
+    ("overrules", "effect", "actions"), [(False, Effect.POSSIBLE, ("now", "then")), (True, Effect.USELESS, ("now",))]
 )
 def test_present_failure_overrules_the_episode_and_findings_that_are_over(overrules, effect, actions):
     full = diagnose_as(Code.WORKERS_SATURATED, saturated(workers=8.0), loaded_client(queueing_seconds_mean=0.2))
     now, then = (a_finding(Code.ERROR_RETRIES, next_steps=(step,)) for step in ("now", "then"))
     present = Present((now, replace(then, until="2026-01-01T00:00:00Z")), None, full, overrules=overrules)
     findings = read_findings(full, present, Policy())
-    assert (findings.episode.rulings.concurrency.effect, findings.actions) == (effect, actions)
+    assert (findings.episode.rulings.qps.effect, findings.actions) == (effect, actions)
     assert findings.episode.is_at_server_capacity is not overrules
 
 

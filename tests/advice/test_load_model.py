@@ -55,7 +55,7 @@ def test_allowed_delay_follows_from_the_median_request(fields, seconds):
 def test_episode_without_trials_is_neither_late_nor_served_and_has_only_its_figures():
     model = LoadModel(make_kept(LATE).model, make_inputs([], 1))
     assert not any((model.was_late, model.is_late_now, model.is_served_now, model.is_doubtful_now, model.is_burst))
-    assert not any((model.deserves_try, model.has_slowed_down, model.may_wait_in_limiter))
+    assert not any((model.deserves_try, model.may_wait_in_limiter))
     assert model.predict(size(2), size(4)).forecast.now_seconds == 10
 
 
@@ -196,20 +196,6 @@ def test_queues_show_which_workers_poll_and_which_write(
 )
 def test_time_of_a_write(occurrences, mean_seconds, needs, seconds):
     assert make_model(*occurrences, needs=needs, rates=Rates(write_seconds_mean=mean_seconds)).write_seconds == seconds
-
-
-@pytest.mark.parametrize(
-    ("wider", "has_slowed"),
-    [
-        (occur(12, 0.625), True),
-        (occur(16, 0.9), True),
-        (occur(12, 0.6), False),
-        (occur(11, 0.9), False),
-        (occur(12, 0.9, is_distorted=True), False),
-    ],
-)
-def test_writes_have_slowed_if_half_as_many_again_take_a_quarter_longer(wider, has_slowed):
-    assert make_model(occur(8, 0.5), wider).has_slowed_down is has_slowed
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from advisor.advice.decision import Previous, advise
 from advisor.advice.patches import Target
 from advisor.advice.planning import recommend_for_costs
+from advisor.advice.results.webhook_wording import describe_limiting_webhook
 from advisor.advice.values import get_values, list_moves
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Capacity, Recommendation, Status, Writes
@@ -42,7 +43,15 @@ def make_webhooks(*, is_failing_open, seen_seats=1):
     """Return a webhook of 0.6 s with a timeout of 3 s, that has answered so many calls at the same time."""
     webhook = PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=is_failing_open)
     calls = 100.0 * seen_seats
-    load = WebhookLoad(since=0.0, until=60.0, call_count=calls, call_seconds=0.6 * calls, workers=seen_seats)
+    load = WebhookLoad(
+        since=0.0,
+        until=60.0,
+        call_count=calls,
+        call_seconds=0.6 * calls,
+        workers=seen_seats,
+        pod_count=round(calls),
+        pod_seconds=0.6,
+    )
     return (MeasuredWebhook(webhook=webhook, load=load if calls else None),)
 
 
@@ -65,8 +74,8 @@ CAPACITY = Capacity(time=0.0, tried_workers=10.0, before=WRITES, after=WRITES, w
         pytest.param({"webhooks": None}, 4, id="unread configurations"),
         pytest.param({"webhooks": make_webhooks(is_failing_open=True)}, 4, id="fails open"),
         pytest.param({"webhooks": make_webhooks(is_failing_open=True, seen_seats=0)}, 4, id="no calls were read"),
-        pytest.param({"webhooks": make_webhooks(is_failing_open=False)}, 8, id="refuses"),
-        pytest.param({"webhooks": make_webhooks(is_failing_open=False, seen_seats=3)}, 12, id="more seats were seen"),
+        pytest.param({"webhooks": make_webhooks(is_failing_open=False)}, 16, id="refuses"),
+        pytest.param({"webhooks": make_webhooks(is_failing_open=True, seen_seats=3)}, 12, id="more seats were seen"),
         pytest.param(
             {"webhooks": make_webhooks(is_failing_open=True), "policy": Policy(exempt_webhooks=("policy",))},
             16,
@@ -87,6 +96,8 @@ def test_webhook_that_allows_no_more_workers_is_named():
     held = decide(SLOW, 4, cores=1.0, webhooks=make_webhooks(is_failing_open=True))
     assert held.preparation is None
     assert "policy" in readiness_wording.describe_prepared(held)
+    assert "policy" in describe_limiting_webhook(held)
+    assert not describe_limiting_webhook(decide(webhooks=make_webhooks(is_failing_open=True, seen_seats=3)))
 
 
 @pytest.mark.parametrize(
@@ -155,21 +166,24 @@ def test_answer_without_observations_is_marked_and_gives_way_to_measured_costs()
     assert readiness_wording.describe_assumptions(measured) == ""
 
 
-def test_values_hold_until_a_bound_falls_and_do_not_rise_again():
+def test_values_hold_except_that_the_workers_fall_and_rise_with_their_bound():
     slower = decide(SLOW, last=decide())
     assert list_prepared(slower) == FIRST_STEP
     bounded = decide(SLOW, last=slower, webhooks=make_webhooks(is_failing_open=True))
     assert list_prepared(bounded)["concurrency"] == 4
-    assert list_prepared(decide(last=bounded)) == list_prepared(bounded)
+    risen = decide(SLOW, last=bounded, webhooks=make_webhooks(is_failing_open=True, seen_seats=3))
+    assert list_prepared(risen)["concurrency"] == 12
+    assert list_prepared(decide(last=bounded)) == FIRST_STEP
 
 
 @pytest.mark.parametrize("measured_pods", [4, 50])
-def test_no_preparation_follows_an_applied_one(measured_pods):
+def test_preparation_follows_an_applied_one_only_if_its_bound_rises(measured_pods):
     bounded = decide(replace(SLOW, measured_pods=measured_pods), webhooks=None)
     waiting_for_lease = decide(Costs(), None, bounded)
     applied = decide(Costs(), 4, waiting_for_lease, cores=0.5, webhooks=None)
     assert applied.readiness.costs == bounded.readiness.costs
-    assert decide(SLOW, 4, applied, cores=0.5).preparation is None
+    assert decide(SLOW, 4, applied, cores=0.5, webhooks=None).preparation is None
+    assert list_prepared(decide(SLOW, 4, applied, cores=0.5)) == {"concurrency": 16}
 
 
 @pytest.mark.parametrize("pod_seconds", [0.03, 0.24, 0.6])

@@ -65,9 +65,9 @@ def stick(count):
         pytest.param(
             [Code.WORKERS_SATURATED, SLOW_INFO, Code.MEMORY_LIMITED], [BUSY], HARMFUL, id="any warning forbids"
         ),
-        pytest.param([Code.WORKERS_SATURATED], [BUSY, QUEUEING], HARMFUL, id="its writes fill the server"),
+        pytest.param([Code.WORKERS_SATURATED], [BUSY, QUEUEING], USELESS, id="its writes fill the server"),
         pytest.param([Code.WORKERS_SATURATED], [BUSY, FEW_QUEUEING], USELESS, id="others fill it"),
-        pytest.param([Code.API_SERVER_SLOW], [BUSY, QUEUEING], HARMFUL, id="a full server"),
+        pytest.param([Code.API_SERVER_SLOW], [BUSY, QUEUEING], USELESS, id="a full server"),
         pytest.param([Code.API_SERVER_SLOW], [BUSY, SHEDDING], HARMFUL, id="one that sheds load"),
         pytest.param([Code.API_SERVER_SLOW], [BUSY, FEW_QUEUEING], USELESS, id="one with a problem of its own"),
         pytest.param([Code.API_SERVER_SLOW], [BUSY, loaded_client()], USELESS, id="one without a known queue"),

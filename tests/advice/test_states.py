@@ -24,7 +24,7 @@ from advisor.model.signal import Window
 from advisor.report.summary.recommendation_wording import describe_status
 from fakes.paths import ROOT
 from tests.advice.server_rows import tabulate_bursts
-from tests.advice.trials import keep, make_hard, make_inputs, make_kept, make_model, make_rulings, occur
+from tests.advice.trials import SKIPPED, keep, make_hard, make_inputs, make_kept, make_model, make_rulings, occur
 from tests.diagnosis.advising import get_changes, make_previous
 
 LATE = keep(occur(1))
@@ -130,7 +130,7 @@ def test_outage_does_not_settle_the_doubt_about_a_step():
 
 
 def test_unseen_cpu_limit_that_was_applied_stays_needed_during_a_step_back():
-    loads = keep(occur(1, 0.4), occur(8, 1.2, 1, delay_seconds=22.0))
+    loads = keep(occur(1, 0.4), occur(8, 1.2, 1, delay_seconds=22.0, failed_count=20))
     back = decide(loads, 8, make_previous(concurrency=8.0, cpu_cores=0.5).recommendation)
     assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 4, "cpu_cores": 0.5}, {"concurrency": 4})
     assert summarise(decide(loads, 8, back)) == summarise(back)
@@ -216,7 +216,7 @@ def test_nothing_is_ruled_out_while_the_data_leaves_the_cause_of_a_late_load_ope
 
 
 def test_overload_leads_back_to_the_capacity_and_more_capacity_to_another_step():
-    loads = keep(occur(1, 0.4), occur(8, 1.2, 1, delay_seconds=22.0))
+    loads = keep(occur(1, 0.4), occur(8, 1.2, 1, delay_seconds=22.0, failed_count=20))
     back = decide(loads, 8)
     assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 4}, {"concurrency": 4})
     loads = keep(occur(4, 0.6, 2, delay_seconds=26.0), kept=loads)
@@ -227,7 +227,7 @@ def test_overload_leads_back_to_the_capacity_and_more_capacity_to_another_step()
     assert again.needed["concurrency"] > 4
 
 
-FULL = {"capacity": keep(occur(1, 0.25), occur(32, 2.0, 1))[0].load.capacity}
+FULL = {"capacity": keep(occur(1, 0.25), occur(32, 2.0, 1, **SKIPPED))[0].load.capacity}
 
 
 @pytest.mark.parametrize(
@@ -236,7 +236,7 @@ FULL = {"capacity": keep(occur(1, 0.25), occur(32, 2.0, 1))[0].load.capacity}
         pytest.param(make_kept(occur(4), needs=None), 4, State.LATE, id="late without a remedy"),
         pytest.param(make_kept(occur(1), needs=None), 4, State.AWAITING, id="late only before"),
         pytest.param(make_kept(occur(4, delay_seconds=0.2), needs=None), 4, State.STEADY, id="in time"),
-        pytest.param(make_kept(occur(4), load=FULL), 4, State.AT_CAPACITY, id="late at the capacity"),
+        pytest.param(make_kept(occur(6), load=FULL), 6, State.AT_CAPACITY, id="late at the capacity"),
         pytest.param(make_kept(occur(4, delay_seconds=0.2), load=FULL), 4, State.STEADY, id="in time there"),
         pytest.param(make_kept(occur(32), load=FULL), 32, State.STEPPING_BACK, id="beyond it"),
         pytest.param(make_kept(occur(32), load=FULL), 1, State.ADVISED, id="far below it"),
@@ -291,7 +291,8 @@ def test_change_that_only_did_worse_is_undone_if_nothing_better_is_known(
 @pytest.mark.parametrize(
     ("delay_seconds", "lowered", "needed", "state"),
     [
-        pytest.param(40.0, ("concurrency", 48, 1), {"concurrency": 10.0}, State.ADVISED, id="needed values undo it"),
+        pytest.param(40.0, ("concurrency", 8, 1), {"concurrency": 10.0}, State.ADVISED, id="needed values undo it"),
+        pytest.param(40.0, ("concurrency", 48, 1), {"concurrency": 10.0}, State.GOING_BACK, id="they undo only a part"),
         pytest.param(40.0, ("qps", 200, 100), {"concurrency": 10.0}, State.GOING_BACK, id="they raise another setting"),
         pytest.param(9.0, ("concurrency", 48, 1), {}, State.GOING_BACK, id="an offer does not"),
     ],
@@ -305,7 +306,7 @@ def test_values_from_before_a_harmful_change_stand_only_if_they_undo_it(delay_se
 @pytest.mark.parametrize(("old_workers", "goes_back"), [(16, False), (8, False), (6, True)])
 def test_change_is_not_undone_to_workers_that_overloaded_the_server(old_workers, goes_back):
     change = HarmfulChange(0.0, [ChangedSetting("concurrency", old_workers, 4)], is_blamed=True)
-    state = decide(keep(occur(1, 0.4), occur(8, 1.2, 1)), 4, harmful=change).state
+    state = decide(keep(occur(1, 0.4), occur(8, 1.2, 1, failed_count=20)), 4, harmful=change).state
     assert (state is State.GOING_BACK) is goes_back
 
 

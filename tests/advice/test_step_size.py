@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice import capacity_step, slow_writes, step
+from advisor.advice.ceilings import find_worker_ceiling
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.server.capacity import find_capacity
@@ -13,7 +14,7 @@ from advisor.model.advice import LoadKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.setting_values import Sizing
 from tests.advice.server_rows import tabulate_bursts
-from tests.advice.trials import keep, make_kept, make_models, make_queue, make_rulings, occur
+from tests.advice.trials import SKIPPED, keep, make_kept, make_models, make_queue, make_rulings, occur
 
 NO_WRITES = replace(occur(1), writes=None)
 STEADY = {"kind": LoadKind.STEADY}
@@ -121,8 +122,9 @@ def test_try_has_the_qps_and_cpu_that_its_workers_need(known, chosen):
         pytest.param([occur(8, parallel=7.0)], Policy(), 32, id="nearly as many"),
         pytest.param([occur(8, parallel=6.0)], Policy(), 16, id="clearly fewer"),
         pytest.param([occur(3)], Policy(cautious=True), 13, id="a cautious step is not rounded"),
-        pytest.param([occur(1, 0.02), occur(8, 0.025, 1)], Policy(), 12, id="writes have slowed down"),
-        pytest.param([occur(1, 0.02), occur(8, 0.024, 1)], Policy(), 32, id="within the noise"),
+        pytest.param(
+            [occur(1, 0.02), occur(8, 0.025, 1)], Policy(), 32, id="slightly slower writes do not shorten the step"
+        ),
         pytest.param([occur(8, 0.25)], ONE_SECOND, 16, id="Pods may take a second"),
         pytest.param([occur(8, 0.25)], Policy(cautious=True), 16, id="as for a cautious step"),
         pytest.param([occur(8, 0.25)], Policy(), 16, id="by default slow writes may double"),
@@ -143,7 +145,8 @@ def test_qps_of_a_step_is_bounded_only_behind_more_workers_than_a_step_gives(wor
     assert step.get_step_qps(models, workers, inputs.policy) == qps
 
 
-OVERLOAD = (occur(1, 0.25), occur(32, 2.0, 1))
+OVERLOAD = (occur(1, 0.25), occur(32, 2.0, 1, **SKIPPED))
+TIMEOUTS = (occur(1, 0.25), occur(32, 2.0, 1, failed_count=20))
 HARMLESS = occur(1, 0.01, delay_seconds=90.0), occur(32, 0.08, 1)
 
 
@@ -154,19 +157,22 @@ HARMLESS = occur(1, 0.01, delay_seconds=90.0), occur(32, 0.08, 1)
         pytest.param(OVERLOAD, 12, None, 6, id="twice the capacity"),
         pytest.param(OVERLOAD, 11, None, None, id="near enough"),
         pytest.param(OVERLOAD, 6, None, None, id="at it"),
-        pytest.param(OVERLOAD, 3, None, None, id="a little below"),
+        pytest.param(OVERLOAD, 5, None, None, id="a little below"),
         pytest.param(OVERLOAD, 2, None, 6, id="gone back too far"),
         pytest.param((*OVERLOAD, occur(2, 0.25, 2, delay_seconds=5.0)), 2, None, None, id="but in time there"),
-        pytest.param((occur(1, 0.5), occur(8, 1.0, 1)), 8, None, 6, id="harm with less than twice the capacity"),
-        pytest.param((occur(1, 0.5), occur(8, 1.0, 1)), 9, None, 6, id="still more than did that harm"),
-        pytest.param((occur(1, 0.25), occur(24, 2.0, 1)), 2, None, 4, id="half as many again are served"),
+        pytest.param(
+            (occur(1, 0.5), occur(8, 1.0, 1, **SKIPPED)), 8, None, 6, id="harm with less than twice the capacity"
+        ),
+        pytest.param((occur(1, 0.5), occur(8, 1.0, 1, **SKIPPED)), 9, None, 6, id="still more than did that harm"),
+        pytest.param(TIMEOUTS, 32, None, 16, id="timeouts take at most half"),
+        pytest.param(TIMEOUTS, 16, None, None, id="which stay until they fail too"),
         pytest.param(OVERLOAD, 32, 16.0, 6, id="a much higher value is replaced"),
-        pytest.param(OVERLOAD, 32, 11.0, 11, id="a near value stands"),
+        pytest.param(OVERLOAD, 32, 8.0, 8, id="a near value stands"),
         pytest.param(OVERLOAD, 32, 12.0, 6, id="a far one does not"),
-        pytest.param((*OVERLOAD, occur(12, 0.25, 2, parallel=1.1)), 12, None, None, id="these workers did no harm"),
+        pytest.param((*OVERLOAD, occur(12, 0.75, 2)), 12, None, None, id="these workers did no harm"),
         pytest.param(HARMLESS, 32, None, None, id="neither harm nor a gain"),
-        pytest.param((occur(1, 0.01, delay_seconds=32.0), HARMLESS[1]), 32, None, 8, id="it was quicker with fewer"),
-        pytest.param((occur(1, 0.01, delay_seconds=35.0), HARMLESS[1]), 32, None, None, id="but within the noise"),
+        pytest.param((occur(1, 0.01, delay_seconds=32.0), HARMLESS[1]), 32, None, None, id="quicker with fewer"),
+        pytest.param(HARMLESS, 1, None, 10, id="a queue does not stand in the way back"),
     ],
 )
 def test_step_to_a_capacity(occurrences, workers, advised, then):
@@ -187,35 +193,23 @@ def meet_capacity(*occurrences, is_harmful=True):
 )
 def test_lasting_polls_raise_the_ceiling_of_a_capacity_to_half_of_what_did_harm(is_harmful, polls, workers):
     _, inputs = make_models([meet_capacity(occur(32), is_harmful=is_harmful), polls])
-    assert capacity_step.find_capacity_ceiling(inputs).value == workers
+    assert find_worker_ceiling(inputs).value == workers
 
 
 @pytest.mark.parametrize(
     ("known", "workers", "then"),
     [
-        pytest.param(meet_capacity(occur(4)), 2, None, id="the model of a load at the capacity knows fewer workers"),
-        pytest.param(meet_capacity(occur(1)), 2, None, id="so does one below it"),
+        pytest.param(meet_capacity(occur(4)), 2, 4, id="it was late even with more"),
+        pytest.param(meet_capacity(occur(1)), 2, None, id="the model of a load with fewer workers can size it"),
         pytest.param(meet_capacity(occur(32, delay_seconds=4.0)), 2, None, id="never late"),
         pytest.param(
             meet_capacity(occur(8), occur(4, day=2), occur(16, day=3)), 8, 4, id="only other workers have run since"
         ),
         pytest.param(
-            meet_capacity(occur(1, delay_seconds=11.0), occur(8), is_harmful=False), 8, 4, id="quicker with fewer"
-        ),
-        pytest.param(
-            meet_capacity(occur(1, delay_seconds=11.0), occur(8), is_harmful=False), 16, None, id="no trial with these"
-        ),
-        pytest.param(
-            meet_capacity(occur(16, delay_seconds=11.0), occur(8), is_harmful=False), 8, None, id="quicker with more"
-        ),
-        pytest.param(
-            meet_capacity(occur(8, delay_seconds=1.0), occur(8), is_harmful=False), 8, None, id="quicker with the same"
-        ),
-        pytest.param(
-            meet_capacity(occur(1, delay_seconds=1.0), occur(8, delay_seconds=9.0), is_harmful=False),
+            meet_capacity(occur(1, delay_seconds=11.0), occur(8), is_harmful=False),
             8,
             None,
-            id="still in time",
+            id="a queue lowers nothing",
         ),
     ],
 )

@@ -7,18 +7,17 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.changes import HarmfulChange
-from advisor.advice.webhook_rates import count_allowed_workers, follow_webhook
+from advisor.advice.webhook_rates import count_safe_workers, estimate_rate, follow_webhook
 from advisor.analysis import Options, override
 from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.pipeline import Past, follow_operator
-from advisor.model.advice import RecommendationState
+from advisor.model.advice import PodSpan, RecommendationState, Writes
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.inputs.source_data import Setup
-from advisor.model.webhooks import MeasuredWebhook, PodWebhook
+from advisor.model.signal import Window
+from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
 from advisor.report.summary.action_wording import describe_action
-from advisor.signals.metrics.server_parts import Calls
-from advisor.signals.metrics.unchecked_calls import OwnCreations
 from advisor.signals.metrics.webhook_loads import list_pod_webhooks, list_webhook_loads
 from advisor.signals.samples.series_names import FAILED_OPEN
 from advisor.sources.metrics.webhook_samples import list_webhook_samples
@@ -26,46 +25,68 @@ from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.specs import FileSpec, SourceSpec
 from fakes.reports import UNSIMULATED
 from tests.advice.backlogs import list_advised, make_backlog, recommend
-from tests.advice.trials import keep, occur
+from tests.advice.trials import SKIPPED, keep, occur
 from tests.signals.builders import every, series, store
 from tests.support import SHARED
 
 POLICY = PodWebhook(name="policy.example.com", is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
+REQUESTS = "apiserver_request_duration_seconds"
 DURATION = "apiserver_admission_webhook_admission_duration_seconds"
 
 
 class Minute(NamedTuple):
-    """A minute in which each worker always waits for a call of some seconds."""
+    """A minute in which each worker always waits for a Pod of some seconds."""
 
     workers: int
     seconds: float
     failed_ratio: float = 0.0
-    other_calls: float = 0.0
+    quick_calls: float = 0.0  # of other clients, which take a millisecond each
+    webhook_share: float = 1.0  # of a Pod's time
+    is_seen: bool = True  # whether the operator talks to the API server that is read
+
+    @property
+    def pod_count(self):
+        return round(60.0 * self.workers / self.seconds)
+
+    @property
+    def seen_count(self):
+        return self.pod_count if self.is_seen else 0
 
 
 def measure(*minutes, webhook=POLICY, earlier=(), start=0.0):
-    """Return what the API server's counters of some minutes show about a webhook."""
-    own = [Calls(60.0 * minute.workers, 60.0 * minute.workers / minute.seconds) for minute in minutes]
-    counts = [(calls.number + minute.other_calls, minute) for calls, minute in zip(own, minutes, strict=True)]
+    """Return what the operator's Pods and the API server's counters of some minutes show about a webhook."""
 
-    def count(name, increases, **labels):
-        totals = every(60.0, *accumulate(increases, initial=0.0), start=start)
-        return series(name, {"name": webhook.name, "type": "validating", **labels}, totals)
+    def count(name, labels, get_increase):
+        return series(name, labels, every(60.0, *accumulate(map(get_increase, minutes), initial=0.0), start=start))
 
-    failures = count(FAILED_OPEN, (number * minute.failed_ratio for number, minute in counts))
+    def sum_webhook_seconds(minute):
+        return minute.seen_count * minute.seconds * minute.webhook_share + 0.001 * minute.quick_calls
+
+    named = {"name": webhook.name, "type": "validating"}
+    calls, pods = named | {"operation": "CREATE"}, {"verb": "POST", "resource": "pods"}
     counters = store(
-        count(f"{DURATION}_count", (number for number, _ in counts), operation="CREATE"),
-        count(f"{DURATION}_sum", (number * minute.seconds for number, minute in counts), operation="CREATE"),
-        *([failures] if webhook.is_failing_open else []),
+        count(f"{DURATION}_count", calls, lambda minute: minute.seen_count + minute.quick_calls),
+        count(f"{DURATION}_sum", calls, sum_webhook_seconds),
+        count(f"{REQUESTS}_count", pods, lambda minute: minute.seen_count),
+        count(f"{REQUESTS}_sum", pods, lambda minute: minute.seen_count * minute.seconds),
+        count(FAILED_OPEN, named, lambda minute: minute.seen_count * minute.failed_ratio * webhook.is_failing_open),
     )
-    errors = [calls.number * minute.failed_ratio for calls, minute in zip(own, minutes, strict=True)]
-    workers = [minute.workers for minute in minutes]
-    creations = OwnCreations(failures.times, own, slow_counts=errors, workers=workers, error_counts=errors)
-    return follow_webhook(webhook, list_webhook_loads(counters, webhook, creations), earlier, failures.times[-1])
+    spans = [make_span(minute, start + 60.0 * number) for number, minute in enumerate(minutes) if minute.workers]
+    return follow_webhook(webhook, list_webhook_loads(counters, webhook, spans), earlier, start + 60.0 * len(minutes))
+
+
+def make_span(minute, since):
+    failed_count = round(minute.pod_count * minute.failed_ratio)
+    count = minute.pod_count - failed_count
+    pods = Writes(parallel=minute.workers, seconds=minute.seconds, count=count, failed_count=failed_count)
+    window = Window(since, since + 60.0)
+    return PodSpan(
+        window, pods, has_backlog=True, sending_seconds=60.0, are_only_pods_slow=True, workers=minute.workers
+    )
 
 
 def count_allowed(known):
-    return known.load and count_allowed_workers(known.webhook, known.load)
+    return known.load and count_safe_workers(known.webhook, estimate_rate(known.webhook, known.load))
 
 
 def allow(workers):
@@ -93,16 +114,23 @@ REFUSED = Minute(2, 0.01, failed_ratio=1.0)
         pytest.param([Minute(1, 1.5)], 1, id="a second call could time out"),
         pytest.param([TWO, ONE], 5, id="less load"),
         pytest.param([TWO, Minute(2, 2.0)], 2, id="it has become slower"),
-        pytest.param([Minute(1, 0.9, other_calls=60)], 2, id="other clients use a part of its rate"),
-        pytest.param([Minute(0, 0.9, other_calls=5)], 2, id="an idle operator"),
-        pytest.param([ONE, Minute(0, 0.002, other_calls=500)], 2, id="other objects are judged faster"),
+        pytest.param([TWO, Minute(2, 2.0), ONE], 5, id="a slow spell has ended"),
+        pytest.param([Minute(1, 2.0), Minute(1, 0.1)], 24, id="cold first calls"),
+        pytest.param([Minute(8, 0.9), Minute(8, 2.3), ONE], 8, id="a light load does not show that seats are back"),
+        pytest.param([Minute(1, 0.9, quick_calls=500)], 2, id="other objects are judged faster"),
+        pytest.param([Minute(0, 0.9, quick_calls=500)], None, id="an idle operator"),
+        pytest.param([Minute(1, 0.8, webhook_share=0.1)], 30, id="the Pods are slow for another reason"),
+        pytest.param([Minute(1, 0.9, quick_calls=500, is_seen=False)], 2, id="another API server was read"),
+        pytest.param([TWO, Minute(10, 3.0, is_seen=False)], 5, id="whose skipped calls are no answers"),
         pytest.param([Minute(0, 0.9)], None, id="no calls"),
         pytest.param([Minute(1, 3.0, failed_ratio=1.0)], None, id="dead"),
-        pytest.param([TWO, *[REFUSED] * 11], None, id="it has died"),
+        pytest.param([TWO, *[REFUSED] * 11], 5, id="a long outage"),
         pytest.param([TWO, REFUSED], 5, id="a short outage"),
         pytest.param([ONE, Minute(1, 0.72, failed_ratio=0.2)], 2, id="an outage of seconds"),
         pytest.param([TWO, *[Minute(32, 3.0, failed_ratio=1.0)] * 11], 5, id="overloaded, not dead"),
-        pytest.param([Minute(1, 0.9 * 0.03 + 0.1 * 3.0, failed_ratio=0.1)], 80, id="some calls hang at any load"),
+        pytest.param(
+            [Minute(workers, 0.3, failed_ratio=0.1) for workers in (1, 7)], 50, id="some calls hang at any load"
+        ),
     ],
 )
 def test_workers_that_a_webhook_allows(minutes, workers):
@@ -114,8 +142,12 @@ def test_timeouts_of_a_refusing_webhook_are_no_answers():
     assert count_allowed(measure(TWO, overloaded, webhook=replace(POLICY, is_failing_open=False))) == 5
 
 
-def test_events_take_half_of_a_webhook():
-    assert count_allowed(measure(Minute(1, 0.03), webhook=replace(POLICY, is_called_for_events=True))) == 40
+def test_load_that_an_earlier_release_stored_bounds_until_pods_are_measured():
+    webhook = replace(POLICY, is_called_for_events=True)
+    load = WebhookLoad(since=-60.0, until=0.0, call_count=100.0, call_seconds=3.0, workers=1.0)
+    stored = MeasuredWebhook(webhook=webhook, load=load)
+    assert count_allowed(stored) == 40
+    assert count_allowed(measure(ONE, webhook=webhook, earlier=[stored])) == 2
 
 
 @pytest.mark.parametrize(("days", "workers"), [(1, 5), (15, 2)])
@@ -169,7 +201,7 @@ def test_kept_load_gets_the_workers_of_the_bound(runs, is_slow, bound):
 
 
 def test_step_up_to_the_capacity_ends_at_the_bound_and_a_step_down_stays():
-    loads = keep(occur(1, 0.25), occur(32, 2.0, day=1.0))
+    loads = keep(occur(1, 0.25), occur(32, 2.0, day=1.0, **SKIPPED))
     assert list_advised(recommend(2, loads=loads))["concurrency"] > 3
     assert list_advised(recommend(2, loads=loads, webhooks=(allow(3),)))["concurrency"] == 3
     assert recommend(32, loads=loads, webhooks=(allow(3),)).advice == recommend(32, loads=loads).advice
@@ -184,6 +216,7 @@ def test_bound_stays_while_the_data_has_neither_configurations_nor_calls(bound, 
     report, _ = follow_operator(loaded, UNSIMULATED, Past(standing=None, whole=loaded, changes=changes))
     assert list_advised(report.recommendation).get("concurrency") == advised
     assert report.recommendation.webhooks == (known,)
+    assert POLICY.name in report.verdict
     assert (POLICY.name in describe_action(report).text) == (advised is None)
 
 

@@ -37,6 +37,8 @@ from tests.diagnosis.builders import a_finding, case, loaded_client, saturated, 
 from tests.simulator.points import point
 
 SIZE = 800
+SKIPPED = {"failed_count": 20, "unchecked_count": 20}
+"""For a time of the burst at which some Pods skipped a webhook."""
 
 
 def occur(workers, seconds=0.03, day=0.0, *, delay_seconds=40.0, qps=100.0, cores=None, **writes):
@@ -125,9 +127,9 @@ def reproduce(cluster_count):
     return reproduce_load([at], (), Policy(), random.Random).encode()
 
 
-def make_change(*changed, day=0.0, outcome=Outcome.WORSE, trial=None):
+def make_change(*changed, day=0.0, outcome=Outcome.WORSE, trial=None, finding=FindingCode.CONTENTION):
     """Return a measured change of some settings, each given by its name, old and new value."""
-    comparison = SimpleNamespace(outcome=outcome, predictions=(), trial=trial)
+    comparison = SimpleNamespace(outcome=outcome, predictions=(), trial=trial, after=SimpleNamespace(primary=finding))
     return MeasuredChange(day * DAY_SECONDS, [ChangedSetting(*values) for values in changed], None, comparison)
 
 

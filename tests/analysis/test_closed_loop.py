@@ -290,19 +290,20 @@ def test_engineer_applies_a_preparation_only_with_the_upgrade():
     ]
 
 
-@pytest.mark.parametrize(
-    ("wait_seconds", "timeouts", "unchecked_pods", "is_met"), [(49, 9, 5, True), (51, 10, 6, False)]
-)
-def test_preparation_is_judged_by_waits_and_timeouts_or_else_by_unchecked_pods(
-    wait_seconds, timeouts, unchecked_pods, is_met
+@pytest.mark.parametrize(("wait_seconds", "unchecked_pods", "is_met"), [(119, 5, True), (121, 6, False)])
+def test_preparation_is_judged_by_waits_where_the_rule_is_harmless_and_by_unchecked_pods(
+    wait_seconds, unchecked_pods, is_met
 ):
-    baselines = {EARLIER: make_trace(100.0, unchecked_pods=5), THUMB: make_trace(timeouts=10)}
-    traces = {
-        FEW_SEATS: make_trace(wait_seconds, timeouts=timeouts),
-        FAILS_OPEN: make_trace(900.0, timeouts=99, unchecked_pods=unchecked_pods),
+    harmless = {ADVICE: make_trace(wait_seconds), THUMB: make_trace(100.0)}
+    skipping = {
+        ADVICE: make_trace(900.0, unchecked_pods=unchecked_pods),
+        EARLIER: make_trace(unchecked_pods=5),
+        THUMB: make_trace(100.0, unchecked_pods=50),
     }
-    trials = [make_trial(make_burst(webhook), {ADVICE: trace, **baselines}) for webhook, trace in traces.items()]
-    assert [bar.is_met for bar in judge_preparation(trials)] == [is_met] * 3
+    stories = [add_quiet_beginning(make_burst(webhook)) for webhook in (ROOMY, FAILS_OPEN)]
+    trials = list(map(make_trial, stories, (harmless, skipping)))
+    assert [bar.is_met for bar in judge_preparation(trials)] == [is_met] * 2
+    assert f"0.25 h; {unchecked_pods} unchecked Pods" in format_tables(trials)
 
 
 @pytest.mark.untraced

@@ -19,7 +19,7 @@ PEAK = Interval(FULL_COUNT, 2.0 * JUDGING_SECONDS)
 
 def measure_capacity(intervals):
     rows = RowReader(observe_client(intervals), Options()).list_new_rows(EMPTY_TABLE)
-    return find_capacity(add_rows(EMPTY_TABLE, rows, now=0.0).rows)
+    return find_capacity(add_rows(EMPTY_TABLE, rows, now=0.0).rows, max_write_seconds=1.0)
 
 
 def find(peak=PEAK, usual=USUAL, peak_count=3, last=()):

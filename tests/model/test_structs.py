@@ -16,6 +16,7 @@ from advisor.model.action import Action, ActionKind, Situation
 from advisor.model.advice import (
     Capacity,
     CurvePoint,
+    Cut,
     Day,
     DelayCurve,
     DelayForecast,
@@ -32,6 +33,7 @@ from advisor.model.advice import (
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import (
+    Arrivals,
     Category,
     CategoryShare,
     Delay,
@@ -224,6 +226,8 @@ COMPARISON: Final = Comparison(
 
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
+    Arrivals(count=60, seconds=20.0),
+    Cut(time=1.0, settings=(ChangedSetting("qps", 9.0, 5.0),), load=LOAD_DELAY),
     UncheckedCalls(webhook="policy", since=1.0, until=9.0, count=7, is_over=True, own_count=5),
     Readiness(
         costs=Costs(),

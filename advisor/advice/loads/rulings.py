@@ -51,7 +51,7 @@ class Effect(enum.StrEnum):
     POSSIBLE = "possible"  # nothing shows that the setting is too low, but it may be once other settings are higher
     USELESS = "useless"  # this load would gain nothing, but the setting may still be raised for another load
     # No load may raise the setting above the value with which this load ran. A present value that is already higher is
-    # not lowered for that. `Ruling.is_for_memory` and `Ruling.is_untried` mark the rulings that can be lifted.
+    # not lowered for that. `Ruling.is_for_memory` marks the rulings that can be lifted.
     HARMFUL = "harmful"
     UNKNOWN = "unknown"  # the data allows no advice on the setting
 
@@ -67,8 +67,7 @@ class Ruling(msgspec.Struct, frozen=True, omit_defaults=True):
     is_for_memory: bool = False  # whether more workers are harmful only until the memory limit is raised
     # Whether the first finding is a slow API server that is not proven to be full, so that only trying more workers can
     # show whether these would help (`_is_worth_trying_workers`). Objects must have waited for a worker, except in the
-    # load of the present backlog. A harmful ruling with this mark is lifted during a backlog, and while a kept load
-    # deserves such a try (`slow_writes.find_try_ceiling`). At other times it forbids more workers like any other.
+    # load of the present backlog.
     is_untried: bool = False
 
     @property
@@ -362,8 +361,7 @@ def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool
        calls for one.
     2. More workers would be futile (`_explain_futility`): `USELESS`.
     3. A finding forbids more workers: the ruling of `_find_objection`.
-    4. API requests queue at the API server, and the period is not simulated: `HARMFUL` if the operator sends at least
-       `MIN_FULL_WRITES_PER_SECOND` writes a second, and `USELESS` otherwise.
+    4. API requests queue at the API server, and the period is not simulated: `USELESS`.
     5. The bottleneck is the client limiter or the CPU limit: `POSSIBLE`.
     6. Otherwise: `NEEDED`.
     """
@@ -385,9 +383,8 @@ def _rule_on_workers(diagnosis: Diagnosis, policy: Policy, *, is_simulated: bool
     if objection is not None:
         return objection
     if causes.is_congested(case) and not is_simulated:
-        effect = Effect.HARMFUL if _writes_enough_to_fill_server(case) else Effect.USELESS
         reason = "API requests already queue at the API server; more reconcile workers would queue there as well"
-        return Ruling(effect, reason)
+        return Ruling(Effect.USELESS, reason)
     if rule.fixed_by in (SettingName.QPS, SettingName.CPU):
         return Ruling(Effect.POSSIBLE, rule.keep_workers)
     return Ruling(Effect.NEEDED, "all reconcile workers are busy")
@@ -411,9 +408,8 @@ def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
     """Return the ruling of the first finding that forbids more workers; None if no finding does.
 
     Such findings are warnings, or worse, about memory, contention or a slow API server. Their ruling is `HARMFUL`,
-    which keeps the workers down for every load. The exception is a slow API server that nothing shows to be full. That
-    server is slow for a reason of its own, which says nothing about the loads of other days, so the ruling is only
-    `USELESS`.
+    which keeps the workers down for every load. The exception is a slow API server that refuses nothing. A slow minute
+    or a queue says nothing about the loads of other days, so the ruling is only `USELESS`.
 
     A slow API server forbids nothing if more workers could wait for its answers side by side (`Rule.is_latency`). The
     ruling is marked as untried only if a slow API server is the period's first finding, objects waited for a worker,
@@ -426,7 +422,7 @@ def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
             continue
         if rule.is_latency(case):
             continue  # more workers would not make these answers slower, and would wait for them side by side
-        is_only_slow = rule.is_about_capacity and not _is_server_full(case)
+        is_only_slow = rule.is_about_capacity and not causes.server_sheds_load(case)
         is_first_finding = finding is diagnosis.primary
         return Ruling(
             Effect.USELESS if is_only_slow else Effect.HARMFUL,
@@ -435,16 +431,6 @@ def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
             is_untried=is_first_finding and case.backlogged and _is_worth_trying_workers(diagnosis),
         )
     return None
-
-
-def _is_server_full(case: Case) -> bool:
-    """Whether the API server refuses API requests, or queues them while the operator writes enough to fill it.
-
-    A few refusals do not count: `causes.server_sheds_load` says how many API requests must be answered with 429.
-    """
-    if causes.server_sheds_load(case):
-        return True
-    return bool(causes.is_congested(case)) and _writes_enough_to_fill_server(case)
 
 
 def _is_worth_trying_workers(diagnosis: Diagnosis) -> bool:

@@ -2,21 +2,21 @@
 
 Suppose that all is in time with one worker and 0.1 cores, but that 100 of the usual RayJobs would wait a minute. The
 preparation may then be ten workers and half a core. Nobody is urged to apply it, so it may stand for weeks. Its values
-therefore hold once the costs are measured, and only a bound that falls lowers them. Once they are applied, real loads
-decide every further step.
+therefore hold once the costs are measured, and follow only the ceiling of the workers. Once they are applied, real
+loads decide every further step, unless a ceiling has held them down.
 """
 
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.advice.changes import find_ceilings
+from advisor.advice.ceilings import find_worker_ceiling
+from advisor.advice.changes import Ceiling, find_ceilings
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.patches import add_patches
 from advisor.advice.readiness.burst import estimate_capability, forecast_burst
 from advisor.advice.readiness.kept_costs import MIN_MEASURED_PODS, follow_costs
-from advisor.advice.readiness.safe_workers import find_safe_workers
 from advisor.advice.results.explanation import describe_risk
 from advisor.advice.results.knobs import make_memory_knob
 from advisor.advice.results.resources import advise_burst
@@ -30,11 +30,12 @@ from advisor.advice.search import (
     search_settings,
     size_burst,
 )
-from advisor.advice.server.rows import CLEAR_FACTOR
+from advisor.advice.server.rows import CLEAR_FACTOR, FAR_FACTOR
 from advisor.advice.values import get_values, keep_settings, list_moves, lowers_workers
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.knowledge.versions import latest
 from advisor.model.advice import Advice, Recommendation, RecommendationState, raise_setting
+from advisor.model.formatting import capitalise
 from advisor.model.readiness import REFERENCE_BURST, Costs, Readiness
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import SettingValues, Sizing
@@ -56,7 +57,7 @@ def prepare(state: RecommendationState, advice: Advice, last: Recommendation | N
     """Return the readiness and the preparation, given the ``state`` and the ``advice`` for the real loads."""
     earlier = None if last is None else last.readiness
     if inputs.costs is None or not inputs.present.has_limit(SettingName.CONCURRENCY):
-        return Prepared(None if earlier is None else replace(earlier, prepared=None, bound=""))
+        return Prepared(None if earlier is None else replace(earlier, prepared=None, bound="", limiting_webhook=""))
     readiness = _assess(follow_costs(None if earlier is None else earlier.costs, inputs.costs), inputs)
     if inputs.policy.planned_burst == 0:
         return Prepared(readiness)
@@ -65,14 +66,14 @@ def prepare(state: RecommendationState, advice: Advice, last: Recommendation | N
     if not _is_quiet(state, advice, readiness, inputs):
         return Prepared(readiness)
 
-    safe = find_safe_workers(readiness.costs, inputs)
-    values = _limit_workers(SettingValues(readiness.values), safe.value) or _search(readiness, safe.value, inputs)
+    ceiling = find_worker_ceiling(inputs, readiness.costs)
+    values = _choose_values(readiness, ceiling, inputs, was_bounded=bool(earlier and earlier.bound))
     is_measured = readiness.costs.measured_pods >= MIN_MEASURED_PODS
     readiness = replace(readiness, values=values, is_final=readiness.is_final or (is_measured and bool(values)))
     raised = _select_raised(values, inputs)
     workers = raised.get(SettingName.CONCURRENCY, inputs.present.workers)
-    if _needs_preparation(readiness, inputs) and workers >= _round_down(safe.value):
-        readiness = replace(readiness, bound=safe.reason)
+    if _needs_preparation(readiness, inputs) and workers >= _round_down(ceiling.value):
+        readiness = replace(readiness, bound=f"{capitalise(ceiling.reason)}.", limiting_webhook=ceiling.webhook)
     if not raised or _is_forbidden(raised, inputs):
         return Prepared(readiness)
 
@@ -124,10 +125,19 @@ def _round_down(workers: float) -> float:
     return max((value for value in _WORKERS if value <= workers), default=1.0)
 
 
-def _limit_workers(values: SettingValues, safe_workers: float) -> SettingValues:
-    if values.get(SettingName.CONCURRENCY, 0.0) > safe_workers:
-        return values.with_values({SettingName.CONCURRENCY: _round_down(safe_workers)})
-    return values
+def _choose_values(readiness: Readiness, ceiling: Ceiling, inputs: AdviceInputs, *, was_bounded: bool) -> SettingValues:
+    """Return the values that hold, with workers that fall and rise with their ceiling; or else new values."""
+    held = SettingValues(readiness.values)
+    if not held:
+        return _search(readiness, ceiling.value, inputs)
+    workers = held.get(SettingName.CONCURRENCY, 0.0)
+    if workers > ceiling.value:
+        return held.with_values({SettingName.CONCURRENCY: _round_down(ceiling.value)})
+    is_held_down = was_bounded or workers < inputs.policy.first_step_workers
+    # A webhook's measured rate is steady, whereas a ceiling that is assumed from the costs varies from hour to hour.
+    can_rise = bool(ceiling.webhook) or ceiling.value >= FAR_FACTOR * workers
+    found = _search(readiness, ceiling.value, inputs) if is_held_down and can_rise else held
+    return found if found.get(SettingName.CONCURRENCY, 0.0) > workers else held
 
 
 def _needs_preparation(readiness: Readiness, inputs: AdviceInputs) -> bool:
@@ -200,9 +210,9 @@ def _select_raised(values: SettingValues, inputs: AdviceInputs) -> SettingValues
 
 
 def _is_forbidden(raised: SettingValues, inputs: AdviceInputs) -> bool:
-    """Whether a finding says that one of the values would do harm, or such a change has done worse before."""
+    """Whether a finding says that higher settings would do harm, or such a change has done worse before."""
     loads = (inputs.findings.episode, *(kept.model for kept in inputs.loads))
-    is_harmful = any(load.rulings.get(name).effect is Effect.HARMFUL for load in loads for name in raised)
+    is_harmful = any(load.rulings.get(name).effect is Effect.HARMFUL for load in loads for name in SIZING_SETTINGS)
     return is_harmful or bool(find_ceilings(inputs.present, raised, inputs.valid_changes))
 
 

@@ -141,7 +141,8 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     warning = _STARVATION_WARNING if would_starve_waiting_objects else ""
     lowers_workers_or_qps = not chosen.is_at_least(current.with_value(SettingName.CPU, 0.0))
     if lowers_workers_or_qps:
-        is_only_queueing = inputs.capacity is not None and not inputs.capacity.has_failures
+        capacity = inputs.capacity
+        is_only_queueing = capacity is not None and not capacity.has_failures and not capacity.may_skip_unseen
         if is_only_queueing and backlog.clearing_seconds is not None:
             return "Restart once this backlog is gone: it is shrinking, and a restart would prolong it."
         return warning

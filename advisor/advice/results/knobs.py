@@ -70,7 +70,7 @@ def _make_sized_knob(
         return replace(knob, direction=Direction.LOWER, reason=ceiling.reason)
     if knob.moves:
         return knob
-    if ceiling is not None and ceiling.reason:
+    if ceiling is not None and not ceiling.webhook:
         return keep_setting(knob.current, ceiling.reason)
 
     value_during_load = load.settings.values.get_limit(name)

@@ -86,6 +86,7 @@ def make_recommendation(
         awaits_backlog=inputs.backlog is not None and inputs.backlog.awaits_effect,
         trial=inputs.trial,
         capacity=inputs.capacity,
+        cut=inputs.cut,
         curve=curve,
         assumes=_list_assumed_settings(advice),
     )
@@ -108,6 +109,7 @@ def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceIn
         loads=tuple(kept.load for kept in inputs.loads),
         trial=inputs.trial,
         capacity=inputs.capacity,
+        cut=inputs.cut,
         days=inputs.days,
     )
 

@@ -4,41 +4,51 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from advisor.advice.ceilings import find_worker_ceiling
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.load_model import LoadModel
-from advisor.advice.results.explanation import format_amount
-from advisor.advice.webhook_bound import WebhookBound, find_webhook_bound, list_failing_open
-from advisor.model.advice import Advice, Direction, keep_setting
+from advisor.model.advice import Advice, Direction, Recommendation, keep_setting
 from advisor.model.setting_table import SettingName
 
+_FIX: Final = "Ask its owner for more replicas or CPU, quicker answers or a longer timeoutSeconds."
 _LOOK_UP: Final = "First look for Pod webhooks with failurePolicy Ignore: a timeout lets Pods skip them."
 
 
 def add_webhook_limit(advice: Advice, inputs: AdviceInputs) -> Advice:
     """Name a webhook as the limit, if the advice ends at its bound although the work needs more workers."""
-    bound = find_webhook_bound(inputs)
-    if bound is None or advice.sizing.concurrency != bound.workers or inputs.is_measuring_rollout:
+    ceiling = find_worker_ceiling(inputs)
+    workers = max(ceiling.value, inputs.present.workers)
+    is_waiting = inputs.is_measuring_rollout and not advice.concurrency.moves
+    if not ceiling.webhook or advice.sizing.concurrency != workers or is_waiting:
         return advice
-    if not _needs_more_than(bound.workers, inputs):
+    if not _needs_more_than(workers, inputs):
         return advice
-    reason = f"more reconcile workers could let Pods skip the webhook {bound.webhook.name}"
-    limit = f"Do not go beyond a concurrency of {bound.workers:g}: {reason}. {_describe_webhook(bound)}"
-    advice = replace(advice, limiting_webhook=bound.webhook.name)
+    limit = f"Do not go beyond a concurrency of {workers:g}: {ceiling.reason}. {ceiling.evidence}"
+    advice = replace(advice, limiting_webhook=ceiling.webhook)
     if advice.concurrency.moves:
         return replace(advice, next_limit=f"{limit} If it answers more after this step, a further one can follow.")
-    fix = "Ask its owner for more replicas, quicker answers or a longer timeoutSeconds."
     has_late_backlog = inputs.backlog is not None and inputs.backlog.is_late
     return replace(
         advice,
-        concurrency=keep_setting(advice.concurrency.current, reason),
-        next_limit=f"{limit} {fix}",
+        concurrency=keep_setting(advice.concurrency.current, ceiling.reason),
+        next_limit=f"{limit} {_FIX}",
         is_settled=advice.is_settled or (has_late_backlog and not advice.changes_settings),
     )
 
 
-def _describe_webhook(bound: WebhookBound) -> str:
-    rate = format_amount(bound.calls_per_second)
-    return f"It is known to answer {rate} calls a second, and fails open after {bound.webhook.timeout_seconds:g} s."
+def describe_limiting_webhook(recommendation: Recommendation | None) -> str:
+    """Say for a headline which webhook holds back the workers of a real load or of the reference burst; else ""."""
+    if recommendation is None:
+        return ""
+    readiness = recommendation.readiness
+    if name := recommendation.advice.limiting_webhook:
+        work = "The hardest load"
+    elif readiness is not None and readiness.is_held_back:
+        name = readiness.limiting_webhook
+        work = "A burst"
+    else:
+        return ""
+    return f"{work} needs more reconcile workers than the webhook {name} is known to bear before it fails open. {_FIX}"
 
 
 def _needs_more_than(workers: float, inputs: AdviceInputs) -> bool:
@@ -62,7 +72,7 @@ def add_webhook_risk(advice: Advice, inputs: AdviceInputs) -> Advice:
     """Add to the risk of more workers what the bound could not check."""
     if advice.risk is None or advice.concurrency.direction is not Direction.RAISE:
         return advice
-    unmeasured = [known.webhook.name for known in list_failing_open(inputs) if known.load is None]
+    unmeasured = [known.webhook.name for known in inputs.bounding_webhooks if known.load is None]
     if unmeasured:
         warning = f"The webhook {unmeasured[0]} lets Pods pass after a timeout, and no answers of it were measured."
     elif inputs.webhooks is None and inputs.target.profile.is_kuberay:

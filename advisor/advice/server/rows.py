@@ -23,6 +23,11 @@ MIN_FAILURES: Final = 5
 NEAR_SECONDS: Final = 600.0
 """Observations within this time are taken to be of the same state of the server. It is longer than the usual time
 between two analyses, so that several peaks of a load add up."""
+MIN_SERVED_WRITES: Final = 2.0
+"""A server is taken to bear this many writes at a time, unless they fail. A single worker never queues behind itself,
+and so could not show that the capacity has risen."""
+TIMEOUT_SHARE: Final = 0.8
+"""The share of a webhook's timeout that the usual Pod may take, since some Pods take longer."""
 _MAX_CHANCE: Final = 0.01
 _MIN_EXPECTED_FAILURES: Final = 0.5
 
@@ -45,6 +50,28 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     pressure: Pressure
     pods: Writes
     between: Writes | None = None  # for peaks, the Pods between them
+    can_skip_unseen: bool = False  # whether a webhook may fail open, and the data would not show its skipped calls
+
+    @property
+    def has_parallel_pods(self) -> bool:
+        """Whether several Pods were under way. A single Pod never queues behind itself."""
+        return self.pressure is not Pressure.CALM and min(self.pods.parallel, self.workers) >= CLEAR_FACTOR
+
+
+def select_lighter(row: Row, rows: Sequence[Row]) -> list[Row]:
+    """Return the rows in which clearly fewer Pods were under way than in one row."""
+    return [other for other in rows if other.pressure is not Pressure.PEAKS and _is_lighter(other, row)]
+
+
+def _is_lighter(other: Row, row: Row) -> bool:
+    """Whether fewer Pods were under way in another row. With the same workers, that number varies more by itself."""
+    factor = SAME_FACTOR if other.workers < row.workers else FAR_FACTOR
+    return factor * other.pods.parallel <= row.pods.parallel
+
+
+def gets_as_many_through(pods: Writes, other: Writes) -> bool:
+    """Whether the rate of some Pods is about that of the `other` Pods, or higher."""
+    return SAME_FACTOR * pods.per_second > other.per_second
 
 
 def pool_pods(parts: Sequence[Writes]) -> Writes:

@@ -5,17 +5,18 @@ webhook then gains replicas, and the six get 5 Pods a second through. That row c
 queued, so those leave the table, and with them the capacity.
 
 A server that does worse than before replaces nothing: it may only have a bad hour, and its capacity must not be
-forgotten for that. `capacity.py` leaves the earlier rows out of its comparison instead.
+forgotten for that.
 """
 
+import math
 from collections.abc import Sequence
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.server.capacity import MIN_SERVED_WRITES, find_capacity
-from advisor.advice.server.rows import SAME_FACTOR, Pressure, Row, has_more_failures
+from advisor.advice.server.capacity import find_capacity
+from advisor.advice.server.rows import MIN_SERVED_WRITES, SAME_FACTOR, Pressure, Row, has_more_failures
 from advisor.model.advice import CREATIONS_PER_POD, KEPT_SECONDS, Capacity, Recommendation, Writes
 
 _MAX_RECENT_ROWS: Final = 3
@@ -32,18 +33,20 @@ class ServerTable(msgspec.Struct, frozen=True, kw_only=True):
 EMPTY_TABLE: Final = ServerTable()
 
 
-def add_rows(table: ServerTable, new_rows: Sequence[Row], now: float) -> ServerTable:
+def add_rows(
+    table: ServerTable, new_rows: Sequence[Row], now: float, max_write_seconds: float = math.inf
+) -> ServerTable:
     """Return a table with new rows, and without the rows that those measure again or contradict, or that are old."""
     older = [row for row in table.rows if not any(_is_same_span(row, new) for new in new_rows)]
     merged = sorted((row for row in (*older, *new_rows) if now - row.until <= KEPT_SECONDS), key=lambda row: row.until)
     first_until = min((row.until for row in new_rows), default=now)
     rows = [row for row in merged if row.until < first_until]
     refutation = table.refutation
-    capacity = find_capacity(rows)
+    capacity = find_capacity(rows, max_write_seconds)
     for row in merged[len(rows) :]:
         known = capacity
         rows = [*_drop_contradicted(rows, row, known), row]
-        capacity = find_capacity(rows)
+        capacity = find_capacity(rows, max_write_seconds)
         if known is not None and capacity is None:
             refutation = row
         rows = _drop_repeats(rows, capacity)
@@ -86,13 +89,15 @@ def _gets_more_through(new: Row, rows: Sequence[Row], capacity: Capacity) -> boo
     """
     if new.pods.failed_count or SAME_FACTOR * new.pods.per_second < capacity.after.per_second:
         return False
+    if not capacity.has_failures:
+        return new.pods.per_second >= SAME_FACTOR * capacity.after.per_second
     later = [row.pods for row in rows if row.until > capacity.time and row.pressure is Pressure.BACKLOG]
     full = [pods for pods in later if SAME_FACTOR * pods.parallel >= capacity.workers and not pods.failed_count]
     rates = [pods.per_second for pods in full]
-    if not capacity.has_failures or SAME_FACTOR * new.pods.parallel >= capacity.after.parallel:
+    if SAME_FACTOR * new.pods.parallel >= capacity.after.parallel:
         rates.append(capacity.after.per_second)
     per_second = new.pods.per_second
-    if capacity.has_failures and new.until > new.since:
+    if new.until > new.since:
         per_second = min(per_second, new.pods.count / (new.until - new.since))
     return bool(rates) and per_second >= SAME_FACTOR * max(rates)
 
@@ -122,6 +127,7 @@ def restore_table(recommendation: Recommendation | None) -> ServerTable:
         before, after = _select_pods(before), _select_pods(after)
     time = capacity.time
     full = Row(since=time, until=time, workers=capacity.tried_workers, pressure=Pressure.BACKLOG, pods=after)
+    full = replace(full, can_skip_unseen=capacity.may_skip_unseen)
     if not capacity.is_compared:
         return ServerTable(rows=(full,))
     lighter = replace(full, since=time - 1.0, until=time - 1.0, workers=float(round(before.parallel)), pods=before)

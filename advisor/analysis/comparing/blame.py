@@ -16,7 +16,15 @@ from advisor.model.finding import Finding, Severity, get_highest_severity
 from advisor.model.finding import FindingCode as Code
 from advisor.model.formatting import format_instant
 from advisor.model.incident import Incident
-from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, Rollout, get_new_values, get_old_values
+from advisor.model.inputs.change import (
+    RELEASE,
+    CausingChange,
+    ChangedSetting,
+    Rollout,
+    get_new_values,
+    get_old_values,
+    has_added_workers,
+)
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.reason import State
 from advisor.model.report import Report
@@ -33,7 +41,16 @@ _AFTER_LOWERING: Final[Mapping[str, Collection[Code]]] = {
 """The findings that lowering a setting can cause. Other findings after a change are no reason to undo it."""
 _AFTER_RAISING: Final[Mapping[str, Collection[Code]]] = dict.fromkeys(
     FLAG_SETTINGS,
-    frozenset({Code.API_SERVER_SLOW, Code.CONTENTION, Code.WRITE_CONFLICTS, Code.CPU_LIMITED, Code.MEMORY_LIMITED}),
+    frozenset(
+        {
+            Code.API_SERVER_SLOW,
+            Code.CONTENTION,
+            Code.WRITE_CONFLICTS,
+            Code.CPU_LIMITED,
+            Code.MEMORY_LIMITED,
+            Code.NOT_LEADER,
+        }
+    ),
 )
 """The findings that raising a setting can cause, because the operator then does more at the same time."""
 _NEVER_BY_CHANGE: Final = frozenset({Code.BOTTLENECK_ELSEWHERE, Code.RESYNC_LOAD})
@@ -85,12 +102,19 @@ def find_caused(
     the change is known. Any problem must be more severe than the operator's state before the change.
     """
     possible = _list_possible(change, ran_well=ran_well)
+    if has_added_workers(change.settings) and not _has_failed_writes(report):
+        possible.discard(Code.API_SERVER_SLOW)  # a queue does no harm, and a slow minute looks like one
     for finding in list_own_problems(report):
         is_new = finding.severity.rank < change.severity_before.rank
         is_cleared_by_delay = has_delay_risen is False and finding.code not in _CRASHES
         if finding.code in possible and is_new and not is_cleared_by_delay:
             return finding
     return None
+
+
+def _has_failed_writes(report: Report) -> bool:
+    ratios = (report.figures.get(f"client.{name}") for name in ("too_many_requests_ratio", "server_error_ratio"))
+    return bool(report.unchecked_calls) or any(ratio is not None and ratio.value > 0.0 for ratio in ratios)
 
 
 def find_phase_cause(report: Report, change: CausingChange) -> Finding | None:

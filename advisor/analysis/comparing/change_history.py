@@ -19,6 +19,7 @@ from advisor.model.inputs.change import (
     CausingChange,
     ChangedSetting,
     get_old_values,
+    has_added_workers,
     list_changed_values,
 )
 from advisor.model.report import Report
@@ -66,7 +67,8 @@ def find_harm(report: Report, history: ChangeHistory, rollout: float | None) -> 
         report = _blame(report, change, history, has_risen=latest.has_risen)
         # The outcome is that of the first similar load. A later one may have been in time.
         is_still_late = latest.deciding is not None and latest.has_risen and latest.deciding.after.is_late
-        if report.change is None and change.outcome is Outcome.WORSE and is_still_late:
+        is_up_to_server = has_added_workers(change.settings) and report.findings[0].code is FindingCode.API_SERVER_SLOW
+        if report.change is None and change.outcome is Outcome.WORSE and is_still_late and not is_up_to_server:
             return report, HarmfulChange(change.since, change.settings, is_blamed=False)
     if report.change is None:
         return report, None

@@ -123,9 +123,8 @@ def _judge_rate(trial: RolloutTrial, capacity: Capacity | None) -> tuple[Outcome
         return Outcome.BETTER, reason
     if old < SAME_FACTOR * new:
         return Outcome.NO_CLEAR_CHANGE, reason
-    is_still_full = capacity is not None and capacity.tried_workers == trial.workers < trial.workers_before
-    if is_still_full:
-        doubt = "but Pods still queue at the API server, so check whether the earlier ones skipped a webhook"
+    if capacity is not None and capacity.may_skip_unseen and trial.workers < trial.workers_before:
+        doubt = "but the earlier Pods were so slow that they may have skipped a webhook"
         return Outcome.NO_CLEAR_CHANGE, f"{reason}; {doubt}"
     return Outcome.WORSE, reason
 

@@ -16,7 +16,7 @@ from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import is_other_release
 from advisor.model.finding import Severity
-from advisor.model.inputs.change import CausingChange, list_changed_values
+from advisor.model.inputs.change import CausingChange, Rollout, list_changed_values
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
@@ -40,6 +40,13 @@ NO_HISTORY: Final = SettingsHistory({})
 def get_last_rollout(loaded: LoadedInput) -> float | None:
     """Return the Unix time of the last process start that came with other settings, if any did."""
     return max(loaded.observed.rollouts, default=None) if isinstance(loaded.observed, Observations) else None
+
+
+def list_rollouts(loaded: LoadedInput) -> list[Rollout]:
+    """Return the changes of settings that the samples show, with or without a restart, in order."""
+    observed = loaded.observed
+    assert isinstance(observed, Observations)
+    return sorted((*observed.sampled_rollouts, *observed.resizes), key=lambda change: change.time)
 
 
 def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRules) -> Report:
@@ -78,7 +85,7 @@ def name_change_of_phase(report: Report, loaded: LoadedInput) -> Report:
     observed, incident = loaded.observed, report.ongoing_incident
     if not isinstance(observed, Observations) or incident is None or report.change is not None:
         return report
-    last = max((*observed.sampled_rollouts, *observed.resizes), key=lambda change: change.time, default=None)
+    last = next(reversed(list_rollouts(loaded)), None)
     if last is None:
         return report
     slack_seconds = LONGEST_PAUSE * observed.usual_pause_seconds

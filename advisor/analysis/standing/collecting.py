@@ -87,7 +87,7 @@ def observe_server(standing: Standing, loaded: LoadedInput, options: Options) ->
     reader = _make_row_reader(standing, loaded, options)
     is_coarse = loaded.read_closely is not None
     rows = reader.list_rows(now - NEAR_SECONDS) if is_coarse else reader.list_new_rows(standing.server)
-    return replace(standing, server=add_rows(standing.server, rows, now))
+    return replace(standing, server=add_rows(standing.server, rows, now, options.policy.write_limit_seconds))
 
 
 def _make_row_reader(standing: Standing, loaded: LoadedInput, options: Options) -> RowReader:
@@ -114,7 +114,8 @@ def collect_loads(standing: Standing, finder: LoadFinder, loaded: LoadedInput, o
         sightings = []
         for part in map(loaded.read_closely, hardest.list_close_windows(picks)):
             rows = _make_row_reader(standing, part, options).list_rows(part.info.window.start)
-            standing = replace(standing, server=add_rows(standing.server, rows, whole.end))
+            server = add_rows(standing.server, rows, whole.end, options.policy.write_limit_seconds)
+            standing = replace(standing, server=server)
             part_finder = LoadFinder(part, diagnose_input(part, options), options, is_last=True)
             sightings += part_finder.list_sightings(Seen())[0]
         sightings.sort(key=lambda sighting: sighting.window.start)

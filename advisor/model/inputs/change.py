@@ -1,6 +1,6 @@
 """A change of an operator's settings, limits or release."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Final
 
@@ -8,6 +8,7 @@ import msgspec
 
 from advisor.model.finding import Severity
 from advisor.model.formatting import format_setting, format_setting_change, mention_setting
+from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues
 
 RELEASE: Final = "version"
@@ -47,6 +48,11 @@ def get_old_values(settings: Iterable[ChangedSetting]) -> SettingValues:
 def get_new_values(settings: Iterable[ChangedSetting]) -> SettingValues:
     """Return the value of each changed setting after the change. A changed release is left out."""
     return SettingValues({each.setting: each.after for each in settings if not isinstance(each.after, str)})
+
+
+def has_added_workers(settings: Sequence[ChangedSetting]) -> bool:
+    """Whether a change has raised the concurrency."""
+    return SettingName.CONCURRENCY in get_new_values(settings).select_above(get_old_values(settings))
 
 
 def format_changed(settings: Iterable[ChangedSetting]) -> str:

@@ -1,5 +1,6 @@
 """Bounds of the advice: settings with a default and its reason."""
 
+import math
 from typing import Annotated, Final
 
 import msgspec
@@ -12,6 +13,7 @@ MIN_FULL_WRITES_PER_SECOND: Final = 20.0
 """An API server that fewer writes slow down is not full, but has a problem of its own: the lab's, on two shared cores,
 handles more than 150."""
 MAX_PLANNED_BURST: Final = 100_000
+_CAUTIOUS_WRITE_SECONDS: Final = 1.0
 
 
 class Policy(msgspec.Struct, frozen=True, kw_only=True):
@@ -36,8 +38,8 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     more than it has: the example in Ray's manual (ray-project/ray#55236)."""
     max_write_seconds: Positive | None = None
     """Time that the creation of a Pod may take after a step, if the API server or a webhook turns out to be full
-    already. So slow writes make a step smaller. It is unset by default, and 1 for a cautious step: Kubernetes' own
-    objective for writes."""
+    already. So slow writes make a step smaller, and a step after which Pods queue for longer is taken back. It is unset
+    by default, and 1 for a cautious step: Kubernetes' own objective for writes."""
     exempt_webhooks: tuple[str, ...] = ()
     """Names of admission webhooks that Pods may skip, so that their timeouts do not bound the workers. With `--set`,
     separate them by commas."""
@@ -86,3 +88,10 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     most_simulated_pods: float = 10_000.0
     """Largest number of Pods, existing ones included, for which an analysis simulates the advice: ``whatif`` also runs
     more. With 0 every effect is calculated instead."""
+
+    @property
+    def write_limit_seconds(self) -> float:
+        """The time that the creation of a Pod may take; infinite if the policy does not limit it."""
+        if self.max_write_seconds:
+            return self.max_write_seconds
+        return _CAUTIOUS_WRITE_SECONDS if self.cautious else math.inf

@@ -17,6 +17,7 @@ headline without a time. `_describe_problem` has the exceptions, such as a repor
 from datetime import datetime
 from typing import Final
 
+from advisor.advice.results.webhook_wording import describe_limiting_webhook
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, has_only_bug, has_own_figures
 from advisor.model.finding import Finding, Severity
@@ -75,9 +76,10 @@ _MAX_LISTED_GROUPS: Final = 4
 def make_headline(report: Report) -> str:
     """Say when the report's main problem happened, who waited, and why; in the past tense if the problem is over.
 
-    If the problem began with a change of the settings, the headline opens with that change.
+    If the problem began with a change of the settings, the headline opens with that change. It ends with a webhook that
+    holds back workers.
     """
-    problem = _describe_problem(report)
+    problem = f"{_describe_problem(report)} {describe_limiting_webhook(report.recommendation)}".rstrip()
     if report.change is None:
         return problem
     return f"{_describe_change(report.change, report.source.window.end)} {problem}"

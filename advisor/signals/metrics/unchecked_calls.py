@@ -31,7 +31,6 @@ class OwnCreations(NamedTuple):
     calls: Sequence[Calls]
     slow_counts: Sequence[float]  # the creations that can have lasted as long as the shortest timeout
     workers: Sequence[float]
-    error_counts: Sequence[float]  # the creations that got status 5xx
 
     def select(self, span: Window) -> dict[int, Calls]:
         """Return the creations of a span by the index of their interval; one at its edge counts in part."""

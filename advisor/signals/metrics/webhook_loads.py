@@ -1,14 +1,22 @@
-"""The webhooks that can see Ray's Pods, and the calls that the API server has counted for each."""
+"""The webhooks that can see Ray's Pods, and the time that each can have spent on the operator's Pods.
 
+A webhook's mean call would not do, since most calls may be for quick Events, leases or other clients' objects. Suppose
+that the operator needs 300 ms for a Pod. No webhook can have taken longer. If the API servers that were read have seen
+those Pods, and all calls to a webhook add up to 60 ms for each of them, then it is charged with only these 60 ms.
+"""
+
+import math
 from bisect import bisect_left, bisect_right
-from collections.abc import Mapping, Sequence
-from typing import Final
+from collections.abc import Callable, Sequence
+from itertools import accumulate
+from statistics import median
+from typing import Final, NamedTuple
 
+from advisor.model.advice import PodSpan
 from advisor.model.inputs.source_data import Series, SeriesStore, cut_label
-from advisor.model.signal import Window
+from advisor.model.signal import divide
 from advisor.model.webhooks import PodWebhook, WebhookLoad
 from advisor.signals.metrics.server_parts import CREATE, Calls, sum_calls
-from advisor.signals.metrics.unchecked_calls import OwnCreations
 from advisor.signals.samples.curves import Curve, merge_times
 from advisor.signals.samples.instances import get_instance
 from advisor.signals.samples.series_names import (
@@ -19,14 +27,34 @@ from advisor.signals.samples.series_names import (
     WEBHOOK_TYPES,
 )
 
-MIN_CALLS: Final = 50.0
-"""The best of many spans counts, so each needs enough calls that chance does not make it much better than the rest."""
-_MIN_SPAN_SECONDS: Final = 15.0
-_MAX_SPAN_SECONDS: Final = 600.0
+MIN_PODS: Final = 50
+"""The best of many loads counts, so each needs enough Pods that chance does not make it much better than the rest."""
+_MIN_SEEN_SHARE: Final = 0.5
+"""The servers that were read must have counted Pods in this share of a load's spans. Their last read may be older."""
+_MIN_SEEN_TIME_SHARE: Final = 0.25
+"""Their Pods must also have taken this share of the operator's time for one. Far quicker Pods are other clients'."""
+_READ_SECONDS: Final = 60.0
+"""The usual time between two reads of an API server."""
+_MAX_LOAD_SECONDS: Final = 600.0
 _MAX_TIMEOUT_SECONDS: Final = 30.0
 """The API server accepts no longer timeout (kubernetes/api, admissionregistration/v1/types.go)."""
 _DURATION: Final = "apiserver_admission_webhook_admission_duration_seconds"
-_REQUESTS: Final = "apiserver_request_duration_seconds_count"
+_REQUESTS: Final = "apiserver_request_duration_seconds"
+
+
+class _Counted(NamedTuple):
+    """What the API servers have counted during one span of the operator's Pods."""
+
+    span: PodSpan
+    pods: Calls  # of all clients
+    creations: Calls  # the webhook's calls for them, and for any other object
+    call_count: float  # for all operations
+    skipped_count: float
+
+    @property
+    def seconds_per_pod(self) -> float:
+        """The webhook's seconds for each of the operator's Pods that the servers can have seen."""
+        return self.creations.seconds / min(self.pods.number, self.span.pods.attempt_count)
 
 
 def list_pod_webhooks(store: SeriesStore) -> list[PodWebhook] | None:
@@ -50,65 +78,94 @@ def list_pod_webhooks(store: SeriesStore) -> list[PodWebhook] | None:
     return webhooks
 
 
-def list_webhook_loads(store: SeriesStore, webhook: PodWebhook, own: OwnCreations) -> list[WebhookLoad]:
-    """Return a load for each read of the API server that has counted new calls, in order of time.
+def can_skip_unseen(store: SeriesStore) -> bool:
+    """Whether a webhook may fail open, although no API server was read that would count its skipped calls."""
+    if _list_reads(store):
+        return False
+    webhooks = list_pod_webhooks(store)
+    return webhooks is None or any(webhook.is_failing_open for webhook in webhooks)
 
-    Each load reaches back until it has `MIN_CALLS`, so it is the same in every analysis that sees it.
+
+def list_webhook_loads(store: SeriesStore, webhook: PodWebhook, spans: Sequence[PodSpan]) -> list[WebhookLoad]:
+    """Return a load for each span of the operator's Pods that a webhook can have judged, in order of time.
+
+    Each load reaches back until it has `MIN_PODS`, so it is the same in every analysis that sees it.
     """
-    reads = _list_reads(store)
-    times = merge_times(reads.values())
-
-    def total(name: str, operation: str = "") -> list[float]:
-        selected = (series for series in store.get(name) if _is_about(series, webhook, operation))
-        curves = [Curve(series, scrapes=reads.get(get_instance(series.labels), ())) for series in selected]
-        return [sum(_interpolate(curve, time) for curve in curves) for time in times]
-
-    counts, seconds = total(f"{_DURATION}_count", CREATE), total(f"{_DURATION}_sum", CREATE)
-    all_counts, failures = total(f"{_DURATION}_count"), total(FAILED_OPEN)
+    counted = _count_calls(store, webhook, spans)
+    starts = [span.window.start for span in spans]
+    totals = list(accumulate((span.pods.attempt_count for span in spans), initial=0))
     loads = []
-    for last in range(1, len(times)):
-        if not (counts[last] > counts[last - 1] and seconds[last] > seconds[last - 1]):
-            continue
-        first = _find_first_read(times, counts, last)
-        call_count, call_seconds = counts[last] - counts[first], seconds[last] - seconds[first]
-        creations = own.select(Window(times[first], times[last]))
-        own_calls = sum_calls(creations.values())
-        if webhook.is_failing_open:
-            failed_ratio = (failures[last] - failures[first]) / (all_counts[last] - all_counts[first])
-        else:
-            failed_ratio = min(_count_slow_errors(own, creations), call_seconds / webhook.timeout_seconds) / call_count
-        load = WebhookLoad(
-            since=times[first],
-            until=times[last],
-            call_count=call_count,
-            call_seconds=call_seconds,
-            failed_ratio=min(1.0, failed_ratio),
-            own_ratio=min(1.0, own_calls.number / call_count, own_calls.seconds / call_seconds),
-            workers=max((own.workers[index] for index in creations), default=0.0),
-        )
-        loads.append(load)
-    return loads
+    for last, span in enumerate(spans):
+        with_enough_pods = bisect_right(totals, totals[last + 1] - MIN_PODS) - 1
+        earliest = min(last, bisect_left(starts, span.window.end - _MAX_LOAD_SECONDS))
+        loads.append(_make_load(webhook, counted[max(earliest, with_enough_pods) : last + 1]))
+    return [load for load in loads if load.pod_seconds]
 
 
-def _count_slow_errors(own: OwnCreations, creations: Mapping[int, Calls]) -> float:
-    """Return how many of some creations a timeout can have refused. The operator gets status 500 for each."""
-    return sum(
-        min(own.error_counts[index], own.slow_counts[index]) * calls.number / own.calls[index].number
-        for index, calls in creations.items()
+def _count_calls(store: SeriesStore, webhook: PodWebhook, spans: Sequence[PodSpan]) -> list[_Counted]:
+    reads = _list_reads(store)
+    ends = [span.window.end for span in spans]
+    # A read's counts are spread over the time since the read before it, so a pause also has calls for these Pods.
+    starts = [max(end, span.window.start - _READ_SECONDS) for end, span in zip((-math.inf, *ends), spans, strict=False)]
+
+    def list_increases(name: str, is_wanted: Callable[[Series], bool]) -> list[float]:
+        selected = filter(is_wanted, store.get(name))
+        curves = [Curve(series, scrapes=reads.get(get_instance(series.labels), ())) for series in selected]
+        return [
+            sum(_interpolate(curve, end) - _interpolate(curve, start) for curve in curves)
+            for start, end in zip(starts, ends, strict=True)
+        ]
+
+    def list_calls(histogram: str, is_wanted: Callable[[Series], bool]) -> list[Calls]:
+        seconds = list_increases(f"{histogram}_sum", is_wanted)
+        return list(map(Calls, seconds, list_increases(f"{histogram}_count", is_wanted)))
+
+    pods = list_calls(_REQUESTS, _is_pod_creation)
+    creations = list_calls(_DURATION, lambda series: _is_about(series, webhook, CREATE))
+    call_counts = list_increases(f"{_DURATION}_count", lambda series: _is_about(series, webhook))
+    skipped_counts = list_increases(FAILED_OPEN, lambda series: _is_about(series, webhook))
+    return list(map(_Counted, spans, pods, creations, call_counts, skipped_counts))
+
+
+def _make_load(webhook: PodWebhook, parts: Sequence[_Counted]) -> WebhookLoad:
+    pod_count = sum(part.span.pods.attempt_count for part in parts)
+    creations = sum_calls(part.creations for part in parts)
+    if webhook.is_failing_open:
+        failed_ratio = divide(sum(part.skipped_count for part in parts), sum(part.call_count for part in parts))
+    else:
+        failed_ratio = sum(part.span.pods.failed_count for part in parts) / pod_count
+    return WebhookLoad(
+        since=parts[0].span.window.start,
+        until=parts[-1].span.window.end,
+        call_count=creations.number,
+        call_seconds=creations.seconds,
+        failed_ratio=min(1.0, failed_ratio or 0.0),
+        own_ratio=min(1.0, divide(webhook.calls_per_worker * pod_count, creations.number) or 1.0),
+        workers=max(part.span.workers for part in parts),
+        pod_count=pod_count,
+        pod_seconds=_measure_pod_seconds(parts),
     )
 
 
-def _find_first_read(times: Sequence[float], counts: Sequence[float], last: int) -> int:
-    with_enough_calls = bisect_right(counts, counts[last] - MIN_CALLS) - 1
-    long_enough = bisect_right(times, times[last] - _MIN_SPAN_SECONDS) - 1
-    earliest = min(last - 1, bisect_left(times, times[last] - _MAX_SPAN_SECONDS))
-    return max(earliest, min(with_enough_calls, long_enough))
+def _measure_pod_seconds(parts: Sequence[_Counted]) -> float:
+    """Return the most that a webhook can have spent on a Pod. The median span counts, so that cold calls do not."""
+    own_seconds = median(part.span.pods.seconds for part in parts)
+    timed = [part for part in parts if part.pods.number]
+    seen = sum_calls(part.pods for part in timed)
+    has_seen_them = (
+        len(timed) >= _MIN_SEEN_SHARE * len(parts) and seen.mean_seconds >= _MIN_SEEN_TIME_SHARE * own_seconds
+    )
+    return min(own_seconds, median(part.seconds_per_pod for part in timed)) if has_seen_them else own_seconds
+
+
+def _is_pod_creation(series: Series) -> bool:
+    return (series.labels.get("verb"), series.labels.get("resource")) == ("POST", "pods")
 
 
 def _list_reads(store: SeriesStore) -> dict[str, Sequence[float]]:
     """Return the times at which each API server was read."""
     sampled: dict[str, list[Sequence[float]]] = {}
-    for series in (*store.get(_REQUESTS), *store.get(f"{_DURATION}_count")):
+    for series in (*store.get(f"{_REQUESTS}_count"), *store.get(f"{_DURATION}_count")):
         sampled.setdefault(get_instance(series.labels), []).append(series.times)
     return {instance: merge_times(times) for instance, times in sampled.items()}
 
@@ -122,7 +179,7 @@ def _interpolate(curve: Curve, time: float) -> float:
     return curve.totals[after - 1] + share * (curve.totals[after] - curve.totals[after - 1])
 
 
-def _is_about(series: Series, webhook: PodWebhook, operation: str) -> bool:
+def _is_about(series: Series, webhook: PodWebhook, operation: str = "") -> bool:
     has_type = WEBHOOK_TYPES.get(series.labels.get("type", "")) == webhook.is_mutating
     has_operation = not operation or series.labels.get("operation") == operation
     return has_type and has_operation and _get_name(series) == webhook.name

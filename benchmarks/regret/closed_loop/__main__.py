@@ -1,6 +1,7 @@
 """Follows the advice during drawn backlogs, beside two baselines: ``python -m benchmarks.regret.closed_loop --help``.
 
 It prints the totals of each story, and tables that it also writes into the manual if it ran the published seeds.
+Those have a quiet beginning.
 """
 
 from concurrent.futures import ProcessPoolExecutor
@@ -15,12 +16,12 @@ from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, THUMB
 from benchmarks.regret.command import make_parser, publish
 from benchmarks.regret.earlier_advisor import extract_earlier
 
-PUBLISHED_SEEDS: Final = range(132547, 132592)
+PUBLISHED_SEEDS: Final = range(925386, 925416)
 """Draw the first at random, and draw again after a change that was made with these in view.
 
 The advice was developed with these seeds, so they are not unseen: 0 to 599, 370653 to 370682, 398018 to 398047,
 407395 to 407424, 672920 to 672949, 877293 to 877322, 916814 to 916843, and 994675 to 994704.
-The published run with a quiet beginning has used 507528 to 507542.
+Nor are 132547 to 132591, 507528 to 507542, and 800520 to 800534.
 """
 
 
@@ -43,7 +44,7 @@ def main() -> None:
         extract_earlier(given.cache, EARLIER)  # before several processes need it
     timelines = policies[:1] if given.verbose else []
     stories = [
-        draw_story(seed, has_quiet_beginning=given.quiet_beginning)
+        draw_story(seed, has_quiet_beginning=given.quiet_beginning or not given.seeds)
         for seeds in given.seeds or [PUBLISHED_SEEDS]
         for seed in seeds
     ]
@@ -53,7 +54,7 @@ def main() -> None:
             trials.append(trial)
             print("\n".join(describe_trial(trial, timelines)), flush=True)
     print(format_tables(trials), end="")
-    if not given.seeds and not given.quiet_beginning and len(policies) == len(POLICIES):
+    if not given.seeds and len(policies) == len(POLICIES):
         publish("closed-loop", format_tables(trials, columns=(ADVICE, THUMB)))
 
 

@@ -9,9 +9,11 @@ from heapq import heappop, heappush
 from http import HTTPStatus
 from typing import Final
 
+from advisor.model.webhooks import PodWebhook
 from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, to_ns
 from advisor.simulator.world.api_client import Request, Status
 from advisor.sources.metrics.exposition_parser import Sample
+from advisor.sources.metrics.webhook_samples import list_webhook_samples
 from benchmarks.regret.admission import WEBHOOK_NAME, AdmissionQueue
 from benchmarks.regret.closed_loop.stories import Story
 
@@ -74,23 +76,18 @@ class ApiServer:
         return "".join([*lines, "process_start_time_seconds 1\n"]).encode()
 
     def list_configuration_samples(self, seconds: float) -> list[Sample]:
-        """Return what a watcher makes of the webhook configurations.
-
-        This repeats `list_webhook_samples`, which the earlier advisor lacks.
-        """
+        """Return what a watcher makes of the webhook configurations."""
         if not self._story.can_list_webhooks:
             return []
         webhook = self._story.get_webhook(seconds)
-        labels = (
-            ("failure_policy", "Ignore" if webhook.is_failing_open else "Fail"),
-            ("name", WEBHOOK_NAME),
-            ("sees_events", str(webhook.is_for_every_write).lower()),
-            ("type", "validating"),
+        configured = PodWebhook(
+            name=WEBHOOK_NAME,
+            is_mutating=False,
+            timeout_seconds=webhook.timeout_seconds,
+            is_failing_open=webhook.is_failing_open,
+            is_called_for_events=webhook.is_for_every_write,
         )
-        return [
-            Sample("kuberay_advisor_pod_webhooks", (), 1.0),
-            Sample("kuberay_advisor_pod_webhook_timeout_seconds", labels, webhook.timeout_seconds),
-        ]
+        return list(list_webhook_samples([configured]))
 
     def _call_webhook(self, now_ns: int, request: Request) -> tuple[int, int]:
         webhook = self._story.get_webhook(now_ns / NANOSECONDS_PER_SECOND)

@@ -181,9 +181,7 @@ class ServedRun:
             if scrape is not None:  # a real watcher also reads the settings from the operator's Pod, and the webhooks
                 pod = PodSettingsView("kuberay", "operator", "v1.8.0", get_values(self.run.settings))
                 scrape.samples.extend(list_pod_samples([pod]))
-                webhooks = self.run.server.list_configuration_samples(self.run.now)
-                # The earlier advisor does not select them.
-                scrape.samples.extend(sample for sample in webhooks if sample.name in SELECTION.names)
+                scrape.samples.extend(self.run.server.list_configuration_samples(self.run.now))
             watcher.read(self._clock.wall(), scrape)
             watcher.read_server_if_due(self.run)
         elif scrape is not None:
@@ -245,7 +243,7 @@ def _make_reading(run: Run, recommendation: Recommendation | None) -> Reading:
     if recommendation is None:
         return Reading(seconds=run.now)
     is_offer = recommendation.state is RecommendationState.OFFERED
-    preparation = getattr(recommendation, "preparation", None)  # the earlier advisor has none
+    preparation = recommendation.preparation
     return Reading(
         seconds=run.now,
         state=str(recommendation.state),

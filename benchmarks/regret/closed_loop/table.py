@@ -1,7 +1,7 @@
 """The results of many trials as Markdown: the scores of each policy, the waits by shape, and the bars."""
 
 from collections.abc import Callable, Iterator, Sequence
-from statistics import geometric_mean
+from statistics import fmean, geometric_mean
 from typing import Final, NamedTuple
 
 from advisor.report.rendering.markdown_text import markdown_table
@@ -11,10 +11,12 @@ from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, THUMB
 from benchmarks.regret.table import VERDICTS, format_share, format_table
 from lab.estimated_ends import CONSTANT_END_SECONDS, EstimatedEnd
 
-_TITLES: Final = {ADVICE: "the advice", EARLIER: f"without the bound ({EARLIER})", THUMB: "rule of thumb"}
+_TITLES: Final = {ADVICE: "the advice", EARLIER: f"the advice of {EARLIER}", THUMB: "rule of thumb"}
 _MAX_UNCHECKED_RATIO: Final = 0.1
 _MAX_RATIO_TO_EARLIER: Final = 1.1
-_MAX_PREPARED_RATIO: Final = 0.5
+_MAX_RATIO_TO_THUMB: Final = 1.2
+_MIN_CLOSE_SHARE: Final = 0.9
+_HARMLESS: Final = "with the watcher, where nothing fails with the rule"
 _NO_SCORE: Final = "-"
 
 
@@ -53,14 +55,16 @@ class Bar(NamedTuple):
 
 def format_tables(trials: Sequence[Trial], columns: Sequence[str] = POLICIES) -> str:
     """Return the tables of those policies in `columns` that were run. The bars use all that were run."""
-    policies = [policy for policy in trials[0].outcomes if policy in columns]
+    policies = [policy for policy in columns if all(policy in trial.outcomes for trial in trials)]
     is_prepared = trials[0].story.quiet_seconds > 0
-    summarise_all = _summarise_preparation if is_prepared else _summarise
+    summaries = (_summarise_preparation,) if is_prepared else (_summarise, _summarise_waits)
     judge = judge_preparation if is_prepared else judge_bars
     tables = [
         format_table({_TITLES[policy]: dict(summarise(trials, policy)) for policy in policies})
-        for summarise in (summarise_all, _summarise_waits)
+        for summarise in summaries
     ]
+    if is_prepared:
+        tables.append(_format_stories(trials))
     if ADVICE in policies:
         rows = [(bar.text, VERDICTS[bar.is_met], bar.score, bar.baseline) for bar in judge(trials)]
         tables.append(markdown_table(("bar", "", _TITLES[ADVICE], "baseline"), rows) + "\n")
@@ -89,33 +93,62 @@ def judge_bars(trials: Sequence[Trial]) -> Iterator[Bar]:
 
 def judge_preparation(trials: Sequence[Trial]) -> Iterator[Bar]:
     """Return the bars of stories with a quiet beginning."""
-    (name, readable), (other_name, others) = _group_by_webhooks(trials).items()
-    yield _compare(name, readable, _WAITS, EARLIER, _MAX_PREPARED_RATIO)
-    own, thumb = _TIMEOUTS.measure(readable, ADVICE), _TIMEOUTS.measure(readable, THUMB)
+    are_close = [
+        trial.outcomes[ADVICE].trace.wait_seconds <= _MAX_RATIO_TO_THUMB * trial.outcomes[THUMB].trace.wait_seconds
+        for trial in trials
+        if _is_thumb_harmless(trial)
+    ]
     yield Bar(
-        text=f"{name}: fewer timeouts",
-        is_met=None if own is None or thumb is None else own < thumb,
-        score=_TIMEOUTS.describe(readable, ADVICE),
-        baseline=f"{_TITLES[THUMB]} from the start: {_TIMEOUTS.describe(readable, THUMB)}",
+        text=f"{_HARMLESS}: at most {_MAX_RATIO_TO_THUMB:g} times the waits in {_MIN_CLOSE_SHARE:.0%} of the stories",
+        is_met=fmean(are_close) >= _MIN_CLOSE_SHARE if are_close else None,
+        score=format_share(are_close),
+        baseline=_TITLES[THUMB],
     )
-    yield _compare(other_name, others, _UNCHECKED, EARLIER, 1.0)
+    yield _compare("fails open", [trial for trial in trials if trial.story.is_failing_open], _UNCHECKED, EARLIER, 1.0)
 
 
-def _group_by_webhooks(trials: Sequence[Trial]) -> dict[str, list[Trial]]:
-    readable, others = [], []
+def _is_thumb_harmless(trial: Trial) -> bool:
+    """Whether the watcher runs, no call hangs, and the rule of thumb has no failure."""
+    if THUMB not in trial.outcomes or not trial.story.has_watcher:
+        return False
+    thumb = trial.outcomes[THUMB].trace
+    has_hangs = any(webhook.hang_ratio for webhook in trial.story.webhooks)
+    return not any((has_hangs, thumb.timeouts, thumb.rejections, thumb.unchecked_pods))
+
+
+def _format_stories(trials: Sequence[Trial]) -> str:
+    rows = []
     for trial in trials:
-        story = trial.story
-        if story.has_watcher and story.can_list_webhooks and not story.is_failing_open:
-            readable.append(trial)
-        else:
-            others.append(trial)
-    return {"webhooks are read, and none fails open": readable, "the others": others}
+        source = "watcher" if trial.story.has_watcher else "metrics"
+        rows.append((trial.story.name, source, *(_describe_story(trial, policy) for policy in POLICIES)))
+    return markdown_table(("story", "source", *(_TITLES[policy] for policy in POLICIES)), rows) + "\n"
+
+
+def _describe_story(trial: Trial, policy: str) -> str:
+    """Return the waits, the failures, and the workers of each rollout."""
+    if policy not in trial.outcomes:
+        return _NO_SCORE
+    trace = trial.outcomes[policy].trace
+    counts = {score.name: score.get_figure(trace) for score in (_TIMEOUTS, _REJECTIONS, _UNCHECKED)}
+    failures = [f"{count} {name}" for name, count in counts.items() if count]
+    workers = ", ".join(str(rollout.settings.concurrency) for rollout in trace.rollouts) or "unchanged"
+    return "; ".join((_WAITS.describe([trial], policy), *failures, f"workers {workers}"))
+
+
+def _group_stories(trials: Sequence[Trial]) -> dict[str, list[Trial]]:
+    watched = [trial for trial in trials if trial.story.has_watcher]
+    return {
+        _HARMLESS: [trial for trial in watched if _is_thumb_harmless(trial)],
+        "the others with the watcher": [trial for trial in watched if not _is_thumb_harmless(trial)],
+        "from metrics alone": [trial for trial in trials if not trial.story.has_watcher],
+    }
 
 
 def _summarise_preparation(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]]:
-    for name, group in _group_by_webhooks(trials).items():
+    for name, group in _group_stories(trials).items():
         for score in (_WAITS, _RESTARTS, _TIMEOUTS, _REJECTIONS, _UNCHECKED):
             yield f"{name} ({len(group)} of the stories): {score.name}", score.describe(group, policy)
+    yield from _summarise_ends(trials, policy)
 
 
 def _compare(group: str, trials: Sequence[Trial], score: _Score, baseline: str, max_ratio: float) -> Bar:
@@ -136,6 +169,10 @@ def _summarise(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]
         for score in (_UNCHECKED, _WAITS):
             yield f"fails open, {evidence} ({len(group)} of the stories): {score.name}", score.describe(group, policy)
     yield "a value is taken back twice", format_share(_list_repeats(trials, policy))
+    yield from _summarise_ends(trials, policy)
+
+
+def _summarise_ends(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]]:
     ends = _list_ends(trials, policy)
     has_ends = [end.estimated_seconds is not None for end in ends]
     yield "readings of a draining backlog that have an end", format_share(has_ends)

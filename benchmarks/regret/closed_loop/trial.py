@@ -22,7 +22,7 @@ from benchmarks.regret.earlier_advisor import extract_earlier
 from benchmarks.regret.world import write_json
 
 ADVICE: Final = "advice"
-EARLIER: Final = "b9a496c"
+EARLIER: Final = "bc9d9c2"
 THUMB: Final = "thumb"
 POLICIES: Final = (ADVICE, EARLIER, THUMB)
 _ROOT: Final = Path(__file__).parents[3]
@@ -56,6 +56,8 @@ class Trial:
 
 def run_trial(story: Story, cache: Path, policies: Sequence[str]) -> Trial:
     """Score some of `POLICIES` in a story. A rule that waits for the earlier advisor's notice runs that too."""
+    if story.quiet_seconds and not story.is_failing_open:  # the earlier advisor is then the baseline of no bar
+        policies = [policy for policy in policies if policy != EARLIER]
     return Trial(story, {policy: score_trace(story, _run_policy(story, cache, policy)) for policy in policies})
 
 

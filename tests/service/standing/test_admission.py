@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from advisor.analysis import override
 from advisor.model.advice import RecommendationState as State
 from advisor.model.results.comparison import Outcome
 from advisor.service.state.notices import NoticeKind
@@ -30,13 +31,14 @@ def test_step_back_within_two_minutes_is_judged_by_its_own_pods_and_stands(is_fa
         served.run_until(195)
         served.roll_out(concurrency=10)
         served.run_until(300)
-        assert served.report.recommendation.needed["concurrency"] == 3
+        workers = 3 if is_failing_open else 5
+        assert served.report.recommendation.needed["concurrency"] == workers
 
         served.roll_out(concurrency=3)
         served.run_until(570)
         step_up, step_back = list_verdicts(served.notices)
         assert (step_up.outcome, step_back.outcome) == (Outcome.WORSE, Outcome.BETTER)
-        assert "10 -> 3" in step_up.next_step
+        assert f"10 -> {workers}" in step_up.next_step
         assert not step_back.next_step
         assert served.list_changes()[-1].measured.comparison.trial.workers == 3
         assert not served.report.advice.changes_settings
@@ -57,7 +59,7 @@ def test_calls_that_hang_at_any_load_take_no_workers_back():
 @pytest.mark.long
 def test_same_burst_twice_at_one_webhook_gets_one_value():
     with open_behind(AdmissionQueue(Webhook(seats=6, seconds=0.8, timeout_seconds=30.0))) as platform:
-        platform.watcher.options = UNSIMULATED
+        platform.watcher.options = override(UNSIMULATED, ("policy.max_write_seconds=2",))
         platform.run(7, arrivals=make_sweep(60, 60, "RayCluster"))
         set_workers(platform, 32, minutes=1)
         platform.watcher.notices.clear()

@@ -83,7 +83,7 @@ def test_backlog_that_ten_workers_serve_in_under_half_a_minute_still_shows_the_c
 @pytest.mark.parametrize("has_sidecar", [False, True])
 @pytest.mark.parametrize("first_workers", [1, 10])
 @pytest.mark.long_except("1-False", "10-False")
-def test_timeouts_end_after_one_step_back(has_sidecar, first_workers):
+def test_timeouts_halve_the_workers_and_end_at_the_capacity(has_sidecar, first_workers):
     webhook = AdmissionQueue(Webhook(seats=2, seconds=1.2, timeout_seconds=3.0))
     with open_behind(webhook, workers=first_workers, has_sidecar=has_sidecar) as platform:
         platform.watcher.options = UNSIMULATED
@@ -92,11 +92,12 @@ def test_timeouts_end_after_one_step_back(has_sidecar, first_workers):
             back = set_workers(platform, back.needed["concurrency"], minutes=2)
             assert list_outcomes(platform) == [Outcome.WORSE]
         assert back.state is State.STEPPING_BACK
-        assert 2 <= back.needed["concurrency"] <= 4
+        assert back.needed["concurrency"] == 5
+        assert 2 <= back.capacity.workers <= 4
 
-        set_workers(platform, back.needed["concurrency"], minutes=0.25)
+        set_workers(platform, back.capacity.workers, minutes=0.25)
         failures = webhook.failures
-        assert not platform.run(6).advice.changes_settings
+        assert back.capacity.workers <= platform.run(6).advice.concurrency.value <= 5
         assert webhook.failures == failures > 0
 
 
@@ -110,16 +111,17 @@ def make_random_stream(seed, until, per_minute):
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
-def test_timeouts_at_the_peaks_of_a_stream_end_after_one_step_back(has_sidecar):
+def test_timeouts_at_the_peaks_of_a_stream_halve_the_workers_and_end_at_the_capacity(has_sidecar):
     webhook = AdmissionQueue(Webhook(seats=2, seconds=1.2, timeout_seconds=3.0))
     with open_behind(webhook, workers=10, has_sidecar=has_sidecar) as platform:
         platform.watcher.options = UNSIMULATED
         back = platform.run(10.25, arrivals=make_random_stream(SEED, 1200.0, per_minute=13.0))
         assert back.state is State.STEPPING_BACK
-        assert 2 <= back.needed["concurrency"] <= 4
+        assert back.needed["concurrency"] == 5
+        assert 2 <= back.capacity.workers <= 4
         assert not decide_action(platform.report).is_beyond_settings
 
-        set_workers(platform, back.needed["concurrency"], minutes=0.25)
+        set_workers(platform, back.capacity.workers, minutes=0.25)
         failures = webhook.failures
         platform.run(5)
         assert webhook.failures == failures

@@ -8,6 +8,7 @@ from flask import url_for
 from advisor.advice.loads.kept import get_last_with
 from advisor.advice.loads.naming import name_load
 from advisor.advice.results.explanation import WORKERS_OVERLAP_WRITES
+from advisor.advice.results.webhook_wording import describe_limiting_webhook
 from advisor.model.advice import (
     KEPT_SECONDS,
     Advice,
@@ -118,6 +119,7 @@ def make_view(service: Service, name: str) -> View:
     context = (name, ", as of ", make_minute_span(status.report.time))
     tone, badge = _choose_badge(recommendation)
     summary = use_arrows(recommendation_wording.summarise_recommendation(recommendation))
+    summary = f"{summary} {describe_limiting_webhook(recommendation)}".rstrip()
     headline = Headline(summary, tone, badge, [context], blocks=[make_export_menu(), *doubts])
     return View(title=title, headline=headline, sections=sections, data=recommendation, operator=name)
 
