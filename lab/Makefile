@@ -69,6 +69,15 @@ lab-backlogs: | .venv-test/.stamp ## obey the recommendation during lasting load
 	  test -d $$folder || $(LAB).shift run $$folder --seed 905 --release $(RELEASE) --backlog $$backlog $(SHIFT_ARGS) || exit; \
 	  $(LAB).shift backlog $$folder || exit; done
 
+GATEKEEPER_RUNS ?= unlimited quarter-core unlimited+10 quarter-core+10
+
+.PHONY: lab-gatekeeper
+lab-gatekeeper: $(GATEKEEPER_RUNS:%=lab-recordings/gatekeeper-%/trial.json) ## follow the advice through a burst behind a real Gatekeeper, beside ten fixed workers (GATEKEEPER_RUNS; about 25 minutes)
+	$(LAB).gatekeeper score $(^D)
+
+lab-recordings/gatekeeper-%/trial.json: | .venv-test/.stamp
+	$(LAB).gatekeeper run $(subst +, --workers=,$*) $(@D) $(LAB_ARGS)
+
 .PHONY: lab-loops
 lab-loops: | .venv-test/.stamp ## provoke KubeRay's loops beside ordinary life, and score how soon they are named (SEEDS, RELEASE; 9 minutes)
 	for seed in $(SEEDS); do folder=lab-recordings/loops-$(RELEASE)-$$seed; \

@@ -30,7 +30,7 @@ from lab.suite import ADVISED, SUITE, closed_loop, read_runs, run_one
 
 _OUT: Final = Path("lab-recordings")
 _DOCUMENT: Final = Path(__file__).with_name("trials.md")
-_NEEDED_FOR_RUNS: Final = ("helm", "kueue", "promtool", "prometheus")
+_NEEDED_FOR_RUNS: Final = ("gatekeeper", "helm", "kueue", "promtool", "prometheus")
 """Programs that no scenario needs."""
 _QUEUES: Final = {"classic": "1.6.1", "priority": "1.7.0"}
 """Aliases of releases, named after their work queues."""

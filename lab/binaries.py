@@ -60,6 +60,7 @@ KubeRayRelease = Literal["1.2.2", "1.4.2", "1.5.1", "1.6.1", "1.7.0", "1.8.0"]
 KUBERAY_RELEASES: Final[tuple[KubeRayRelease, ...]] = get_args(KubeRayRelease)
 """The operator releases that the lab runs, oldest first."""
 
+_GATEKEEPER: Final = "github.com/open-policy-agent/gatekeeper/v3"
 _KUBERNETES: Final = "k8s.io/kubernetes/cmd"
 _PROMETHEUS: Final = "github.com/prometheus/prometheus/cmd"
 _PROMETHEUS_OPERATOR: Final = "github.com/prometheus-operator/prometheus-operator"
@@ -109,6 +110,7 @@ MODULES: Final = (
         {"kueue": "sigs.k8s.io/kueue/cmd/kueue"},
         {"kueue-crds": ("sigs.k8s.io/kueue", "config/components/crd/bases/*.yaml")},
     ),
+    Module("gatekeeper", {"gatekeeper": _GATEKEEPER}, {"gatekeeper-manifest": (_GATEKEEPER, "deploy/gatekeeper.yaml")}),
     Module(
         "helm",
         {"helm": "helm.sh/helm/v4/cmd/helm"},

@@ -34,7 +34,7 @@ def create_trial_pod(cluster: Cluster) -> bool:
     return True
 
 
-def sum_series(metrics: str, name: str, **labels: str) -> int:
+def sum_series(metrics: str, name: str, /, **labels: str) -> int:
     """Sum the series of a labelled metric that have these labels."""
     pairs = [f'{label}="{value}"' for label, value in labels.items()]
     lines = (line for line in metrics.splitlines() if line.startswith(f"{name}{{"))

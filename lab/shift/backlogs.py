@@ -126,9 +126,14 @@ def apply_recommendation(settings: OperatorSettings, recommendation: Mapping[str
     """Return the settings with the values that the API's recommendation raises or lowers; an offer changes nothing."""
     if recommendation.get("state") == "offered":
         return settings
+    return apply_knobs(settings, recommendation["advice"])
+
+
+def apply_knobs(settings: OperatorSettings, advice: Mapping[str, Any]) -> OperatorSettings:
+    """Return the settings with the values that the API's advice or preparation raises or lowers."""
     values = get_values(settings)
     for name in values:
-        knob = recommendation["advice"][name]
+        knob = advice[name]
         if knob["direction"] in ("raise", "lower") and knob["value"] is not None:
             values[name] = knob["value"]
     return replace(

@@ -16,7 +16,7 @@ INSTALL_SECONDS: Final = 90.0
 """In a replay the service starts this long after the shift, when Prometheus has some samples."""
 LOOP_GAUGE: Final = "kuberay_advisor_loop_steps_per_second"
 _CHANGE_KEYS: Final = ("id", "time", "settings", "outcome", "explanation")
-_RECOMMENDATION_KEYS: Final = ("status", "needed", "why")
+_RECOMMENDATION_KEYS: Final = ("state", "status", "needed", "why")
 
 
 class Said(msgspec.Struct, frozen=True):
@@ -43,7 +43,14 @@ def read_channels(client: httpx.Client, source: str) -> Iterator[tuple[str, Any]
     if (answer := client.get(f"{path}/changes")).is_success:
         yield "changes", [{key: change[key] for key in _CHANGE_KEYS} for change in answer.json()["changes"]]
     if (answer := client.get(f"{path}/recommendation")).is_success:
-        yield "recommendation", {key: answer.json()[key] for key in _RECOMMENDATION_KEYS}
+        yield "recommendation", _summarise_recommendation(answer.json())
+
+
+def _summarise_recommendation(recommendation: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the parts that are scored; ``workers`` has the concurrency of the advice and of the preparation."""
+    parts = (part for part in ("advice", "preparation") if recommendation.get(part))
+    workers = {part: recommendation[part]["concurrency"] for part in parts}
+    return {key: recommendation[key] for key in _RECOMMENDATION_KEYS} | {"workers": workers}
 
 
 def _summarise_status(status: Mapping[str, Any]) -> dict[str, Any]:

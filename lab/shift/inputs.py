@@ -2,7 +2,7 @@
 
 ``watches.jsonl`` has each object as the API server sent it, ``scrapes.jsonl`` each response of the metrics endpoints,
 ``apiserver.jsonl`` the API server's series about requests, and ``operator.log`` the operator's log.
-They are compressed when the shift ends.
+They are compressed when the shift ends. A shift whose webhooks never change may also have ``webhooks.json``.
 """
 
 import lzma
@@ -26,6 +26,7 @@ WATCHES: Final = "watches.jsonl"
 SCRAPES: Final = "scrapes.jsonl"
 SERVER_SCRAPES: Final = "apiserver.jsonl"
 LOG: Final = "operator.log"
+WEBHOOKS: Final = "webhooks.json"
 SCRAPE_SECONDS: Final = 5.0
 EXISTING: Final = "EXISTING"
 _PATHS: Final = {
@@ -36,6 +37,11 @@ _PATHS: Final = {
     "Service": "/api/v1/services",
     "Job": "/apis/batch/v1/jobs",
     "Event": "/api/v1/events",
+}
+_WEBHOOK_PATHS: Final = {
+    "MutatingWebhookConfiguration": "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations",
+    "ValidatingWebhookConfiguration": "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations",
+    "Namespace": "/api/v1/namespaces",
 }
 _SILENCE_SECONDS: Final = 60.0
 _SERVER_SERIES: Final = re.compile(
@@ -158,6 +164,12 @@ class InputRecorder:
             with suppress(LabError):
                 began, lines = time.time(), _SERVER_SERIES.findall(self._cluster.read_metrics())
                 self._server_scrapes.append(Scrape(began, "apiserver", "".join(lines)))
+
+
+def record_webhooks(cluster: Cluster, folder: Path) -> None:
+    """Save the webhook configurations, and the namespaces that their selectors refer to."""
+    lists = {kind: cluster.items(path) for kind, path in _WEBHOOK_PATHS.items()}
+    (folder / WEBHOOKS).write_bytes(msgspec.json.encode(lists))
 
 
 def _list_rotated(log: Path) -> list[Path]:

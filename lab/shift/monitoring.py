@@ -6,6 +6,7 @@ import signal
 import threading
 import time
 from collections import Counter
+from collections.abc import Sequence
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -68,7 +69,15 @@ class _Handler(BaseHTTPRequestHandler):
 class Monitoring:
     """The monitoring of one shift; its processes end with the lab."""
 
-    def __init__(self, lab: Laboratory, operator: Operator, settings: OperatorSettings, said: Path) -> None:
+    def __init__(
+        self,
+        lab: Laboratory,
+        operator: Operator,
+        settings: OperatorSettings,
+        said: Path,
+        *,
+        service_args: Sequence[str] = (),
+    ) -> None:
         self._lab = lab
         self._said = JsonLines(said)
         self._stop = threading.Event()
@@ -79,7 +88,7 @@ class Monitoring:
         self._sidecar_pid = lab.plane.processes.pids()["sidecar"]
         self._start_alertmanager()
         self._start_prometheus(operator)
-        self._start_service(settings)
+        self._start_service(settings, service_args)
         for task in (self._receiver.serve_forever, self._poll):
             threading.Thread(target=task, daemon=True).start()
 
@@ -153,12 +162,13 @@ class Monitoring:
             f"--web.listen-address={self._prometheus}",
         )
 
-    def _start_service(self, settings: OperatorSettings) -> None:
+    def _start_service(self, settings: OperatorSettings, args: Sequence[str]) -> None:
         self._write("webhook", f"{self._receiver.url}/notices")
         self._start(
             "service",
             *(*PROGRAM, "serve", "--config", self._write_service_config(settings)),
             *("--listen-port", self._service.partition(":")[2], "--store-path", self._lab.folder / "history.db"),
+            *args,
         )
 
     def _write_service_config(self, settings: OperatorSettings) -> Path:

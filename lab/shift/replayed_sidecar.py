@@ -3,10 +3,10 @@
 import heapq
 import threading
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from operator import attrgetter
 from pathlib import Path
-from typing import Final, NoReturn
+from typing import Final, NoReturn, cast
 
 import msgspec
 from prometheus_client.samples import Sample
@@ -23,15 +23,18 @@ from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.queueing.informer import Change, InformerCache
 from advisor.simulator.queueing.object_store import EventType, WatchEvent
-from advisor.sources.kubernetes.kinds import KINDS, OPERATOR_PODS, WARNING_EVENTS, Kind, ObservedObject
+from advisor.sources.kubernetes.api.client import KubeClient
+from advisor.sources.kubernetes.kinds import KINDS, OPERATOR_PODS, WARNING_EVENTS, Kind, ObservedObject, Selection
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
 from advisor.sources.kubernetes.server_metrics import parse_server_metrics
+from advisor.sources.kubernetes.webhooks import read_webhook_configurations
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
 from lab.control_plane import OPERATOR_NAMESPACE
 from lab.shift.inputs import (
     EXISTING,
     SCRAPE_SECONDS,
+    WEBHOOKS,
     LogLine,
     Scrape,
     Watched,
@@ -95,6 +98,18 @@ class ObjectReader:
         return [change._replace(is_initial_list=is_initial) for change in cache.receive(0, event)]
 
 
+class _RecordedLists:
+    """Gives the product's reader of webhook configurations the recorded lists, in place of its client."""
+
+    def __init__(self, path: Path) -> None:
+        self._lists = msgspec.json.decode(path.read_bytes(), type=dict[str, list[msgspec.Raw]])
+
+    def list_objects(
+        self, selection: Selection, decode: Callable[[msgspec.Raw], object], **_: float
+    ) -> Iterator[object]:
+        return map(decode, self._lists[selection.kind.name])
+
+
 def parse_scrape(text: str, instance: str = _INSTANCE) -> Exposition:
     """Return the samples of a scrape that the product reads."""
     parser = ExpositionParser(SELECTION, instance)
@@ -119,6 +134,8 @@ class ReplayedSidecar:
         self._lines: list[bytes] = []
         self._is_scrape_failing = False
         self._data = data = CollectedData(ObserverSettings(), lambda: KINDS, since=since)
+        if (folder / WEBHOOKS).exists():
+            data.set_webhooks(read_webhook_configurations(cast("KubeClient", _RecordedLists(folder / WEBHOOKS))))
         self._objects, self._restarts = ObjectReader(), RestartWatch()
         self._embedded = ReplayOperator(data.key_state)
         self._log = LogReader(_open_no_log, data.add_log_batch, CpuBudget())

@@ -41,7 +41,7 @@ def test_smoke_run_is_skipped_if_lab_is_not_built(lab: Lab, tmp_path: Path) -> N
     needed = {"faultproxy", "operator-1.6.1", "operator-1.7.0", "operator-1.8.0", "etcd", "kwok", "kube-apiserver"}
     words = {word.strip(",") for word in done.stdout.split()}
     assert needed <= words
-    assert {"helm", "kueue", "prometheus", "promtool"} & words == set()
+    assert {"gatekeeper", "helm", "kueue", "prometheus", "promtool"} & words == set()
     assert list(tmp_path.iterdir()) == []
 
 

@@ -1,6 +1,11 @@
 """The raw inputs of a shift."""
 
+import json
+from contextlib import closing
+
+from advisor.signals.samples.series_names import WEBHOOK_TIMEOUT
 from lab.shift import inputs
+from lab.shift.replayed_sidecar import ReplayedSidecar
 
 
 def test_rotated_log_is_kept_whole_and_in_order(tmp_path):
@@ -15,3 +20,18 @@ def test_rotated_log_is_kept_whole_and_in_order(tmp_path):
         log.write_text(line)
     inputs.compress(folder, log)
     assert [line.text for line in inputs.read_log(folder)] == [b"first", b"second", b"third"]
+
+
+def test_replayed_watcher_knows_the_recorded_webhooks(tmp_path):
+    for name in (inputs.WATCHES, inputs.SCRAPES, inputs.LOG):
+        (tmp_path / name).touch()
+    rule = {"operations": ["CREATE"], "apiGroups": ["*"], "resources": ["*"]}
+    webhook = {"name": "policy", "rules": [rule], "timeoutSeconds": 3, "namespaceSelector": {"matchLabels": {"a": "b"}}}
+    lists = {
+        "MutatingWebhookConfiguration": [],
+        "ValidatingWebhookConfiguration": [{"webhooks": [webhook]}],
+        "Namespace": [],
+    }
+    (tmp_path / inputs.WEBHOOKS).write_text(json.dumps(lists))
+    with closing(ReplayedSidecar(tmp_path, start=1.0)) as watcher:
+        assert [sample.value for sample in watcher.list_samples() if sample.name == WEBHOOK_TIMEOUT] == [3.0]

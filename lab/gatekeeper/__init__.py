@@ -1,0 +1,1 @@
+"""Follows the advice from a quiet day through a burst, behind a real Gatekeeper."""
