@@ -47,11 +47,11 @@ from advisor.diagnosis.leading import (
     has_only_bug,
     has_own_figures,
 )
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.knowledge.known_bugs import BUGS, RELEASES
 from advisor.model.action import Action, ActionKind, OtherSettings, Situation
 from advisor.model.advice import Knob, Occurrence, Recommendation, RecommendationState, Status
 from advisor.model.finding import Question, Severity
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.phase import BacklogTrend, PhaseKind
 from advisor.model.reason import ReasonKind
 from advisor.model.report import Report

@@ -42,8 +42,8 @@ from advisor.diagnosis.incidents import diagnose_with_reasons, explain_time
 from advisor.diagnosis.part_reasons import can_stop_requests, select_reasons
 from advisor.diagnosis.phases import BACKLOG_CAUSES, LASTING_SECONDS, JudgedPart, add_up, join_parts, limit_phases
 from advisor.diagnosis.waits import covers_most
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.finding import FindingCode
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.incident import Incident
 from advisor.model.phase import MEASURING_SECONDS, IncidentPhase, PhaseKind
 from advisor.model.reason import Reason

@@ -302,6 +302,7 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
         keys=tuple(key for key in signals.keys if key.name),  # keys from facts have neither a name nor counts
         namespaces=signals.namespaces,
         starts=loaded.starts,
+        handovers=signals.handovers,
         unready=verdict.case.whole.demand.unready,
         timeline=loaded.timeline,
         delay_timeline=chart_delay(loaded, measure),

@@ -16,7 +16,7 @@ from collections import deque
 from typing import Final
 
 from advisor.delay.health import SETTLE_SECONDS
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 
 _MAX_DOWNTIMES: Final = 100
 """Only this many of the latest downtimes are kept, which bounds the watcher's memory."""

@@ -40,7 +40,8 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.delay.work import Work, count_starved, measure_work
-from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS, USUAL_HANDOVER_SECONDS
+from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.incident import (
     Category,
     CategoryShare,

@@ -27,6 +27,7 @@ from functools import cached_property
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.finding import Severity, get_highest_severity
+from advisor.model.handover import StartKind
 from advisor.model.signal import Quality, Signal
 from advisor.model.signals import ApiServerSignals, ControllerSignals, Episode, EpisodeKind, KeyLoad
 from advisor.signals.laws import Ranges, derive_ranges
@@ -181,15 +182,19 @@ class Case:
 
     @property
     def is_usual_rollout(self) -> bool:
-        """Whether the episode is the start-up after a rollout, within `_MAX_ROLLOUT_SECONDS` and without a restart.
+        """Whether the episode is the start-up after a rollout, within `_MAX_ROLLOUT_SECONDS` and with no restart since.
 
-        A new process reconciles every existing object once, so waits are to be expected in such an episode. An unknown
-        number of restarts counts as none.
+        A new process reconciles every existing object once, so waits are to be expected in such an episode.
         """
-        episode = self.episode
-        is_short_startup = episode.kind is EpisodeKind.STARTUP and episode.window.seconds <= _MAX_ROLLOUT_SECONDS
-        has_restarted = self.signals.process.restarts.at_least(1.0)
-        return episode.is_rollout and is_short_startup and not has_restarted
+        handovers = self.signals.handovers
+        has_restarted = bool(handovers) and handovers[-1].kind is StartKind.RESTART
+        is_startup = self.episode.kind is EpisodeKind.STARTUP
+        return is_startup and self.is_near_rollout(_MAX_ROLLOUT_SECONDS) and not has_restarted
+
+    def is_near_rollout(self, seconds: float) -> bool:
+        """Whether all of the episode lies within some seconds of a start with other settings."""
+        rollouts = (handover for handover in self.signals.handovers if handover.kind is StartKind.ROLLOUT)
+        return any(rollout.is_near(self.signals.window, seconds) for rollout in rollouts)
 
     @cached_property
     def longest_waiting(self) -> ControllerSignals | None:
@@ -440,18 +445,18 @@ class Case:
         drain_seconds = key_count * controller.work_seconds_mean.or_else(math.inf) / workers
         return key_count < _FEW_OBJECTS and drain_seconds < self.thresholds.wait_target_seconds
 
-    @staticmethod
-    def waited_for_start(controller: ControllerSignals) -> bool:
-        """Whether the waits in saved scrapes were for the start of the workers, and not for busy workers.
+    def waited_for_start(self, controller: ControllerSignals) -> bool:
+        """Whether the waits of a controller were for the start of the workers, and not for busy workers.
 
         Suppose that the queue is empty now, all 10 reconciles so far took 1 s together, and the mean wait was 15 s. No
         key can have waited that long behind those reconciles, so the keys were queued before the workers started. So
         the result is True if the mean wait is longer than all reconciles together.
 
-        False unless the queue is known to be empty. Also False if no reconcile was counted in saved scrapes or a log,
-        or if the duration of a reconcile is unknown.
+        False unless the queue is known to be empty. Also False unless the duration and the number of all reconciles of
+        the process are known: from saved scrapes, from a log, or from an episode that begins with its handover.
         """
-        reconcile_count = controller.counted_reconciles.value
+        begins_with_process = any(handover.is_idle_at(self.signals.window.start) for handover in self.signals.handovers)
+        reconcile_count = (controller.reconciles if begins_with_process else controller.counted_reconciles).value
         work_seconds = controller.work_seconds_mean.value
         is_queue_empty = controller.depth_mean.below(1.0)
         if not reconcile_count or work_seconds is None or not is_queue_empty:

@@ -37,11 +37,6 @@ FIRST_BACKOFF_SECONDS: Final = 0.005
 pkg/controller/controller.go)."""
 MAX_BACKOFF_SECONDS: Final = 1000.0
 """The longest pause before a failed reconcile is tried again."""
-LEASE_WAIT_SECONDS: Final = 17.0
-"""A new process usually waits so long to lead: the old one's lease lasts 15 s, and it asks every 2 s."""
-USUAL_HANDOVER_SECONDS: Final = 60.0
-"""In a rollout or restart, the next process is seen to lead within this time. The old one's lease lasts 15 s
-(kubernetes-sigs/controller-runtime, pkg/manager/internal.go), and a scrape on each side may show no leader."""
 RETRY_BUCKET_PER_SECOND: Final = 10.0
 """Refill rate of the bucket that all retries of one controller share; classic queue only."""
 GAUGE_REFRESH_SECONDS: Final = 0.5

@@ -7,6 +7,7 @@ import msgspec
 from advisor.model.advice import Advice, Prediction, Recommendation
 from advisor.model.chain import Chain
 from advisor.model.finding import Finding, FindingCode, PossibleCause, Question
+from advisor.model.handover import Handover
 from advisor.model.incident import Delay, Incident, LoadDelay
 from advisor.model.inputs.change import CausingChange
 from advisor.model.inputs.settings import Settings
@@ -135,6 +136,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     poll_loads: tuple[PollLoad, ...] = ()  # of the objects that run at the end
     unchecked_calls: tuple[UncheckedCalls, ...] = ()  # by webhook and time, also from before the last rollout
     level_rejections: tuple[LevelRejections, ...] = ()  # likewise, by priority level and time
+    handovers: tuple[Handover, ...] = ()  # the starts of the operator that reach into the episode of `figures`
 
     def find_largest(self, quantity: str) -> float | None:
         """Return the largest value of a figure over all controllers; None if none has it."""

@@ -13,9 +13,10 @@ from itertools import pairwise
 import msgspec
 from msgspec.structs import replace
 
-from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
+from advisor.signals.initial_list import MIN_LIST_KEYS, follow_initial_list
 from advisor.signals.metrics.controllers import ControllerSeries
 from advisor.signals.samples.curves import increases, select_scrapes
 
@@ -33,9 +34,9 @@ class CutRules(msgspec.Struct, frozen=True, kw_only=True):
     """Longest pause within a load, since polling comes in bursts. A pause of one scrape interval never ends a load."""
     shortest_seconds: float = 3.0
     """Shortest load that is an episode of its own."""
-    startup_seconds: float = 60.0
+    startup_seconds: float = USUAL_HANDOVER_SECONDS
     """Longest time from a process start until its initial list begins to drain."""
-    startup_keys: float = 10.0
+    startup_keys: float = MIN_LIST_KEYS
     """Depth at which the initial list is an episode of its own."""
     long_wait_seconds: float = 5.0
     """Mean queue wait between two scrapes at which a part of a load is set apart from the rest."""
@@ -107,28 +108,11 @@ def _startup(
         return None
     begin = scrapes[max(0, bisect_right(scrapes, started) - 1)]
     reach = Window(max(begin, started), max(begin, started) + rules.startup_seconds)
-    drained = []
-    for controller in controllers:
-        initial = controller.depths.get(str(PRIORITY_INITIAL_LIST))
-        if initial is None or (initial.peak(reach) or 0.0) < rules.startup_keys:
-            continue
-        times, values = initial.slice(Window(reach.start, scrapes[-1]))
-        entered = max(range(len(initial.slice(reach)[1])), key=values.__getitem__)
-        ends = (
-            time
-            for time, keys in zip(times[entered:], values[entered:], strict=True)
-            if keys <= 0 or (time >= reach.end and _is_overtaken(controller, time, keys, rules))
-        )
-        drained.append(next(ends, scrapes[-1]))
-    if not drained:
+    list_end = follow_initial_list(controllers, scrapes, reach, rules.startup_keys)
+    if list_end is None:
         return None
     reason = "the process had just started: every object entered the queue at priority -100, until all were reconciled"
-    return Episode(EpisodeKind.STARTUP, Window(begin, max(drained)), reason)
-
-
-def _is_overtaken(controller: ControllerSeries, time: float, initial_keys: float, rules: CutRules) -> bool:
-    """Whether changes fill the workers. The initial list then never drains, and that is a load, not a start-up."""
-    return (controller.backlog.get(time) or 0.0) - initial_keys >= rules.startup_keys
+    return Episode(EpisodeKind.STARTUP, Window(begin, list_end.time), reason)
 
 
 _QUIET_REASON = "no object waited and hardly a worker was busy"

@@ -10,10 +10,11 @@ from itertools import pairwise, starmap
 import msgspec
 
 from advisor.delay.measure import CALM_SECONDS
-from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS, USUAL_HANDOVER_SECONDS
+from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
 from advisor.model.advice import PodSpan
-from advisor.model.incident import Arrivals, Request
+from advisor.model.handover import USUAL_HANDOVER_SECONDS, Handover, StartKind
+from advisor.model.incident import Request
 from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
 from advisor.model.inputs.source_data import SeriesStore, Setup
@@ -45,12 +46,10 @@ from advisor.signals.objects.log_signals import LogDigest, log_signals, missing_
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import CpuResize, OperatorSignals
 from advisor.signals.outages import find_outages, is_lifeless
-from advisor.signals.requests.arrivals import (
-    estimate_arrivals,
-)
 from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries
-from advisor.signals.requests.handovers import Handover, measure_handover
+from advisor.signals.requests.found_loads import FoundLoads
+from advisor.signals.requests.handovers import measure_handover
 from advisor.signals.requests.stops import (
     Stop,
     count_failed_writes,
@@ -175,12 +174,21 @@ class Observations:
         """Return the handover of one of the `starts` or `all_rollouts`. Each is measured only once."""
         if start not in self._handovers:
             series = replace(self.select_series(), scrapes=self.answered_scrapes)
-            self._handovers[start] = measure_handover(series, start, self.usual_pause_seconds)
-        return self._handovers[start]
+            kind = StartKind.RESTART if self._instances.is_restart(start) else StartKind.OTHER
+            self._handovers[start] = measure_handover(series, start, kind, self.usual_pause_seconds)
+        handover = self._handovers[start]
+        # Copies share the measurements, but only some of them know of a rollout that no metric shows.
+        return msgspec.structs.replace(handover, kind=StartKind.ROLLOUT) if start in self.all_rollouts else handover
 
     def list_handovers(self) -> list[Handover]:
         """Return the handover of each of the `starts`."""
         return [self.find_handover(start) for start in self.starts]
+
+    def find_loads(self) -> FoundLoads:
+        """Return the runs of arrivals and the bursts of creations."""
+        rollouts = [self.find_handover(start) for start in self.all_rollouts]
+        end = max((*self.all_scrapes[-1:], self.ended or 0.0))
+        return FoundLoads(self.select_series(), self.requests, self.read_creations(), rollouts, end)
 
     def read_creations(self) -> Creations:
         """Return what the operator has created over time."""
@@ -194,11 +202,6 @@ class Observations:
         """Return by how much the number of Ray objects of each kind rose in a window, as far as series show it."""
         counts = zip(OBJECT_SERIES, self._demand.object_counts, strict=True)
         return {kind: (count.peak(window) or 0.0) - (count.get(window.start) or 0.0) for kind, count in counts}
-
-    def estimate_arrivals(self, kind: str, window: Window) -> Arrivals | None:
-        """Return how the new Ray objects of a kind arrived in a window, as far as series show it."""
-        counts = dict(zip(OBJECT_SERIES, self._demand.object_counts, strict=True))
-        return estimate_arrivals(counts[kind], select_scrapes(self.scrapes, window))
 
     def count_created_pods(self, window: Window) -> float | None:
         """Return the Pods that were created in a window; None if object changes do not show that."""
@@ -391,6 +394,7 @@ class Observations:
             lost_leases=self._lost_leases,
             throttled_time_share=self._process.measure_throttled_share(window),
             cpu_resize=self._find_cpu_resize(window),
+            handovers=tuple(handover for handover in self.list_handovers() if handover.overlaps(window)),
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_signals(measured, self.stated)

@@ -66,21 +66,18 @@ def list_load_delays(
 
     ``episode`` is the time that the report is about, and ``measure`` the result of `measure_delay`.
     """
-    scrapes, series = observed.all_scrapes, observed.select_series()
     if observed.whole() is None:
         return ()
-    bounds = (scrapes[0], *observed.all_rollouts, max(scrapes[-1], observed.ended or 0.0))
+    found = observed.with_earlier_time().find_loads()
     loads = []
-    for start, end in list(pairwise(bounds))[-2:]:
-        period = Window(start, end)
-        if start in observed.all_rollouts:
-            period = observed.find_handover(start).find_serving_time(end)
-        found = list_request_loads(observed.requests, observed.unfinished_requests, period, objective)
-        if not found and observed.controllers:
+    for period in found.periods[-2:]:
+        serving = found.skip_handover(period)
+        delays = list_request_loads(found.list_groups(serving), observed.unfinished_requests, serving, objective)
+        if not delays and observed.controllers:
             runs = [] if measure is None else measure.list_late_runs()
-            found = estimate_loads(series, period, episode, objective, runs)
-        for load in found:
-            settings = get_measured_values(observed.settings(Window(start, load.until)))
+            delays = estimate_loads(found, serving, episode, objective, runs)
+        for load in delays:
+            settings = get_measured_values(observed.settings(Window(period.start, load.until)))
             loads.append(msgspec.structs.replace(load, settings=settings))
     return tuple(sorted(loads, key=lambda load: load.until))
 

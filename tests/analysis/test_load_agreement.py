@@ -6,11 +6,15 @@ from dataclasses import replace
 import pytest
 
 from advisor.advice.loads.naming import name_load
+from advisor.analysis.comparing.delays import find_busiest
 from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.pipeline import make_report
+from advisor.analysis.standing.reading import LoadReader
 from advisor.model.signal import Window
+from advisor.signals.observed_delay import list_load_delays
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.reports import UNSIMULATED
+from tests.analysis.standing.scenes import make_request, make_scene
 from tests.support import ROOT
 
 RECORDINGS = ROOT / "tests" / "shared" / "recordings"
@@ -58,4 +62,17 @@ def test_load_is_named_by_its_arrivals_and_not_by_how_long_it_was_served(name, s
         (load,) = report.recommendation.loads
         (delay,) = report.load_delays
         assert shape in name_load(load)
-        assert load.arrivals.per_second == pytest.approx(delay.arrivals.per_second, rel=0.1)
+        assert load.object_count == load.arrivals.count == delay.count
+        assert load.arrivals.seconds == pytest.approx(delay.seconds, abs=0.002)
+
+
+@pytest.mark.parametrize(
+    "times",
+    [[1910] * 60 + [1930, 1950, 1970], range(1940, 2000), ()],
+    ids=["others come meanwhile", "the window cuts the run", "Pods in metrics"],
+)
+def test_load_has_one_size(times):
+    loaded, diagnosed, options = make_scene(bursts=[(1900, 1990)], requests=[make_request(time) for time in times])
+    load = LoadReader(loaded, diagnosed, options).describe(Window(1900, 1990))
+    delay = find_busiest(list_load_delays(loaded.observed, options.objective, loaded.info.window, diagnosed.measure))
+    assert delay.count == (load.object_count or load.size) == (60 if times else 600)

@@ -14,6 +14,7 @@ from advisor.model.results.comparison import ChangeState, Comparison, Outcome
 from advisor.model.signals import EpisodeKind
 from fakes.reports import example
 from tests.analysis.report_examples import CONTROLLER, after_ten, make_example, make_load, shift_report
+from tests.diagnosis.builders import handover
 from tests.messages import Mentions
 
 SEEN = 5000.0
@@ -58,6 +59,13 @@ class TestMeasure:
     def test_figures_of_a_restart_do_not_measure_a_change(self) -> None:
         for report, seconds in ((make_example(), 59.0), (make_example(kind=EpisodeKind.STARTUP), 100.0)):
             assert measure_change(make_example(), shift_report(report, SEEN + seconds), SEEN, RULES) is None
+
+    def test_figures_measure_a_change_only_after_the_initial_list(self) -> None:
+        report = shift_report(make_example(), SEEN + 100.0)
+        for list_seconds, is_measured in ((90.0, True), (200.0, False)):
+            rollout = handover(began_at=SEEN, drained_by=SEEN + list_seconds)
+            after = msgspec.structs.replace(report, handovers=(rollout,))
+            assert (measure_change(make_example(), after, SEEN, RULES) is not None) is is_measured
 
     def test_report_without_episodes_uses_its_whole_window(self) -> None:
         after = shift_report(msgspec.structs.replace(make_example(), episodes=()), SEEN + 60.0)

@@ -10,6 +10,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.handover import Handover, StartKind
 from advisor.model.inputs.facts import ScalingPoint
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.signal import Quality, Signal, Window, measured, missing, unit_of
@@ -354,6 +355,11 @@ def case(
         scrapes=scrapes,
         thresholds=thresholds or Thresholds(),
     )
+
+
+def handover(kind: StartKind = StartKind.ROLLOUT, began_at: float = 0.0, **times: float | None) -> Handover:
+    """Build a start of an operator that is scraped every 10 s."""
+    return Handover(kind=kind, began_at=began_at, scrape_seconds=10.0, **times)
 
 
 def adjusted(**values: float) -> Thresholds:

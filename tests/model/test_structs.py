@@ -32,6 +32,7 @@ from advisor.model.advice import (
 )
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.handover import Handover, StartKind
 from advisor.model.incident import (
     Arrivals,
     Category,
@@ -246,6 +247,8 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         webhook=PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=True),
         load=WebhookLoad(since=1.0, until=9.0, call_count=7.0, call_seconds=6.0, workers=1.0),
     ),
+    Handover(kind=StartKind.ROLLOUT, began_at=1.0, led_by=20.0, scrape_seconds=10.0),
+    Arrivals(count=60, seconds=10.0),
     LevelRejections(level="low", since=1.0, until=9.0, count=7, own_count=5),
     Work(
         since=1.0,

@@ -5,6 +5,7 @@ from msgspec.structs import replace
 
 from advisor.model.incident import LoadDelay, Objective, Request, RequestKind
 from advisor.model.signal import Window
+from advisor.signals.requests.arrivals import group_requests
 from advisor.signals.requests.loads import list_request_loads
 
 _POD_START_SECONDS = 30.0
@@ -22,7 +23,7 @@ def make_jobs(since: float, count: int, pause_seconds: float, delay_seconds: flo
 
 
 def list_loads(requests: list[Request], start: float = 0.0, end: float = 1000.0) -> list[LoadDelay]:
-    return list_request_loads(requests, frozenset(), Window(start, end), Objective())
+    return list_request_loads(group_requests(requests, end), frozenset(), Window(start, end), Objective())
 
 
 def test_sweep_and_single_requests_are_separate_loads() -> None:
@@ -52,7 +53,7 @@ def test_part_of_a_burst_is_no_load(start: float, end: float) -> None:
 @pytest.mark.parametrize(("end", "is_complete"), [(560.0, False), (900.0, True)], ids=["Pods start", "no node"])
 def test_second_turn_is_awaited_for_a_while(end: float, is_complete: bool) -> None:
     jobs = [replace(job, turns=job.turns[:1]) for job in make_jobs(500.0, 60, 0.1, 40.0)]
-    (sweep,) = list_request_loads(jobs, frozenset(jobs), Window(0.0, end), Objective())
+    (sweep,) = list_request_loads(group_requests(jobs, end), frozenset(jobs), Window(0.0, end), Objective())
     assert sweep.is_complete is is_complete
 
 

@@ -19,9 +19,9 @@ from advisor.analysis.comparing.blame import list_own_problems
 from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.comparing.delays import find_busiest, is_similar
 from advisor.diagnosis.leading import get_leading_incident
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.advice import KEPT_SECONDS, Cut, Direction
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.incident import LoadDelay
 from advisor.model.inputs.change import CausingChange, Rollout, get_new_values, get_old_values, list_changed_values
 from advisor.model.phase import PhaseKind

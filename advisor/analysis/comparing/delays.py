@@ -11,31 +11,12 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from advisor.analysis.options import ComparisonRules
-from advisor.model.incident import SIMULTANEOUS_SECONDS, DelayOrigin, LoadDelay
+from advisor.model.incident import DelayOrigin, LoadDelay
 from advisor.model.results.comparison import DelayChange, Trend
-from advisor.signals.requests.arrivals import RUN_PAUSE_SECONDS
-
-_SUSTAINED_SECONDS: Final = 2.0 * SIMULTANEOUS_SECONDS
-"""Arrivals in this time tell a burst from a longer load of the same rate, by more than the factor of similar loads."""
-_SINGLE_PER_SECOND: Final = 1.0 / RUN_PAUSE_SECONDS
-"""Below this rate requests hardly wait for each other, so all such rates are alike."""
-_SMALL_POD_COUNT: Final = 10.0
-"""Single requests up to this size are alike: what the objective allows for that many Pods is within the noise."""
-
-
-class _Size(NamedTuple):
-    """The measures in which two loads have to agree."""
-
-    peak_per_second: float
-    sustained_per_second: float
-    pod_count: float
-
-    @property
-    def work_per_second(self) -> float:
-        return self.sustained_per_second * self.pod_count
+from advisor.signals.requests.sizes import size_load
 
 
 class DelayVerdict(NamedTuple):
@@ -82,7 +63,7 @@ def find_busiest(loads: Sequence[LoadDelay]) -> LoadDelay | None:
     """Return the load with the most arrivals at a time; a number of reconciles only if no arrivals are known."""
     origin = choose_origin(loads)
     candidates = (load for load in loads if load.origin is origin)
-    return max(candidates, key=lambda load: (load.kind is not None, _get_size(load), load.count), default=None)
+    return max(candidates, key=lambda load: (load.kind is not None, size_load(load), load.count), default=None)
 
 
 def select_latest(loads: Iterable[LoadDelay], rules: ComparisonRules) -> list[LoadDelay]:
@@ -104,28 +85,11 @@ def select_latest(loads: Iterable[LoadDelay], rules: ComparisonRules) -> list[Lo
 
 def is_similar(first: LoadDelay, second: LoadDelay, rules: ComparisonRules) -> bool:
     """Whether two loads have the same kind of request, and agree in each measure of their size."""
-    return _is_same_kind(first, second) and _is_as_large(first, second, rules) and _is_as_large(second, first, rules)
+    return _is_same_kind(first, second) and size_load(first).is_similar(size_load(second), rules.load_factor)
 
 
 def _is_same_kind(first: LoadDelay, second: LoadDelay) -> bool:
     return first.origin is second.origin and first.kind is second.kind
-
-
-def _is_as_large(load: LoadDelay, other: LoadDelay, rules: ComparisonRules) -> bool:
-    """Whether a load is about as large as another, or larger, in each measure."""
-    sizes = zip(_get_size(load), _get_size(other), strict=True)
-    return all(own * rules.load_factor >= others for own, others in sizes)
-
-
-def _get_size(load: LoadDelay) -> _Size:
-    if load.kind is None:
-        per_second = max(load.count / load.seconds if load.seconds > 0.0 else 0.0, _SINGLE_PER_SECOND)
-        return _Size(per_second, per_second, 1.0)
-    peak = load.arrivals.per_second
-    if peak <= _SINGLE_PER_SECOND:
-        return _Size(_SINGLE_PER_SECOND, _SINGLE_PER_SECOND, max(load.pod_count or 0, _SMALL_POD_COUNT))
-    sustained = load.count / max(load.seconds, _SUSTAINED_SECONDS)
-    return _Size(peak, max(sustained, _SINGLE_PER_SECOND), max(load.pod_count or 0, 1.0))
 
 
 def _make_pairs(
@@ -156,9 +120,9 @@ def _judge_trend(old: LoadDelay, new: LoadDelay, rules: ComparisonRules) -> Tren
 def _waits_longer(load: LoadDelay, other: LoadDelay, rules: ComparisonRules) -> bool:
     """Whether a load waited longer than another, beyond noise and beyond what more work explains."""
     # The delay of an incomplete load is a minimum, and waiting grows faster than the load does.
-    if not other.is_complete or not _is_as_large(other, load, rules):
+    if not other.is_complete or not size_load(other).is_as_large(size_load(load), rules.load_factor):
         return False
-    more_work = max(1.0, _get_size(load).work_per_second / _get_size(other).work_per_second)
+    more_work = max(1.0, size_load(load).pods_per_second / size_load(other).pods_per_second)
     expected_seconds = other.typical_seconds * more_work
     noise_seconds = max(rules.delay_tolerance * expected_seconds, rules.least_delay_seconds)
     return load.typical_seconds > expected_seconds + noise_seconds
@@ -170,7 +134,7 @@ def _can_decide(pair: DelayChange, busiest: LoadDelay, rules: ComparisonRules) -
     has_moved = pair.trend is not Trend.SAME
     misses_objective = pair.before.is_late or pair.after.is_late
     is_same_measure = (pair.before.kind is None) == (busiest.kind is None)
-    is_as_busy = _get_size(pair.before).peak_per_second * rules.load_factor >= _get_size(busiest).peak_per_second
+    is_as_busy = size_load(pair.before).peak_per_second * rules.load_factor >= size_load(busiest).peak_per_second
     return (has_moved and misses_objective) or (is_same_measure and is_as_busy)
 
 

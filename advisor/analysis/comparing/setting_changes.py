@@ -35,8 +35,8 @@ class ChangeRules(msgspec.Struct, frozen=True, kw_only=True):
     """When what follows a change counts as its effect."""
 
     settle_seconds: float = 120.0
-    """Time after a change whose figures are not its effect: the restarted operator waits for the lease (15 s by
-    default), and then reconciles all objects. Loads need no such time, since they leave out the handover."""
+    """Least time after a change whose figures are not its effect; a measured handover can last longer. Loads need no
+    such time, since they leave out the handover."""
     onset_seconds: float = 900.0
     """A problem that begins within this time may be blamed on the change: a few analyses at the default interval."""
     watch_seconds: float = 7 * 86_400.0
@@ -127,8 +127,10 @@ def _measure_by_figures(before: Report, after: Report, seen: float, rules: Chang
     """Measure a change whose report before has no loads, as those of earlier releases."""
     period = get_measured_period(after)
     window = after.source.window if period is None else period.episode.window
-    shows_restart = window.start < seen + rules.settle_seconds or ReportFigures(after).kind is EpisodeKind.STARTUP
-    if shows_restart:
+    # The kind of the episode shows only the priority queue's initial list, but earlier releases stored nothing else.
+    is_startup = ReportFigures(after).kind is EpisodeKind.STARTUP
+    has_initial_list = is_startup or any(handover.drains_after(window.start) for handover in after.handovers)
+    if has_initial_list or window.start < seen + rules.settle_seconds:
         return None
     return compare_reports(before, after, rules.comparison)
 

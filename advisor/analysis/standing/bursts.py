@@ -28,19 +28,15 @@ from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.requests.arrivals import (
     MIN_RUN_COUNT,
-    measure_arrivals,
 )
+from advisor.signals.requests.found_loads import FoundLoads
+from advisor.signals.requests.sizes import LoadSize
 
 _REQUEST_KINDS: Final = {
     RequestKind.RAYJOB: LoadKind.RAYJOBS,
     RequestKind.RAYSERVICE: LoadKind.RAYSERVICES,
     RequestKind.RAYCLUSTER: LoadKind.RAYCLUSTERS,
     RequestKind.SCALE_UP: LoadKind.PODS,
-}
-_OBJECT_KINDS: Final = {
-    "RayJob": LoadKind.RAYJOBS,
-    "RayService": LoadKind.RAYSERVICES,
-    "RayCluster": LoadKind.RAYCLUSTERS,
 }
 _MAX_CREATIONS_PER_OBJECT: Final = 100.0
 """Where only metrics were seen, new Ray objects explain a burst only if it has at most this many creations for each of
@@ -73,9 +69,10 @@ class Bursts:
 
     def __init__(self, observed: Observations) -> None:
         self._observed = observed
-        self.creations = observed.read_creations()
+        self._found = observed.find_loads()
+        self.creations = self._found.creations
         self._deletions = observed.read_deletions()
-        self.windows = self.creations.list_bursts()
+        self.windows = self._found.bursts
 
     def describe(self, occurrence: Occurrence, requests: Sequence[Request]) -> HardLoad | None:
         """Return the burst that took place in the time of `occurrence`, as a load with that one occurrence.
@@ -86,7 +83,8 @@ class Bursts:
         """
         window = Window(occurrence.since, occurrence.until)
         if size := self.count_creations(window, requests):
-            content = _find_content_in_requests(requests) or self._find_content_in_metrics(window, size)
+            content = _find_content_in_requests(self._found, window, requests)
+            content = content or self._find_content_in_metrics(window, size)
         elif size := self._deletions.count_excess(window):
             content = _Content(LoadKind.PODS, Category.CLEANUP, None)
         else:
@@ -131,11 +129,19 @@ class Bursts:
         # Each RayJob and each RayService brings its own RayCluster, which must not be counted a second time.
         new_counts["RayCluster"] -= new_counts["RayJob"] + new_counts["RayService"]
         commonest_kind = max(new_counts, key=lambda kind: new_counts[kind])
-        object_count = new_counts[commonest_kind]
+        object_count = round(new_counts[commonest_kind])
         if object_count < MIN_RUN_COUNT or object_count * _MAX_CREATIONS_PER_OBJECT < creation_count:
             return _Content(LoadKind.PODS, Category.START, None)
-        arrivals = self._observed.estimate_arrivals(commonest_kind, window)
-        return _Content(_OBJECT_KINDS[commonest_kind], Category.START, round(object_count), arrivals)
+        kind = RequestKind(commonest_kind.lower())
+        arrivals = self._found.estimate_arrivals(kind, window, object_count)
+        return _Content(_REQUEST_KINDS[kind], Category.START, _count_own(object_count, arrivals), arrivals)
+
+
+def _count_own(new_count: int, arrivals: Arrivals | None) -> int:
+    """Return the objects of a burst: those of its run, unless its window had clearly more or fewer new ones."""
+    if arrivals is not None and LoadSize(work=arrivals.count).is_similar(LoadSize(work=new_count)):
+        return arrivals.count
+    return new_count
 
 
 def _get_arrival_time(request: Request) -> float:
@@ -144,7 +150,7 @@ def _get_arrival_time(request: Request) -> float:
     return start
 
 
-def _find_content_in_requests(requests: Sequence[Request]) -> _Content | None:
+def _find_content_in_requests(found: FoundLoads, window: Window, requests: Sequence[Request]) -> _Content | None:
     """Return the kind and category of the requests that brought most creations, and how many objects these were.
 
     Each request counts as one creation, plus one for each of its Pods. So one scale-up by 500 Pods outweighs 20 RayJobs
@@ -152,14 +158,15 @@ def _find_content_in_requests(requests: Sequence[Request]) -> _Content | None:
     separately for each category, so repairs do not add to other scale-ups. Deletions do not count, and the result is
     None if there are no other requests.
     """
-    by_sort: dict[tuple[LoadKind, Category], list[Request]] = {}
+    by_sort: dict[tuple[RequestKind, Category], list[Request]] = {}
     for request in requests:
         if request.kind in _REQUEST_KINDS:
-            by_sort.setdefault((_REQUEST_KINDS[request.kind], request.category), []).append(request)
+            by_sort.setdefault((request.kind, request.category), []).append(request)
     if not by_sort:
         return None
     kind, category = max(by_sort, key=lambda sort: sum(1 + request.pod_count for request in by_sort[sort]))
     chosen = by_sort[kind, category]
-    if kind is LoadKind.PODS:
-        return _Content(kind, category, sum(request.pod_count for request in chosen))
-    return _Content(kind, category, len(chosen), measure_arrivals([_get_arrival_time(request) for request in chosen]))
+    if kind is RequestKind.SCALE_UP:
+        return _Content(LoadKind.PODS, category, sum(request.pod_count for request in chosen))
+    arrivals = found.measure_arrivals(kind, window, [_get_arrival_time(request) for request in chosen])
+    return _Content(_REQUEST_KINDS[kind], category, _count_own(len(chosen), arrivals), arrivals)

@@ -35,6 +35,7 @@ from advisor.model.advice import KEPT_SECONDS, Capacity, HardLoad, LoadKind, Occ
 from advisor.model.incident import SIMILAR_LOAD_FACTOR, Category, Objective
 from advisor.model.setting_table import SettingName
 from advisor.model.signal import Window
+from advisor.signals.requests.sizes import LoadSize, size_arrivals
 
 MAX_LOADS: Final = 4
 """At most this many loads are kept, because each load needs its own simulations in every search for settings."""
@@ -135,7 +136,12 @@ def _is_uncounted(load: HardLoad) -> bool:
 
 def _have_same_size(load: HardLoad, other: HardLoad) -> bool:
     """Whether the larger of two loads is at most `SIMILAR_LOAD_FACTOR` times as large as the smaller."""
-    return max(load.size, other.size) <= SIMILAR_LOAD_FACTOR * min(load.size, other.size)
+    return _size_work(load).is_similar(_size_work(other))
+
+
+def _size_work(load: HardLoad) -> LoadSize:
+    """Return a load's size without its pace, which matters only if it was in time (`_is_repeat_of`)."""
+    return LoadSize(work=load.size)
 
 
 def _has_overloaded(sighting: Sighting, capacity: Capacity | None) -> bool:
@@ -348,7 +354,7 @@ def _stands_for(kept: Pick, new: Pick) -> bool:
         return False
     seconds_since_kept_came = new.modelled.until - kept.load.occurrences[-1].until
     will_soon_be_forgotten = seconds_since_kept_came > KEPT_SECONDS / 2.0
-    if will_soon_be_forgotten and kept.load.size > SIMILAR_LOAD_FACTOR * new.load.size:
+    if will_soon_be_forgotten and not _size_work(new.load).is_as_large(_size_work(kept.load)):
         return False
     if _needs_own_model(new.modelled, kept.modelled):
         return False
@@ -381,7 +387,7 @@ def _is_no_harder(load: HardLoad, other: HardLoad) -> bool:
     is_other_cleanup = other.category is Category.CLEANUP
     if is_cleanup != is_other_cleanup or not _have_same_kind(load, other):
         return False
-    is_no_larger = load.size <= SIMILAR_LOAD_FACTOR * other.size
+    is_no_larger = _size_work(other).is_as_large(_size_work(load))
     return is_no_larger and (other.worst.is_late or not load.worst.is_late)
 
 
@@ -404,7 +410,7 @@ def _has_come_more_slowly(repeat: Pick, original: Pick) -> bool:
     """
     arrivals, original_arrivals = repeat.load.arrivals, original.load.arrivals
     if arrivals is not None and original_arrivals is not None:
-        return arrivals.is_stream and SIMILAR_LOAD_FACTOR * arrivals.per_second < original_arrivals.per_second
+        return arrivals.is_stream and not size_arrivals(arrivals).is_as_large(size_arrivals(original_arrivals))
     repeat_seconds = repeat.modelled.until - repeat.modelled.since
     original_seconds = original.modelled.until - original.modelled.since
     return repeat.load.is_burst and repeat_seconds > SIMILAR_LOAD_FACTOR * original_seconds + CALM_SECONDS

@@ -16,9 +16,9 @@ from msgspec.structs import replace
 
 from advisor.analysis.diagnosing import Diagnosed
 from advisor.diagnosis.engine import Diagnosis
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.advice import HardLoad
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.incident import Incident, LoadDelay, Request
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations

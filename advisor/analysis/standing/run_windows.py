@@ -14,7 +14,7 @@ from itertools import pairwise
 
 from advisor.analysis.standing.reading import LoadReader
 from advisor.delay.measure import CALM_SECONDS
-from advisor.knowledge.defaults import LEASE_WAIT_SECONDS
+from advisor.model.handover import LEASE_WAIT_SECONDS
 from advisor.model.incident import Incident
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind

@@ -16,9 +16,10 @@ over time, show it as a rate of reconciles close to objects / period, with worke
 import math
 
 from advisor.diagnosis.case import Case
-from advisor.knowledge.defaults import DEFAULT_RESYNC_SECONDS, LEASE_WRITES_PER_SECOND, USUAL_HANDOVER_SECONDS
+from advisor.knowledge.defaults import DEFAULT_RESYNC_SECONDS, LEASE_WRITES_PER_SECOND
 from advisor.model.finding import Severity
 from advisor.model.formatting import format_value
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.signals import ControllerSignals
 
 _MIN_RESYNC_SHARE = 0.6
@@ -252,7 +253,9 @@ def _has_few_writes(case: Case) -> bool | None:
 
 
 def has_just_started(case: Case) -> bool:
-    """Whether the process is known to have started in the episode, or less than a usual handover before it."""
+    """Whether the episode has a part of a handover. Facts state only an uptime, so a usual handover is assumed."""
+    if case.signals.handovers:
+        return True
     return case.signals.process.uptime_seconds.below(case.signals.window.seconds + USUAL_HANDOVER_SECONDS)
 
 

@@ -17,6 +17,7 @@ from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
+from advisor.model.handover import StartKind
 from advisor.model.inputs.policy import Policy
 from advisor.model.instructions import AdvisedInstruction
 from advisor.model.setting_table import SettingName
@@ -151,11 +152,13 @@ def _is_usual_restart(case: Case) -> bool:
     """Whether a restart looks like a rollout or the drain of the operator's node, and not like a crash.
 
     That needs samples of the metrics with fewer than `MANY_RESTARTS` restarts in the whole observation, and with a
-    known queue wait, which shows that the operator works. For a facts file, a saved scrape or a log alone, the answer
-    is always False.
+    known queue wait. That wait may be the old process's, so the new one must not have stalled in its handover. For a
+    facts file, a saved scrape or a log alone, the answer is always False.
     """
     has_samples = case.scrapes is not None
-    return has_samples and not case.keeps_restarting and case.waiting_is_known
+    restarts = (handover for handover in case.signals.handovers if handover.kind is StartKind.RESTART)
+    has_stalled = any(restart.has_stalled(case.whole.window.end) for restart in restarts)
+    return has_samples and case.waiting_is_known and not (case.keeps_restarting or has_stalled)
 
 
 def _lower_workers(case: Case, current_workers: float | None, policy: Policy) -> KnobAdvice:

@@ -15,8 +15,8 @@ from advisor.diagnosis.candidates import EVEN, LIKELY, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings.operator_fails import READ_PREVIOUS_LOG
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 
 _PAGE = Page(
     code=FindingCode.NOT_LEADER,
@@ -79,12 +79,12 @@ def _describe_standby(case: Case) -> Finding:
     """Return the finding for a replica that is not the leader. It refuses any recommendation, and is usually a warning.
 
     After a rollout or a restart, the new process is a standby until the old process's lease has expired. So the finding
-    is only information if the episode lasts at most `USUAL_HANDOVER_SECONDS`, and either is a rollout or belongs to an
-    observation that shows a leader for at least half of its time.
+    is only information within `USUAL_HANDOVER_SECONDS` of a rollout. The same holds for an episode of at most that
+    length in an observation that mostly shows a leader, since a replica that already runs takes over without a start.
     """
     is_mostly_leader = case.whole.process.leader.at_least(0.5)
-    may_follow_a_leader = case.episode.is_rollout or is_mostly_leader
-    is_handover = may_follow_a_leader and case.signals.window.seconds <= USUAL_HANDOVER_SECONDS
+    is_between_leaders = is_mostly_leader and case.signals.window.seconds <= USUAL_HANDOVER_SECONDS
+    is_handover = is_between_leaders or case.is_near_rollout(USUAL_HANDOVER_SECONDS)
     return finding(
         case,
         _PAGE,

@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 from itertools import accumulate
 from typing import Final, NamedTuple
 
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.finding import FindingCode
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.report import Report
 from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, SettingName
 from advisor.simulator.parameters import OperatorSettings

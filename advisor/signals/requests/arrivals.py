@@ -1,16 +1,16 @@
 """Finds the objects of one kind that arrived together, in requests or in the series that count them.
 
-The loads by which changes are judged and the loads that are kept for the recommendation both take their arrivals from
-here. Suppose that a script submits 60 RayJobs within 10 s, and that people submit 9 more while those wait. The 60 are a
-*run*, and the load came as a burst. If all 69 come one by one within five minutes, it came as a stream.
+Suppose that a script submits 60 RayJobs within 10 s, and that people submit 9 more in the next minutes. The 60 are a
+*run*, and each of the others is a group of its own. `advisor.signals.requests.found_loads` makes loads of these groups.
 """
 
-from collections.abc import Callable, Iterable, Sequence
-from typing import Final, NamedTuple, TypeVar
+from collections.abc import Iterable, Sequence
+from typing import Final, NamedTuple
 
-from advisor.model.incident import Arrivals
+from advisor.model.incident import Request, RequestKind
 from advisor.model.signal import Window
 from advisor.signals.samples.curves import Gauge
+from advisor.signals.samples.series_names import OBJECT_SERIES
 
 RUN_PAUSE_SECONDS: Final = 5.0
 """Requests of one kind that are less far apart form a run. A script that submits jobs one by one is faster, and in the
@@ -18,12 +18,18 @@ ordinary life of the lab's shifts a new RayJob comes every 20 s."""
 MIN_RUN_COUNT: Final = 10
 """With a new RayJob every 20 s, so many follow each other that closely by chance about once in 200 days."""
 
-_Item = TypeVar("_Item")
+
+class Arrival(NamedTuple):
+    """A request, and the Unix time at which its first turn began."""
+
+    time: float
+    request: Request
 
 
 class Rise(NamedTuple):
     """New objects in metrics; ``scrapes`` are the last one before them, and those that showed more of them."""
 
+    kind: RequestKind
     scrapes: Sequence[float]
     size: int
 
@@ -33,18 +39,33 @@ class Rise(NamedTuple):
         return Window(self.scrapes[1], max(self.scrapes[1], self.scrapes[-2]))
 
 
-def group_arrivals(items: Iterable[_Item], get_time: Callable[[_Item], float]) -> list[list[_Item]]:
-    """Join arrivals in order of time, unless there is a pause between them."""
-    groups: list[list[_Item]] = []
-    for item in sorted(items, key=get_time):
-        if not groups or get_time(item) - get_time(groups[-1][-1]) >= RUN_PAUSE_SECONDS:
+def group_requests(requests: Iterable[Request], end: float) -> list[list[Arrival]]:
+    """Join the requests of each kind that arrived before a Unix time, unless there is a pause between them."""
+    by_kind: dict[RequestKind, list[Arrival]] = {}
+    for request in requests:
+        if request.quote:  # it waited for writes that failed, whatever the settings
+            continue
+        if (turns := request.list_turns(end)) and turns[0][0] < end:
+            by_kind.setdefault(request.kind, []).append(Arrival(turns[0][0], request))
+    return [group for arrivals in by_kind.values() for group in _divide_at_pauses(arrivals)]
+
+
+def _divide_at_pauses(arrivals: Iterable[Arrival]) -> list[list[Arrival]]:
+    groups: list[list[Arrival]] = []
+    for arrival in sorted(arrivals, key=lambda arrival: arrival.time):
+        if not groups or arrival.time - groups[-1][-1].time >= RUN_PAUSE_SECONDS:
             groups.append([])
-        groups[-1].append(item)
+        groups[-1].append(arrival)
     return groups
 
 
-def list_rises(count: Gauge, times: Sequence[float]) -> list[Rise]:
-    """Return the times in which a number of objects rose as fast as in a run of requests."""
+def list_rises(object_counts: Sequence[Gauge], times: Sequence[float]) -> list[Rise]:
+    """Return the times in which the number of Ray objects of a kind rose as fast as in a run of requests."""
+    counts = zip(OBJECT_SERIES, object_counts, strict=True)
+    return [rise for name, count in counts for rise in _list_rises_of(RequestKind(name.lower()), count, times)]
+
+
+def _list_rises_of(kind: RequestKind, count: Gauge, times: Sequence[float]) -> list[Rise]:
     values = [value or 0.0 for value in count.get_each(times)]  # a kind has no series before its first object
     runs: list[tuple[int, int]] = []
     for index in range(1, len(times)):
@@ -54,22 +75,4 @@ def list_rises(count: Gauge, times: Sequence[float]) -> list[Rise]:
         goes_on = bool(runs) and times[index - 1] - times[runs[-1][1]] < RUN_PAUSE_SECONDS
         first = runs.pop()[0] if goes_on else index - 1
         runs.append((first, index))
-    return [Rise(times[first : last + 1], round(values[last] - values[first])) for first, last in runs]
-
-
-def measure_arrivals(times: Sequence[float]) -> Arrivals:
-    """Return how most of some requests arrived: as their largest run if that has half of them, or else as all did."""
-    largest_run = max(group_arrivals(times, float), key=len)
-    chosen = largest_run if 2 * len(largest_run) >= len(times) else times
-    return Arrivals(count=len(chosen), seconds=round(max(chosen) - min(chosen), 3))
-
-
-def estimate_arrivals(count: Gauge, times: Sequence[float]) -> Arrivals | None:
-    """Return the same from the number of objects at some scrapes; None if it never rose as fast as in a run."""
-    rises = list_rises(count, times)
-    if not rises:
-        return None
-    largest = max(rises, key=lambda rise: rise.size)
-    chosen = [largest] if 2 * largest.size >= sum(rise.size for rise in rises) else rises
-    seconds = chosen[-1].window.end - chosen[0].window.start
-    return Arrivals(count=sum(rise.size for rise in chosen), seconds=round(seconds, 3))
+    return [Rise(kind, times[first : last + 1], round(values[last] - values[first])) for first, last in runs]

@@ -30,15 +30,14 @@ from advisor.signals.requests.arrivals import (
     Rise,
     list_rises,
 )
-from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OWNER_PASSES, OperatorSeries, list_delay_ranges
+from advisor.signals.requests.found_loads import FoundLoads
 from advisor.signals.requests.loads import (
     MIN_CUT_SECONDS,
     RECENT_SECONDS,
     select_largest,
 )
-from advisor.signals.samples.curves import Gauge, increase, select_scrapes
-from advisor.signals.samples.series_names import OBJECT_SERIES
+from advisor.signals.samples.curves import increase, select_scrapes
 
 _OWNERS: Final = (RequestKind.RAYJOB, RequestKind.RAYSERVICE)
 _MIN_AWAITED_SHARE: Final = 0.5
@@ -55,30 +54,30 @@ _MIN_SCRAPES: Final = 3
 class _Served(NamedTuple):
     """The time in which the operator worked on a burst; unless `is_complete`, it had not finished."""
 
-    kind: RequestKind
     burst: Rise
     window: Window
     is_complete: bool
 
 
 def estimate_loads(
-    series: OperatorSeries, period: Window, episode: Window, objective: Objective, runs: Sequence[Incident]
+    found: FoundLoads, period: Window, episode: Window, objective: Objective, runs: Sequence[Incident]
 ) -> list[LoadDelay]:
     """Return the loads of a period with the same settings.
 
     The steady loads are the last minutes without a burst, and `episode`, which is the one that a report is about.
     `runs` are the runs of late requests.
     """
+    series = found.series
     times = select_scrapes(series.scrapes, period)
-    served = _list_served(series, times) if series.is_kuberay else []
+    served = _list_served(series, found.list_rises(period), times) if series.is_kuberay else []
     bursts = [
         _judge(_make_burst_load(series, one, objective), one.window, runs)
         for one in served
         if not _has_just_begun(one.burst, times)
     ]
     busy = [one.window for one in served]
-    for window in _find_pod_bursts(series, times, busy):
-        bursts.append(_judge(_make_pod_load(series, select_scrapes(times, window), objective), window, runs))
+    for window in _select_pod_bursts(found, times, busy):
+        bursts.append(_judge(_make_pod_load(found, window, objective), window, runs))
         busy = [*busy, window]
     windows = _list_calm_times(period, busy, times)[-1:]
     if not any(window.overlap(episode.start, episode.end) for window in busy):
@@ -113,7 +112,7 @@ def _is_aftermath(load: LoadDelay, bursts: Sequence[Window]) -> bool:
 def list_late_bursts(series: OperatorSeries, period: Window, objective: Objective) -> Iterator[LateWait]:
     """Yield a wait for each burst that missed the objective, of those that lie wholly in a period with one process."""
     times = select_scrapes(series.scrapes, period)
-    for served in _list_served(series, times) if series.is_kuberay else ():
+    for served in _list_served(series, list_rises(series.object_counts, times), times) if series.is_kuberay else ():
         burst, window = served.burst, served.window
         # With only its last objects, a burst would get the time that all of them waited.
         if not served.is_complete or window.start == times[0]:
@@ -133,21 +132,16 @@ def list_late_bursts(series: OperatorSeries, period: Window, objective: Objectiv
             )
 
 
-def _list_served(series: OperatorSeries, times: Sequence[float]) -> list[_Served]:
+def _list_served(series: OperatorSeries, rises: Sequence[Rise], times: Sequence[float]) -> list[_Served]:
     """Return the bursts of all kinds, except the RayClusters that follow from a burst of their owners."""
-    kinds = (RequestKind(name.lower()) for name in OBJECT_SERIES)
-    counts = dict(zip(kinds, series.object_counts, strict=True))
-    owned = [_follow(series, kind, burst, times) for kind in _OWNERS for burst in _find_bursts(counts[kind], times)]
+    bursts = [rise for rise in rises if rise.size >= MIN_RUN_COUNT]
+    owned = [_follow(series, burst, times) for burst in bursts if burst.kind in _OWNERS]
     own = [
-        _follow(series, RequestKind.RAYCLUSTER, burst, times)
-        for burst in _find_bursts(counts[RequestKind.RAYCLUSTER], times)
-        if not any(burst.scrapes[1] in served.window for served in owned)
+        _follow(series, burst, times)
+        for burst in bursts
+        if burst.kind not in _OWNERS and not any(burst.scrapes[1] in served.window for served in owned)
     ]
     return owned + own
-
-
-def _find_bursts(count: Gauge, times: Sequence[float]) -> list[Rise]:
-    return [rise for rise in list_rises(count, times) if rise.size >= MIN_RUN_COUNT]
 
 
 def _has_just_begun(burst: Rise, times: Sequence[float]) -> bool:
@@ -155,7 +149,7 @@ def _has_just_begun(burst: Rise, times: Sequence[float]) -> bool:
     return burst.scrapes[-1] == times[-1] and burst.scrapes[-1] - burst.scrapes[1] < MIN_CUT_SECONDS
 
 
-def _follow(series: OperatorSeries, kind: RequestKind, burst: Rise, times: Sequence[float]) -> _Served:
+def _follow(series: OperatorSeries, burst: Rise, times: Sequence[float]) -> _Served:
     """Follow a burst to the first scrape by which Pods were created, and few RayClusters kept the operator busy."""
     begin, arrived = burst.scrapes[0], burst.scrapes[-1]
     later = select_scrapes(times, Window(arrived, arrived + RECENT_SECONDS))
@@ -174,8 +168,8 @@ def _follow(series: OperatorSeries, kind: RequestKind, burst: Rise, times: Seque
         # A recording may stop as soon as its load is served.
         ends_idle = end == times[-1] and not count_keys(end)
         if has_pods(end) and (was_calm or ends_idle):
-            return _Served(kind, burst, Window(begin, end), is_complete=True)
-    return _Served(kind, burst, Window(begin, later[-1]), is_complete=False)
+            return _Served(burst, Window(begin, end), is_complete=True)
+    return _Served(burst, Window(begin, later[-1]), is_complete=False)
 
 
 def _select(series: OperatorSeries, kind: RequestKind) -> list[ControllerSeries]:
@@ -199,29 +193,29 @@ def _make_burst_load(series: OperatorSeries, served: _Served, objective: Objecti
     burst, window = served.burst, served.window
     cluster_seconds = _sum_key_seconds(_select(series, RequestKind.RAYCLUSTER), window) / burst.size
     # Most reconciles of an owner are polls that nobody waits for, so only its few passes count, each with the mean.
-    owners = _select(series, served.kind) if served.kind in _OWNERS else []
+    owners = _select(series, burst.kind) if burst.kind in _OWNERS else []
     pass_seconds = divide(_sum_key_seconds(owners, window), _count_reconciles(owners, window)) or 0.0
     low = _MIN_AWAITED_SHARE * cluster_seconds + pass_seconds
     high = cluster_seconds + OWNER_PASSES * pass_seconds
-    return _make_load(served.kind, burst.window, burst.size, (low, high), objective, is_complete=served.is_complete)
+    return _make_load(burst.kind, burst.window, burst.size, (low, high), objective, is_complete=served.is_complete)
 
 
-def _find_pod_bursts(series: OperatorSeries, times: Sequence[float], busy: Sequence[Window]) -> list[Window]:
+def _select_pod_bursts(found: FoundLoads, times: Sequence[float], busy: Sequence[Window]) -> list[Window]:
     """Return the whole bursts of creations without new Ray objects: scale-ups, and repairs."""
-    if not series.is_kuberay or len(times) < _MIN_SCRAPES:
+    if not found.series.is_kuberay or len(times) < _MIN_SCRAPES:
         return []
-    bursts = Creations(times, series.client.list_creations(times, lambda code: code == "201")).list_bursts()
-    whole = (burst for burst in bursts if times[0] < burst.start and burst.end + MIN_CUT_SECONDS <= times[-1])
+    whole = (burst for burst in found.bursts if times[0] < burst.start and burst.end + MIN_CUT_SECONDS <= times[-1])
     return [burst for burst in whole if not any(burst.overlap(other.start, other.end) for other in busy)]
 
 
-def _make_pod_load(series: OperatorSeries, times: Sequence[float], objective: Objective) -> LoadDelay:
+def _make_pod_load(found: FoundLoads, burst: Window, objective: Objective) -> LoadDelay:
     """Return a burst of Pods with the delay of its worst interval.
 
     Its length depends on the settings, and nothing shows when its requests came, so they count as simultaneous.
     """
-    count = round(_count_creations(series, Window(times[0], times[-1])))
-    delay_range = max(list_delay_ranges(series, times, objective))
+    times = select_scrapes(found.series.scrapes, burst)
+    count = round(found.creations.count_excess(burst))
+    delay_range = max(list_delay_ranges(found.series, times, objective))
     return _make_load(RequestKind.SCALE_UP, Window(times[1], times[1]), count, delay_range, objective, is_complete=True)
 
 

@@ -9,69 +9,36 @@ from 40 on with the classic one. What requests waited before that says nothing a
 """
 
 from bisect import bisect_left
-from dataclasses import dataclass
-from typing import Final
 
-from advisor.knowledge.defaults import LEASE_WAIT_SECONDS, USUAL_HANDOVER_SECONDS
+from advisor.model.handover import MAX_HANDOVER_SECONDS, USUAL_HANDOVER_SECONDS, Handover, StartKind
 from advisor.model.signal import Window
+from advisor.signals.initial_list import MIN_LIST_KEYS, follow_initial_list
 from advisor.signals.requests.estimate import OperatorSeries
 
-_MAX_HANDOVER_SECONDS: Final = 300.0
-"""An operator that has not taken over by then is failing, and that is an effect of its settings. KubeRay exits if its
-caches have not synced within two minutes (controller-runtime, `CacheSyncTimeout`), which leaves time for a resync."""
 
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Handover:
-    """One start of the operator, in Unix times. A time is None if no scrape shows it."""
-
-    began_at: float
-    idle_until: float | None  # the last scrape without a reconcile, within `USUAL_HANDOVER_SECONDS`
-    led_by: float | None  # the first scrape with a reconcile
-    served_by: float | None  # the first scrape at which the initial list no longer held up new requests
-    scrape_seconds: float  # the usual time between two scrapes
-
-    @property
-    def idle(self) -> Window | None:
-        """The time in which the process is proven to have reconciled nothing."""
-        return None if self.idle_until is None else Window(self.began_at, self.idle_until)
-
-    @property
-    def lease_wait(self) -> Window:
-        """The likely time before the process led: the usual wait, as far as the scrapes allow it."""
-        end = max(self.began_at + LEASE_WAIT_SECONDS, self.idle_until or self.began_at)
-        return Window(self.began_at, min(end, self.led_by or end))
-
-    @property
-    def pause(self) -> Window:
-        """The time from the last scrape that can show the old process at work to the first that can show this one."""
-        return Window(self.began_at - self.scrape_seconds, (self.idle_until or self.began_at) + self.scrape_seconds)
-
-    def covers(self, window: Window) -> bool:
-        """Whether a time lies within a usual handover around this start, or ends with a longer initial list."""
-        end = max(self.began_at + USUAL_HANDOVER_SECONDS, self.served_by or self.began_at)
-        return self.began_at - USUAL_HANDOVER_SECONDS <= window.start and window.end <= end
-
-    def find_serving_time(self, end: float) -> Window:
-        """Return the process's time after the handover, up to ``end``. It is empty if the handover lasts until then."""
-        start = self.served_by or self.began_at + _MAX_HANDOVER_SECONDS
-        return Window(min(start, end), end)
-
-
-def measure_handover(series: OperatorSeries, start: float, scrape_seconds: float) -> Handover:
+def measure_handover(series: OperatorSeries, start: float, kind: StartKind, scrape_seconds: float) -> Handover:
     """Return the handover of the process that began at the Unix time ``start``."""
     scrapes = series.scrapes
-    times = scrapes[bisect_left(scrapes, start) : bisect_left(scrapes, start + _MAX_HANDOVER_SECONDS)]
+    times = scrapes[bisect_left(scrapes, start) : bisect_left(scrapes, start + MAX_HANDOVER_SECONDS)]
     curves = [curve for controller in series.controllers for curve in controller.done]
     reconciles = {time: sum(curve.get(time) - curve.get(start) for curve in curves) for time in times}
     # Counters do not show what a process did before the first scrape of the data.
-    can_show_idleness = bool(curves and times) and scrapes[0] < start
+    was_counted = bool(curves and times) and scrapes[0] < start
     idle_times = [time for time in times if not reconciles[time] and time < start + USUAL_HANDOVER_SECONDS]
+    led_by = next((time for time in times if reconciles[time]), None)
+    served_by = next((time for time in times if reconciles[time] > _count_objects_ahead(series, time)), None)
+    reach = Window(start, max(start + USUAL_HANDOVER_SECONDS, led_by or start))
+    if (list_end := follow_initial_list(series.controllers, scrapes, reach, MIN_LIST_KEYS)) is not None:
+        drained_by = list_end.time if list_end.is_drained else None
+    else:  # the queue is the classic one, or the list came and went between two scrapes
+        drained_by = served_by if was_counted else None
     return Handover(
+        kind=kind,
         began_at=start,
-        idle_until=max(idle_times, default=None) if can_show_idleness else None,
-        led_by=next((time for time in times if reconciles[time]), None),
-        served_by=next((time for time in times if reconciles[time] > _count_objects_ahead(series, time)), None),
+        idle_until=max(idle_times, default=None) if was_counted else None,
+        led_by=led_by,
+        served_by=served_by,
+        drained_by=drained_by,
         scrape_seconds=scrape_seconds,
     )
 

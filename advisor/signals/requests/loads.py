@@ -1,10 +1,9 @@
-"""Groups observed requests into loads: runs of close arrivals, and the single requests between them."""
+"""Measures the delay of observed requests by load: runs of close arrivals, and the single requests between them."""
 
 import math
 from collections.abc import Iterable, Iterator, Sequence, Set
-from operator import attrgetter
 from statistics import fmean, median, median_low
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -20,7 +19,7 @@ from advisor.model.signal import Window
 from advisor.signals.requests.arrivals import (
     MIN_RUN_COUNT,
     RUN_PAUSE_SECONDS,
-    group_arrivals,
+    Arrival,
 )
 
 MIN_CUT_SECONDS: Final = 30.0
@@ -38,36 +37,21 @@ _OPEN_SECONDS: Final = 1.0
 comparison takes for noise."""
 
 
-class _Arrival(NamedTuple):
-    """A request, the Unix time at which its first turn began, and whether it could wait after its period."""
-
-    time: float
-    request: Request
-    is_open: bool
-
-
 def list_request_loads(
-    requests: Iterable[Request], unfinished: Set[Request], period: Window, objective: Objective
+    groups: Sequence[Sequence[Arrival]], unfinished: Set[Request], period: Window, objective: Objective
 ) -> list[LoadDelay]:
     """Return the loads that arrived in a period with the same settings; what happened after it does not count.
 
-    `unfinished` are those of the requests that were not served by the end of the data.
+    `groups` are those of `group_requests`. `unfinished` are the requests that were not served by the end of the data.
     """
-    by_kind: dict[RequestKind, list[_Arrival]] = {}
-    for request in requests:
-        if request.quote:  # it waited for writes that failed, whatever the settings
-            continue
-        if (turns := request.list_turns(period.end)) and turns[0][0] < period.end:
-            is_open = _is_open(turns, period.end, is_unfinished=request in unfinished)
-            by_kind.setdefault(request.kind, []).append(_Arrival(turns[0][0], request, is_open))
-    groups = [group for arrivals in by_kind.values() for group in group_arrivals(arrivals, attrgetter("time"))]
     runs = [group for group in groups if len(group) >= MIN_RUN_COUNT]
     singles = [arrival for group in groups if len(group) < MIN_RUN_COUNT for arrival in group]
     parts = [part for run in runs if (part := _select_part(run, period))]
-    loads = select_largest([_make_load(part, period.end, objective) for part in parts])
+    loads = select_largest([_make_load(part, unfinished, period.end, objective) for part in parts])
     # A single request that meets the backlog of a run says something about that run, and not about its own like.
     busy = [_get_busy_time(run, period.end) for run in runs if run[-1].time >= period.start - RECENT_SECONDS]
-    return loads + [_make_load(part, period.end, objective) for part in _select_singles(singles, period, busy)]
+    calm_parts = _select_singles(singles, period, busy)
+    return loads + [_make_load(part, unfinished, period.end, objective) for part in calm_parts]
 
 
 def is_late_load(requests: Iterable[Request], now: float, objective: Objective) -> bool:
@@ -88,7 +72,7 @@ def select_largest(runs: Sequence[LoadDelay]) -> list[LoadDelay]:
     return [*earlier[-_MAX_RUNS:], *by_time[-1:]]
 
 
-def _select_part(run: Sequence[_Arrival], period: Window) -> list[_Arrival]:
+def _select_part(run: Sequence[Arrival], period: Window) -> list[Arrival]:
     """Return the arrivals of a run that stand for it in a period; none if too little of it lies there."""
     start = max(period.start, run[-1].time - RECENT_SECONDS)
     part = [arrival for arrival in run if arrival.time > start]
@@ -100,14 +84,14 @@ def _select_part(run: Sequence[_Arrival], period: Window) -> list[_Arrival]:
     return [] if is_short and (began_earlier or goes_on) else part
 
 
-def _get_busy_time(run: Sequence[_Arrival], end: float) -> Window:
+def _get_busy_time(run: Sequence[Arrival], end: float) -> Window:
     """Return the time from a run's first arrival until the first turn of each request was over."""
     return Window(run[0].time, max(arrival.request.list_turns(end)[0][1] for arrival in run))
 
 
-def _select_singles(singles: Iterable[_Arrival], period: Window, busy: Sequence[Window]) -> Iterator[list[_Arrival]]:
+def _select_singles(singles: Iterable[Arrival], period: Window, busy: Sequence[Window]) -> Iterator[list[Arrival]]:
     """Yield the last single requests of each kind that arrived in a period, outside of the busy times."""
-    by_kind: dict[RequestKind, list[_Arrival]] = {}
+    by_kind: dict[RequestKind, list[Arrival]] = {}
     for arrival in sorted(singles, key=lambda arrival: arrival.time, reverse=True):
         chosen = by_kind.setdefault(arrival.request.kind, [])
         is_wanted = len(chosen) < _SINGLE_COUNTS[-1] and arrival.time > period.start
@@ -116,11 +100,12 @@ def _select_singles(singles: Iterable[_Arrival], period: Window, busy: Sequence[
     return (chosen[::-1] for chosen in by_kind.values() if len(chosen) in _SINGLE_COUNTS)
 
 
-def _make_load(arrivals: Sequence[_Arrival], end: float, objective: Objective) -> LoadDelay:
+def _make_load(arrivals: Sequence[Arrival], unfinished: Set[Request], end: float, objective: Objective) -> LoadDelay:
     requests = [_cut_off(arrival.request, end) for arrival in arrivals]
     delays = [request.get_delay_seconds(end) for request in requests]
     delay_seconds = median(delays)
-    longest_median = median(math.inf if one.is_open else delay for one, delay in zip(arrivals, delays, strict=True))
+    are_open = (_is_open(arrival.request, unfinished, end) for arrival in arrivals)
+    longest_median = median(math.inf if is_open else delay for is_open, delay in zip(are_open, delays, strict=True))
     pod_count = median_low(request.pod_count for request in requests)
     return LoadDelay(
         origin=DelayOrigin.REQUESTS,
@@ -141,8 +126,9 @@ def _cut_off(request: Request, end: float) -> Request:
     return replace(request, turns=turns, waiting_since=None)
 
 
-def _is_open(turns: Sequence[tuple[float, float]], end: float, *, is_unfinished: bool) -> bool:
+def _is_open(request: Request, unfinished: Set[Request], end: float) -> bool:
     """Whether a request waited for the operator at a time, or had Pods that were about to start."""
+    turns = request.list_turns(end)
     last_waited = max(until for since, until in turns if since < end)
-    has_more_turns = is_unfinished or turns[-1][1] >= end
+    has_more_turns = request in unfinished or turns[-1][1] >= end
     return has_more_turns and end - last_waited < _POD_START_SECONDS

@@ -117,6 +117,10 @@ class Instances:
         """Return the Unix times of process starts in order."""
         return sorted({start for instance in self._by_name.values() for start in instance.starts})
 
+    def is_restart(self, start: float) -> bool:
+        """Whether the process with one of the `starts` has followed another one of the same instance."""
+        return any(start in instance.starts[1:] for instance in self._by_name.values())
+
     def restarts(self, window: Window, rollouts: Container[float] = ()) -> int:
         """Return the number of process restarts in the window, without those that start at a rollout's time."""
         return sum(time in window for time in self.list_restarts(rollouts))

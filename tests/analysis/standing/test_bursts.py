@@ -12,7 +12,7 @@ START, REPAIR, CLEANUP = Category
 
 
 def describe(requests=(), **observed):
-    return Bursts(make_observed(**observed)).describe(make_occurrence(2000, 2100), requests)
+    return Bursts(make_observed(requests=requests, **observed)).describe(make_occurrence(2000, 2100), requests)
 
 
 def scale_up(pod_count, category=START):

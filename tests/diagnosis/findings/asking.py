@@ -17,6 +17,7 @@ from tests.diagnosis.builders import (
     controller,
     demand,
     examine,
+    handover,
     must_find,
     process,
     settings,
@@ -91,6 +92,7 @@ def of_other_operator(episode):
 
 def after_rollout(episode):
     """Return the same figures for an episode in which the operator started with changed settings."""
+    episode = amend(episode, handovers=(handover(began_at=episode.signals.window.start),))
     return dataclasses.replace(episode, episode=replace(episode.episode, is_rollout=True))
 
 

@@ -2,13 +2,16 @@ from advisor.diagnosis.candidates import EVEN, LIKELY, SLIGHT
 from advisor.diagnosis.findings.memory_limited import RULE
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
+from advisor.model.handover import StartKind
 from advisor.model.inputs.policy import Policy
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     controller,
+    handover,
     must_find,
 )
 from tests.diagnosis.findings.asking import (
+    amend,
     facts,
     of_other_operator,
     suspect,
@@ -78,3 +81,11 @@ def test_only_a_kill_explains_restarts_and_lost_time(kills, refuted, seconds):
 def test_kill_lowers_workers_to_what_the_load_needs(kills, busy, current, lowered):
     advice = RULE.lower_workers(_memory(controller(busy_workers_mean=busy), oom_kills=kills), current, Policy())
     assert (advice.value if advice.direction is Direction.LOWER else None) == lowered
+
+
+@table("age, has_led, weight", works=(90.0, True, None), awaits_lease=(20.0, False, None), stalled=(90.0, False, EVEN))
+def test_single_restart_is_suspect_if_no_reconcile_follows(age, has_led, weight):
+    episode = _memory(restarts=1.0, scrapes=50)
+    now = episode.whole.window.end
+    restart = handover(StartKind.RESTART, now - age, led_by=now if has_led else None)
+    assert weigh(CODE, amend(episode, handovers=(restart,))) == weight

@@ -1,5 +1,3 @@
-import dataclasses
-
 import pytest
 from msgspec.structs import replace
 
@@ -19,6 +17,7 @@ from tests.diagnosis.builders import (
     process,
     saturated,
 )
+from tests.diagnosis.findings.asking import after_rollout
 from tests.messages import Mentions
 
 CODE = FindingCode.NOT_LEADER
@@ -88,5 +87,5 @@ def test_standby_refuses_advice() -> None:
 @pytest.mark.parametrize(("seconds", "severity"), [(20.0, Severity.INFO), (100.0, Severity.WARNING)])
 def test_new_process_of_a_rollout_may_wait_for_the_lease(seconds: float, severity: Severity) -> None:
     standby = case(NO_CONTROLLERS, process(leader=0.0), window=Window(0.0, seconds))
-    rollout = dataclasses.replace(standby, episode=replace(standby.episode, is_rollout=True))
+    rollout = after_rollout(standby)
     assert must_find(CODE, rollout).severity is severity

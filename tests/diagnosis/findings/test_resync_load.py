@@ -1,11 +1,9 @@
-from dataclasses import replace
-
-import msgspec
 import pytest
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import diagnose
 from advisor.model.finding import Confidence, FindingCode, Severity
+from advisor.model.handover import StartKind
 from advisor.model.signals import EpisodeKind
 from tests.diagnosis.builders import (
     Given,
@@ -17,6 +15,7 @@ from tests.diagnosis.builders import (
     diagnosed,
     examine,
     get_check_results,
+    handover,
     loaded_client,
     must_find,
     priorities,
@@ -25,6 +24,7 @@ from tests.diagnosis.builders import (
     signal,
     unknown_controller,
 )
+from tests.diagnosis.findings.asking import after_rollout, amend
 from tests.messages import Mentions
 
 CODE = FindingCode.RESYNC_LOAD
@@ -176,7 +176,9 @@ def test_only_objects_of_the_controllers_kind_count() -> None:
 
 def rolled_out(restarts):
     started = case(starting(), process(restarts=restarts), kind=EpisodeKind.STARTUP)
-    return replace(started, episode=msgspec.structs.replace(started.episode, is_rollout=True))
+    rollout = after_rollout(started)
+    crash = handover(StartKind.RESTART, started.signals.window.start + 30.0)
+    return amend(rollout, handovers=(*rollout.signals.handovers, crash)) if restarts else rollout
 
 
 def test_start_with_changed_settings_is_no_warning():

@@ -6,14 +6,15 @@ from msgspec.structs import replace
 
 from advisor.diagnosis.case import Case
 from advisor.model.finding import Severity
+from advisor.model.handover import StartKind
 from advisor.model.signals import EpisodeKind
 from advisor.signals.operator_signals import SavedMetrics
-from tests.diagnosis.builders import estimated
+from tests.diagnosis.builders import estimated, handover
 from tests.diagnosis.rules.tables import judge_controller, server, sparse_case, sparse_controller, table
 
 INFO, WARNING, CRITICAL = Severity.INFO, Severity.WARNING, Severity.CRITICAL
 UNSERVED = {"depth_mean": 1.0, "reconciles_per_second": 0.0, "busy_workers_mean": 0.0}
-ROLLOUT = {"episode": {"kind": EpisodeKind.STARTUP, "is_rollout": True}, "queue_wait_seconds_mean": 9.0}
+ROLLOUT = {"episode": {"kind": EpisodeKind.STARTUP}, "handovers": (handover(),), "queue_wait_seconds_mean": 9.0}
 SAVED = {
     "saved_metrics": SavedMetrics(names=("workqueue_depth",)),
     "depth_mean": 1.0,
@@ -193,11 +194,11 @@ def test_longest_waiting_controller_has_the_largest_sum_of_waits(clusters, jobs,
         "brief episode": ({"backlog_mean": 1.0, "seconds": 4.9}, INFO),
         "only a peak": ({"backlog_peak": 1.0}, WARNING),
         "low mean beside a peak": ({"backlog_mean": 0.9, "backlog_peak": 9.0}, INFO),
-        "usual rollout": (ROLLOUT | {"seconds": 120.0}, INFO),
-        "long rollout": (ROLLOUT | {"seconds": 121.0}, CRITICAL),
-        "rollout with a restart": (ROLLOUT | {"restarts": 1.0}, CRITICAL),
-        "rollout without a restart": (ROLLOUT | {"restarts": 0.0}, INFO),
-        "start without a rollout": (ROLLOUT | {"episode": {"kind": EpisodeKind.STARTUP}}, CRITICAL),
+        "two minutes and a scrape": (ROLLOUT | {"seconds": 130.0}, INFO),
+        "long rollout": (ROLLOUT | {"seconds": 131.0}, CRITICAL),
+        "rollout with a restart": (ROLLOUT | {"handovers": (handover(), handover(StartKind.RESTART, 30.0))}, CRITICAL),
+        "rollout after a restart": (ROLLOUT | {"handovers": (handover(StartKind.RESTART, -30.0), handover())}, INFO),
+        "start without a rollout": (ROLLOUT | {"handovers": (handover(StartKind.OTHER),)}, CRITICAL),
         "load after a rollout": (ROLLOUT | {"episode": {"is_rollout": True}}, CRITICAL),
         "unserved": (UNSERVED | {"queue_wait_seconds_mean": 9.0}, INFO),
         "wait longer than all reconciles": (STARTED, INFO),
@@ -337,3 +338,10 @@ def test_times_of_the_server_count_only_if_it_holds_the_workers(own, write_secon
 )
 def test_phrase_about_failures_has_counts_for_samples_and_shares_for_facts(name, figures, ending):
     assert getattr(sparse_case(**figures), name).endswith(ending)
+
+
+@table("began_at, harm", {"only the new process": (-5.0, INFO), "also the old one": (5.0, CRITICAL)})
+def test_wait_beyond_all_work_of_a_new_process_was_for_its_start(began_at, harm):
+    figures = {"reconciles": 10.0, "work_seconds_mean": 0.1, "queue_wait_seconds_mean": 15.0, "depth_mean": 0.0}
+    case = sparse_case(handovers=(handover(StartKind.OTHER, began_at, idle_until=10.0),), **figures)
+    assert case.harm_of(case.signals.controllers[0]) is harm

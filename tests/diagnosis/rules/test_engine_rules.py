@@ -10,7 +10,7 @@ from advisor.diagnosis.candidates import Candidate, Support
 from advisor.diagnosis.findings import RULES
 from advisor.model.finding import Check, Confidence, FindingCode, Severity
 from advisor.model.signals import EpisodeKind
-from tests.diagnosis.builders import a_finding
+from tests.diagnosis.builders import a_finding, handover
 from tests.diagnosis.built_phases import BUSY, CPU, MEMORY, RETRIES, SLOW
 from tests.diagnosis.rules.tables import sparse_case, table
 
@@ -105,7 +105,7 @@ def test_open_causes_are_listed_by_what_points_to_them(diagnose, figures, codes)
         "problem in few scrapes": ([REFUSAL, a_finding(MEMORY)], {"scrapes": 3}, [OPEN]),
         "initial list of a rollout": (
             [ALL_CLEAR, INITIAL_LIST],
-            {"episode": {"kind": EpisodeKind.STARTUP, "is_rollout": True}},
+            {"episode": {"kind": EpisodeKind.STARTUP}, "handovers": (handover(),)},
             [INITIAL_LIST.code],
         ),
         "initial list otherwise": ([ALL_CLEAR, INITIAL_LIST], {}, [HEALTHY, INITIAL_LIST.code]),

@@ -6,8 +6,8 @@ from typing import Final
 
 from flask import url_for
 
-from advisor.knowledge.defaults import USUAL_HANDOVER_SECONDS
 from advisor.model.formatting import capitalise, format_age
+from advisor.model.handover import USUAL_HANDOVER_SECONDS
 from advisor.model.incident import Incident, Request
 from advisor.model.phase import IncidentPhase
 from advisor.model.signal import Window
