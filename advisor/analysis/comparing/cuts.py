@@ -18,6 +18,7 @@ from advisor.advice.results.upgrade import find_qps_release
 from advisor.analysis.comparing.blame import list_own_problems
 from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.comparing.delays import find_busiest, is_similar
+from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.diagnosis.leading import get_leading_incident
 from advisor.model.advice import KEPT_SECONDS, Cut, Direction
 from advisor.model.finding import FindingCode, Severity
@@ -39,7 +40,7 @@ def follow_cut(report: Report, history: ChangeHistory, rollouts: Sequence[Rollou
     loads = report.load_delays
     if history.last is not None:
         loads += history.last.load_delays
-        rollouts = _list_unadvised(history.last, rollouts, inputs)
+        rollouts = _list_unadvised(history.last, rollouts, history.rules, inputs)
     for rollout in rollouts:
         cut = _add_rollout(cut, rollout, loads)
     if cut is None or _is_new_baseline(cut, report, history):
@@ -61,14 +62,16 @@ def _ends_futile_step(cut: Cut, inputs: AdviceInputs) -> bool:
     return capacity.workers <= inputs.present.workers and capacity.tried_workers == get_old_values(cut.settings).workers
 
 
-def _list_unadvised(last: Report, rollouts: Sequence[Rollout], inputs: AdviceInputs) -> list[Rollout]:
+def _list_unadvised(
+    last: Report, rollouts: Sequence[Rollout], rules: ChangeRules, inputs: AdviceInputs
+) -> list[Rollout]:
     """Return the change since the last report, unless that report has called for lower values."""
     if any(finding.code in _OWN_FAILURES for finding in list_own_problems(last)):
         return []
     advised = {name for name, knob in last.advice.knobs() if knob.direction is Direction.LOWER}
     changes = list_changed_values(last.advice.present_values, inputs.present)
-    # A new Pod shows its limits before its workers, so the last report may be from the middle of the rollout.
-    recent = (rollout.time for rollout in rollouts if rollout.time >= last.data_until - USUAL_HANDOVER_SECONDS)
+    # The last report may be from after the rollout: a new Pod shows its workers late, and QPS is stated by hand.
+    recent = (rollout.time for rollout in rollouts if rollout.time >= last.data_until - rules.onset_seconds)
     time = max(recent, default=inputs.findings.window.end)
     return [Rollout(time, tuple(changed for changed in changes if changed.setting not in advised))]
 

@@ -43,10 +43,12 @@ def get_last_rollout(loaded: LoadedInput) -> float | None:
 
 
 def list_rollouts(loaded: LoadedInput) -> list[Rollout]:
-    """Return the changes of settings that the samples show, with or without a restart, in order."""
+    """Return the rollouts and resizes in order. Each has only those of its settings that the samples show."""
     observed = loaded.observed
     assert isinstance(observed, Observations)
-    return sorted((*observed.sampled_rollouts, *observed.resizes), key=lambda change: change.time)
+    stated_times = set(observed.rollouts) - {change.time for change in observed.sampled_rollouts}
+    changes = (*observed.sampled_rollouts, *observed.resizes, *(Rollout(time, ()) for time in stated_times))
+    return sorted(changes, key=lambda change: change.time)
 
 
 def name_last_rollout(report: Report, loaded: LoadedInput, rules: ComparisonRules) -> Report:
@@ -85,7 +87,7 @@ def name_change_of_phase(report: Report, loaded: LoadedInput) -> Report:
     observed, incident = loaded.observed, report.ongoing_incident
     if not isinstance(observed, Observations) or incident is None or report.change is not None:
         return report
-    last = next(reversed(list_rollouts(loaded)), None)
+    last = next((change for change in reversed(list_rollouts(loaded)) if change.settings), None)
     if last is None:
         return report
     slack_seconds = LONGEST_PAUSE * observed.usual_pause_seconds

@@ -131,6 +131,35 @@ def test_last_report_leads_with_the_stuck_clusters(replayed_story: tuple[PhaseOb
     check_stuck_clusters_lead(decode_report(store.document(store.latest(MAIN).id)))
 
 
+@pytest.mark.release
+@pytest.mark.timeout(900)
+def test_second_round_asks_for_the_lost_workers_within_90_seconds_and_keeps_asking() -> None:
+    """The story begins again with one worker, after ten have met a slow API server."""
+    reports: dict[float, Report] = {}
+    reset = BEGIN + STORY.seconds
+    with Store.open(None, now=BEGIN) as store:
+        service = PastService(
+            store,
+            StoreSink(store, Notifier(NotifyRules()), lambda _: None),
+            INTERVALS,
+            lambda _, time, report: reports.update({time: report}),
+            is_due=lambda actor: (
+                actor.seconds > STORY.seconds or STORY.is_decisive(actor.seconds, INTERVALS.analysis_seconds)
+            ),
+            is_simulated=lambda actor: STORY.precedes_advice(actor.seconds),
+            standings=StandingStore(store),
+        )
+        actor = make_main_operator(STORY, BEGIN, store, INTERVALS)
+        actor.serve()
+        try:
+            end = reset + STORY.get_begin(STORY.get_number("more workers"))
+            replay_history(actor, service, INTERVALS, BEGIN, lambda: end, threading.Event())
+        finally:
+            actor.end()
+    last_in_time = max(time for time in reports if time <= reset + 90.0)
+    assert min(report.advice.concurrency.value for time, report in reports.items() if time >= last_in_time) >= 10
+
+
 def test_story_has_six_faults_between_healthy_chapters() -> None:
     assert [chapter.expected for chapter in CHAPTERS if chapter.is_fault] == [
         FindingCode.WORKERS_SATURATED,
