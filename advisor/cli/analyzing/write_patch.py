@@ -12,6 +12,7 @@ from typing import Final
 import click
 
 from advisor.analysis.inputs.loading import LoadedInput
+from advisor.analysis.options import Options
 from advisor.cli.inject import read_manifest
 from advisor.errors import SettingsError
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
@@ -19,6 +20,7 @@ from advisor.manifests.settings.checkout import Checkout
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.settings import Setting, SettingSource
 from advisor.model.report import Report
+from advisor.model.signals import EpisodeKind
 from advisor.report.atomic_write import write_whole
 from advisor.report.documents.patch_summary import render_patch_summary
 from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
@@ -52,9 +54,16 @@ def add_cpu_limit(loaded: LoadedInput, path: Path) -> LoadedInput:
     cores = open_checkout(path).read_cpu_limit(signals.settings.version, loaded.args, loaded.placement)
     if not cores or cores == math.inf:
         return loaded
-    if used_cores > _MAX_USE_TO_LIMIT_RATIO * cores:
+    if max([used_cores, *_list_cores_under_load(loaded)]) > _MAX_USE_TO_LIMIT_RATIO * cores:
         return loaded  # the analysed operator cannot have run with that limit
     return replace(loaded, observed=loaded.observed.with_cpu_limit(Setting(cores, SettingSource.STATED, path.name)))
+
+
+def _list_cores_under_load(loaded: LoadedInput) -> Iterator[float]:
+    """Yield the use of CPU during each load. Quiet time would hide that a load has exceeded a limit."""
+    for episode in loaded.observed.episodes(Options().cut_rules):
+        if episode.kind is EpisodeKind.LOAD:
+            yield loaded.observed.signals(episode.window).process.cpu_cores.or_else(0.0)
 
 
 def write_patch(
