@@ -67,8 +67,10 @@ def measure(*minutes, webhook=POLICY, earlier=(), start=0.0):
     counters = store(
         count(f"{DURATION}_count", calls, lambda minute: minute.seen_count + minute.quick_calls),
         count(f"{DURATION}_sum", calls, sum_webhook_seconds),
-        count(f"{REQUESTS}_count", pods, lambda minute: minute.seen_count),
-        count(f"{REQUESTS}_sum", pods, lambda minute: minute.seen_count * minute.seconds),
+        count(f"{REQUESTS}_count", pods, lambda minute: 2 * minute.seen_count),  # with their bindings
+        count(
+            f"{REQUESTS}_sum", pods, lambda minute: minute.seen_count * minute.seconds * max(0.4, minute.webhook_share)
+        ),
         count(FAILED_OPEN, named, lambda minute: minute.seen_count * minute.failed_ratio * webhook.is_failing_open),
     )
     spans = [make_span(minute, start + 60.0 * number) for number, minute in enumerate(minutes) if minute.workers]

@@ -227,7 +227,6 @@ COMPARISON: Final = Comparison(
 
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
-    Arrivals(count=60, seconds=20.0),
     Cut(time=1.0, settings=(ChangedSetting("qps", 9.0, 5.0),), load=LOAD_DELAY),
     UncheckedCalls(webhook="policy", since=1.0, until=9.0, count=7, is_over=True, own_count=5),
     Readiness(

@@ -115,7 +115,7 @@ def _find_unqueued(row: Row, rows: Sequence[Row]) -> Writes | None:
     """Return Pods that show how long those of a row would take without a queue; None if no other row shows that."""
     earlier = [other for other in select_lighter(row, rows) if other.until < row.until]
     backlogs = [other.pods for other in earlier if other.pressure is Pressure.BACKLOG]
-    # Rejections come immediately, and make the Pods of their row seem quicker.
+    # Rejections come immediately, and make Pods seem quicker. So the time for each Pod that got through decides.
     return min(backlogs, key=lambda pods: pods.parallel / pods.per_second, default=_find_quickest(row, rows))
 
 

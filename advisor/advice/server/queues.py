@@ -46,14 +46,15 @@ def list_queues(rows: Sequence[Row], max_seconds: float) -> Iterator[Capacity]:
         lighter = _find_lighter(row, rows)
         if lighter is None or row.pods.is_distorted:
             continue
-        slowdown = (row.pods.seconds - row.pods.failed_share * _HANGING_SECONDS) / lighter.pods.seconds
-        has_queued = slowdown >= (SAME_FACTOR if gets_as_many_through(lighter.pods, row.pods) else FAR_FACTOR)
-        may_skip = slowdown >= CLEAR_FACTOR and _is_near_unseen_timeout(row)
+        has_queued = _has_queued(row.pods, lighter.pods)
+        may_skip = _may_skip_unseen(row, lighter.pods)
         is_too_slow = may_skip or (has_queued and row.pods.seconds > max_seconds)
         follows_workers = lighter.workers < row.workers or row.pressure is Pressure.PEAKS
         is_harmful = is_too_slow and follows_workers
+        # Without a step, it may be a slow minute. The workers then stay, but do not rise either.
         forbids_step = is_too_slow and row.pressure is Pressure.BACKLOG
-        if is_harmful or forbids_step or (has_queued and _is_step_up(lighter, row, rows)):
+        ends_climb = has_queued and _is_step_up(lighter, row, rows)
+        if is_harmful or forbids_step or ends_climb:
             yield Capacity(
                 time=row.until,
                 tried_workers=row.workers,
@@ -101,8 +102,20 @@ def _is_slow_at_any_load(row: Row, lighter: Sequence[Row]) -> bool:
     return SAME_FACTOR * seconds > row.pods.seconds
 
 
-def _is_near_unseen_timeout(row: Row) -> bool:
-    return row.can_skip_unseen and row.workers > MIN_SERVED_WRITES and row.pods.seconds >= _SKIPPING_SECONDS
+def _has_queued(pods: Writes, lighter: Writes) -> bool:
+    """Whether more parallel Pods have raised the rate by at most half their factor, or were slower for no gain."""
+    min_slowdown = SAME_FACTOR if gets_as_many_through(lighter, pods) else FAR_FACTOR
+    return _subtract_hangs(pods) >= min_slowdown * lighter.seconds
+
+
+def _may_skip_unseen(row: Row, lighter: Writes) -> bool:
+    """Whether Pods have slowed down to about the timeout of a webhook whose skipped calls would not show."""
+    has_slowed_down = _subtract_hangs(row.pods) >= max(_SKIPPING_SECONDS, CLEAR_FACTOR * lighter.seconds)
+    return row.can_skip_unseen and row.workers > MIN_SERVED_WRITES and has_slowed_down
+
+
+def _subtract_hangs(pods: Writes) -> float:
+    return pods.seconds - pods.failed_share * _HANGING_SECONDS
 
 
 def _is_step_up(lighter: Row, row: Row, rows: Sequence[Row]) -> bool:

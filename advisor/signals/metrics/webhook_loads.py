@@ -31,8 +31,9 @@ MIN_PODS: Final = 50
 """The best of many loads counts, so each needs enough Pods that chance does not make it much better than the rest."""
 _MIN_SEEN_SHARE: Final = 0.5
 """The servers that were read must have counted Pods in this share of a load's spans. Their last read may be older."""
-_MIN_SEEN_TIME_SHARE: Final = 0.25
-"""Their Pods must also have taken this share of the operator's time for one. Far quicker Pods are other clients'."""
+_MIN_SEEN_TIME_SHARE: Final = 0.125
+"""Their Pods must also have taken this share of the operator's time for one, since far quicker Pods are other clients'.
+It is half of a quarter, because the same series counts each Pod's quick binding to a node."""
 _READ_SECONDS: Final = 60.0
 """The usual time between two reads of an API server."""
 _MAX_LOAD_SECONDS: Final = 600.0

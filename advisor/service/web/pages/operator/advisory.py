@@ -119,8 +119,8 @@ def make_view(service: Service, name: str) -> View:
     context = (name, ", as of ", make_minute_span(status.report.time))
     tone, badge = _choose_badge(recommendation)
     summary = use_arrows(recommendation_wording.summarise_recommendation(recommendation))
-    summary = f"{summary} {describe_limiting_webhook(recommendation)}".rstrip()
-    headline = Headline(summary, tone, badge, [context], blocks=[make_export_menu(), *doubts])
+    webhook = Paragraph(describe_limiting_webhook(recommendation))
+    headline = Headline(summary, tone, badge, [context], blocks=[make_export_menu(), webhook, *doubts])
     return View(title=title, headline=headline, sections=sections, data=recommendation, operator=name)
 
 
