@@ -8,7 +8,7 @@ import msgspec
 from advisor.model.finding import FindingCode
 from advisor.model.forecast_range import find_range
 from advisor.model.incident import Arrivals, Category, CategoryShare, LoadDelay, Objective
-from advisor.model.inputs.change import ChangedSetting
+from advisor.model.inputs.change import ChangedSetting, get_old_values
 from advisor.model.readiness import Readiness
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues, Sizing
@@ -125,6 +125,15 @@ class DelayForecast(msgspec.Struct, frozen=True, kw_only=True):
             return self
         low, high = find_range(self.now_seconds, self.seconds)
         return msgspec.structs.replace(self, low_seconds=low, high_seconds=high)
+
+
+class PodForecast(msgspec.Struct, frozen=True, kw_only=True):
+    """The Pods that the operator creates while a backlog lasts, with the present and with the advised settings."""
+
+    now_per_minute: float
+    per_minute: float  # if writes get no slower
+    low_per_minute: float
+    high_per_minute: float
 
 
 class Contribution(msgspec.Struct, frozen=True, kw_only=True):
@@ -528,6 +537,17 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     # first. In the state ``offered``, as for a stated burst, it is also the ``advice``.
     preparation: Advice | None = None
     cut: Cut | None = None  # until it is undone, or the lower values have served a similar load in time
+    pod_forecast: PodForecast | None = None  # null unless the advice speeds up a late backlog of Pods
+
+    @property
+    def restored_load(self) -> LoadDelay | None:
+        """The load that shows what to expect of going back; None unless the advice undoes a whole cut."""
+        cut = self.cut
+        if cut is None or self.state is not RecommendationState.GOING_BACK:
+            return None
+        is_undone = get_old_values(cut.settings).items() <= self.advice.new_values.items()
+        is_measured = cut.load.is_complete and not cut.load.is_disturbed
+        return cut.load if is_undone and is_measured else None
 
     @property
     def quiet_readiness(self) -> Readiness | None:

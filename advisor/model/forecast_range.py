@@ -36,10 +36,27 @@ def find_range(now_seconds: float, seconds: float, width: Width = WIDTH) -> tupl
     """Return both ends of the range for a delay that is simulated to go from ``now_seconds`` to ``seconds``."""
     if seconds < _MIN_SECONDS:
         return 0.0, _MIN_SECONDS
-    gain = max(1.0, now_seconds / seconds)
-    high_factor = min(MAX_SPAN, width.factor * gain**width.gain_exponent)
-    low_factor = max(1.0 / width.factor, high_factor / MAX_SPAN)
+    low_factor, high_factor = _find_factors(now_seconds / seconds, width)
     return round_range(low_factor * seconds, high_factor * seconds, MAX_SPAN)
+
+
+def find_rate_range(now_rate: float, rate: float) -> tuple[float, float]:
+    """Return the range of a calculated rate. A rate is the inverse of a time, so its range reaches further down.
+
+    >>> find_rate_range(now_rate=50.0, rate=500.0)
+    (150.0, 500.0)
+    """
+    low_factor, high_factor = _find_factors(rate / now_rate, WIDTH)
+    low, _ = _find_neighbours(rate / high_factor)
+    _, high = _find_neighbours(rate / low_factor)
+    _, lowest = _find_neighbours(high / MAX_SPAN)
+    return max(low, lowest), high
+
+
+def _find_factors(gain: float, width: Width) -> tuple[float, float]:
+    """Return the factors from a predicted time to both ends of its range."""
+    high_factor = min(MAX_SPAN, width.factor * max(1.0, gain) ** width.gain_exponent)
+    return max(1.0 / width.factor, high_factor / MAX_SPAN), high_factor
 
 
 def round_range(low_seconds: float, high_seconds: float, max_span: float = math.inf) -> tuple[float, float]:

@@ -10,7 +10,7 @@
 
 from typing import Final
 
-from advisor.model.advice import DelayForecast
+from advisor.model.advice import DelayForecast, PodForecast
 from advisor.model.forecast_range import MAX_SPAN, MINUTES_FROM_SECONDS, round_range
 from advisor.model.readiness import Capability, Readiness
 
@@ -65,6 +65,23 @@ def describe_doubt(forecast: DelayForecast) -> str:
     if forecast.is_simulated:
         return f"Four of five simulated runs lie {format_range(forecast.low_seconds, forecast.high_seconds)}."
     return "That range is calculated, not simulated."
+
+
+def format_pod_rate(per_minute: float) -> str:
+    """Format Pods a minute with two digits, as in "about 210"."""
+    rounded = float(f"{per_minute:.2g}")
+    return f"about {rounded:,g}"
+
+
+def format_pod_range(forecast: PodForecast) -> str:
+    """Format the Pods a minute with the new values, as in "between 500 and 2,000"."""
+    return f"between {forecast.low_per_minute:,g} and {forecast.high_per_minute:,g}"
+
+
+def describe_pods(forecast: PodForecast) -> str:
+    """Give the forecast for a backlog in one sentence."""
+    before, after = format_pod_rate(forecast.now_per_minute), format_pod_range(forecast)
+    return f"During the backlog, the operator goes from {before} to {after} Pods a minute."
 
 
 def name_burst(readiness: Readiness) -> str:

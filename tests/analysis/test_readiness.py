@@ -15,6 +15,7 @@ from advisor.model.setting_values import SettingValues
 from advisor.report.summary.readiness_wording import describe_capability, format_delay
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.reports import UNSIMULATED
+from tests.messages import Mentions
 from tests.recorded_reports import report_on
 from tests.support import SHARED, run
 
@@ -67,3 +68,19 @@ def test_only_a_stated_burst_is_written(flags, workers, tmp_path, capsys):
     assert run("analyze", "--recording", str(QUIET), "--write-patch", str(values), *flags) == 0
     assert yaml.safe_load(values.read_text())["reconcileConcurrency"] == workers
     assert "100 RayJobs" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("name", ["quiet-at-the-defaults", "quiet-with-ten"])
+def test_stated_burst_that_would_be_late_has_an_action_even_without_new_values(name, capsys):
+    assert run("analyze", "--recording", str(QUIET.with_name(name)), "--set=policy.planned_burst=500") == 0
+    action = re.search(r"^Do +(.*)", capsys.readouterr().out, re.MULTILINE)[1]
+    assert "500 RayJobs" in action
+    assert "nothing" not in action.lower()
+
+
+@pytest.mark.long
+def test_size_names_the_input_in_which_it_differs_from_analyze(capsys):
+    assert run("size", "--jobs=500", "--workers=3") == 0
+    text = " ".join(capsys.readouterr().out.split())
+    assert text == Mentions("analyze may give other values ... --request-ms ... webhook")
+    assert "urgent" not in text

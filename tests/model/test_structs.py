@@ -25,6 +25,7 @@ from advisor.model.advice import (
     LoadKind,
     MeasuredDelay,
     Occurrence,
+    PodForecast,
     Recommendation,
     RolloutTrial,
     Status,
@@ -390,6 +391,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
             ),
         ),
         days=(Day(day="2026-01-31", met_ratio=0.9),),
+        pod_forecast=PodForecast(now_per_minute=50.0, per_minute=500.0, low_per_minute=150.0, high_per_minute=500.0),
         trial=RolloutTrial(
             time=1.0,
             workers_before=1.0,

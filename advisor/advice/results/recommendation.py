@@ -25,6 +25,7 @@ from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_late_with, 
 from advisor.advice.loads.naming import describe_occurrence, format_time
 from advisor.advice.results.choice import Choice, SizingMethod
 from advisor.advice.results.curve import add_measured
+from advisor.advice.results.pod_forecast import forecast_pods
 from advisor.advice.server.capacity import describe_capacity
 from advisor.advice.values import (
     get_values,
@@ -87,6 +88,7 @@ def make_recommendation(
         trial=inputs.trial,
         capacity=inputs.capacity,
         cut=inputs.cut,
+        pod_forecast=forecast_pods(inputs.backlog, inputs.present.sizing, advice.sizing, inputs.capacity),
         curve=curve,
         assumes=_list_assumed_settings(advice),
     )
@@ -95,7 +97,7 @@ def make_recommendation(
 def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceInputs) -> Recommendation:
     """Return the recommendation to undo a change of settings that did harm. Its status is always `CHANGE`.
 
-    `advice` has the values from before the change. They are known to work, so the result has no forecast and no curve.
+    `advice` has the values from before the change. They are known to work, so no delay is simulated for them.
     """
     return Recommendation(
         state=RecommendationState.GOING_BACK,
@@ -110,6 +112,7 @@ def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceIn
         trial=inputs.trial,
         capacity=inputs.capacity,
         cut=inputs.cut,
+        pod_forecast=forecast_pods(inputs.backlog, inputs.present.sizing, advice.sizing, inputs.capacity),
         days=inputs.days,
     )
 

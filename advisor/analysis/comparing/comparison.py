@@ -26,7 +26,8 @@ from advisor.model.report import Report
 from advisor.model.results.comparison import Comparison, DelayChange, Outcome, Quantity, SettingChange, Side, Trend
 from advisor.model.setting_table import SETTINGS
 from advisor.model.signal import Unit, divide
-from advisor.report.documents.comparison_wording import describe_delay_change, format_figure, name_load
+from advisor.report.documents.comparison_wording import describe_delay_change, format_figure
+from advisor.report.summary.load_wording import name_load
 
 SUMMARIES: Final = {
     Outcome.BETTER: "It got better",

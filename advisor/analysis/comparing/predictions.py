@@ -70,15 +70,18 @@ def _find_figure(prediction: Prediction, pair: ReportPair, *, is_paced: bool) ->
     return measured, ""
 
 
+def locate_in_range(measured: float, low: float, high: float) -> PredictionResult:
+    """Return where a measured value lies in a predicted range."""
+    if measured < low:
+        return PredictionResult.BELOW
+    return PredictionResult.ABOVE if measured > high else PredictionResult.INSIDE
+
+
 def _check(prediction: Prediction, measured: float | None, reason: str) -> PredictionCheck:
     if reason or measured is None:
         result = PredictionResult.NOT_CHECKED
-    elif measured < prediction.low:
-        result = PredictionResult.BELOW
-    elif measured > prediction.high:
-        result = PredictionResult.ABOVE
     else:
-        result = PredictionResult.INSIDE
+        result = locate_in_range(measured, prediction.low, prediction.high)
     return PredictionCheck(
         quantity=prediction.quantity,
         unit=prediction.unit,

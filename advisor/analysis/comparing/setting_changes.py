@@ -81,9 +81,15 @@ def remember_loads(
 
 def make_change_baseline(before: Report, report: int, time: float, settings: Settings) -> ChangeBasis:
     """Return the state before a change, to compare later reports with; `report` is the ID of `before`."""
+    recommendation = before.recommendation
+    pod_forecast = None if recommendation is None else recommendation.pod_forecast
+    restored_load = None if recommendation is None else recommendation.restored_load
+    deviations = "; ".join(list_deviations(before.advice, settings, is_exact=True))
     if before.predictions:
         is_exact = any(prediction.simulated for prediction in before.predictions)
         reason = "; ".join(list_deviations(before.advice, settings, is_exact=is_exact))
+    elif pod_forecast is not None or restored_load is not None:
+        reason = deviations
     elif before.preparation is not None:
         reason = "the preparation is for a burst that has not come yet"
     else:
@@ -94,6 +100,8 @@ def make_change_baseline(before: Report, report: int, time: float, settings: Set
         predictions=before.predictions,
         reason=reason,
         had_recommendation=(before.preparation or before.advice).after_upgrade().changes_settings,
+        pod_forecast=None if deviations else pod_forecast,
+        restored_load=None if deviations else restored_load,
         goal=before.advice.goal,
         calibration=before.calibration,
         awaited=find_busiest(before.load_delays),

@@ -5,7 +5,7 @@ from typing import Literal
 
 import msgspec
 
-from advisor.model.advice import Patch, Prediction, RolloutTrial
+from advisor.model.advice import Patch, PodForecast, Prediction, RolloutTrial
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import LoadDelay
 from advisor.model.report import Report
@@ -179,6 +179,8 @@ class ChangePrediction(msgspec.Struct, frozen=True, kw_only=True):
     rollout: float | None = None
     awaited: LoadDelay | None = None
     had_recommendation: bool = True  # whether that report recommended any change
+    pod_forecast: PodForecast | None = None  # of that report, if exactly its values were set
+    restored_load: LoadDelay | None = None  # what the new values had served before a cut, if going back was advised
 
 
 class ChangeBasis(ChangePrediction, frozen=True, kw_only=True):

@@ -129,6 +129,8 @@ def _describe_without_fix(action: Action, report: Report) -> str:
     `_FIXED_TEXTS`.
     """
     match action.situation:
+        case Situation.NO_PROBLEM if burst := _name_stated_burst(report):
+            return f"Spread out the planned {burst}: at the same time, the last would be late."
         case Situation.NO_PROBLEM:
             return "Nothing." if report.preparation is None else "Nothing is urgent."
         case Situation.NO_LONGER_LATE if report.ongoing_incident is not None:
@@ -164,7 +166,7 @@ def _describe_new_settings(action: Action, report: Report) -> str:
         urgency = f"before the next load like {name_load(action.load)} at {format_time(action.load.worst.since)}, "
     elif is_over:
         urgency = "for the next such load, "
-    elif burst := _name_stated_burst(report):
+    elif report.preparation is not None and (burst := _name_stated_burst(report)):
         urgency = f"before {burst} come at the same time, "
     elif first_finding.severity is Severity.INFO:
         urgency = "nothing is urgent; you may "
@@ -177,7 +179,7 @@ def _describe_new_settings(action: Action, report: Report) -> str:
 def _name_stated_burst(report: Report) -> str:
     """Return "500 RayJobs" if the user has announced such a burst, and it would be late; otherwise ""."""
     readiness = None if report.recommendation is None else report.recommendation.readiness
-    if readiness is None or report.preparation is None:
+    if readiness is None:
         return ""
     is_late = readiness.is_stated and not readiness.present.meets_objective
     return f"{readiness.burst_count:,} {readiness.costs.kind}s" if is_late else ""

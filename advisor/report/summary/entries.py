@@ -325,11 +325,13 @@ def describe_gain(report: Report) -> str:
 
     That is the forecast of the recommendation. Facts and the reports of earlier releases have only single predictions.
     """
-    prediction = _choose_prediction(report)
+    prediction, recommendation = _choose_prediction(report), report.recommendation
+    if recommendation is not None:
+        expects_gain = any((prediction, recommendation.pod_forecast, recommendation.restored_load))
+        if expects_gain and (forecast := describe_forecast(recommendation)):
+            return forecast
     if prediction is None:
         return ""
-    if report.recommendation is not None and (forecast := describe_forecast(report.recommendation)):
-        return forecast
     spread = format_range(prediction.low, prediction.high)
     if prediction.is_best_case:
         result = f"{format_roughly(prediction.then)} at best, {prediction.condition}"

@@ -21,6 +21,7 @@ from advisor.model.formatting import (
 )
 from advisor.model.setting_table import SettingName
 from advisor.report import forecast_wording
+from advisor.report.summary import load_wording
 from advisor.report.summary.readiness_wording import describe_capability, describe_preparation
 
 
@@ -39,6 +40,22 @@ def summarise_recommendation(recommendation: Recommendation) -> str:
 
 
 def describe_forecast(recommendation: Recommendation) -> str:
+    """Say what to expect of the recommended values: the delay, and the Pods of a backlog; "" if neither is known."""
+    delay = _describe_restored(recommendation) or _describe_delay(recommendation)
+    pods = recommendation.pod_forecast
+    return delay if pods is None else f"{delay} {forecast_wording.describe_pods(pods)}".strip()
+
+
+def _describe_restored(recommendation: Recommendation) -> str:
+    """Give the delay that was measured with the values to go back to; "" if there is none."""
+    load = recommendation.restored_load
+    if load is None:
+        return ""
+    name, delay = load_wording.name_load(load), load_wording.format_load_delay(load)
+    return f"With the earlier values, {name} had an operator delay of {delay}."
+
+
+def _describe_delay(recommendation: Recommendation) -> str:
     """Give the delay of the leading load without and with the recommended values; "" if there is no such forecast."""
     load = recommendation.leading_load
     if load is None or load.forecast is None:

@@ -9,10 +9,10 @@ from advisor.model.advice import Patch, Prediction
 from advisor.model.formatting import capitalise, describe_quantity, format_value
 from advisor.model.results.comparison import ChangePrediction, ChangeState, Outcome, PredictionResult
 from advisor.model.signal import Unit
-from advisor.report.documents.comparison_wording import format_load_delay, name_load
 from advisor.report.forecast_wording import format_range
 from advisor.report.report_wording import format_utc
 from advisor.report.summary.entries import choose_patches
+from advisor.report.summary.load_wording import format_load_delay, name_load
 from advisor.service.state.change_log import Change
 
 _WAITS: Final = ("ready_seconds_mean", "queue_wait_seconds_mean")
@@ -98,13 +98,16 @@ def explain_verdict(change: Change) -> str:
         return f"{reason} A comparable load within a week of the change will decide."
     if change.state is ChangeState.OVERTAKEN:
         return f"{reason} Another change followed before a comparable load came."
+    forecast = "" if wait.predicted is None else describe_forecast(wait.predicted)
+    if unchecked := explain_unchecked(change):
+        forecast += f" ({unchecked})"
     if comparison.delays:  # its reason has both delays
-        return reason if wait.predicted is None else f"{reason} Predicted mean: {describe_forecast(wait.predicted)}."
+        return reason if wait.predicted is None else f"{reason} Predicted mean: {forecast}."
     if wait.before is None or wait.measured is None:
         return reason
     before, after = (format_value(seconds, Unit.SECONDS) for seconds in (wait.before, wait.measured))
     figure = f"The {wait.title} was {before} before the change and {after} after it"
-    figure += "." if wait.predicted is None else f"; predicted: {describe_forecast(wait.predicted)}."
+    figure += "." if wait.predicted is None else f"; predicted: {forecast}."
     # Other reasons are about the same wait, per Pod or per reconcile, and a second figure for it would confuse.
     is_about_waits = reason.startswith(("Wait in the queue", "Queue wait", "Cluster ready time"))
     is_shown = {Outcome.BETTER: wait.measured < wait.before, Outcome.WORSE: wait.measured > wait.before}
@@ -128,6 +131,15 @@ def judge_forecast(change: Change) -> PredictionResult | None:
     checks = () if change.measured is None or prediction is None else change.measured.comparison.predictions
     results = (check.result for check in checks if prediction is not None and check.quantity == prediction.quantity)
     return next((result for result in results if result is not PredictionResult.NOT_CHECKED), None)
+
+
+def explain_unchecked(change: Change) -> str:
+    """Say why the measured wait cannot be held against its forecast; "" if it can, or if one of them is missing."""
+    prediction = get_wait(change).predicted
+    if change.measured is None or prediction is None or judge_forecast(change) is not None:
+        return ""
+    checks = (check for check in change.measured.comparison.predictions if check.quantity == prediction.quantity)
+    return next((f"not checked: {check.reason}" for check in checks if check.reason), "not checked")
 
 
 def format_patches(patches: Sequence[Patch]) -> str:

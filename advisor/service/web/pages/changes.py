@@ -7,6 +7,7 @@ from typing import Final
 from flask import url_for
 
 from advisor.advice.action import asks_to_go_back
+from advisor.analysis.options import ComparisonRules
 from advisor.model.advice import Prediction
 from advisor.model.formatting import UNKNOWN, describe_quantity, format_age
 from advisor.model.results.comparison import Outcome, PredictionResult
@@ -29,6 +30,7 @@ from advisor.report.documents.comparison_wording import format_figure, make_list
 from advisor.report.report_wording import format_utc
 from advisor.report.summary.action_wording import describe_changes
 from advisor.report.summary.entries import choose_patches, make_patch_code
+from advisor.service.state.change_forecasts import RESULTS, check_expectation
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.change_wording import VERDICTS, describe_forecast, explain_verdict, get_wait, judge_forecast
 from advisor.service.state.service_state import Service
@@ -51,12 +53,6 @@ _EFFECTS: Final = {
     Outcome.WORSE: "did harm",
     Outcome.NOT_COMPARABLE: "has had no comparable load",
     None: "awaits a similar load",
-}
-_RESULTS: Final = {
-    PredictionResult.INSIDE: "as predicted",
-    PredictionResult.BELOW: "below the forecast",
-    PredictionResult.ABOVE: "above the forecast",
-    PredictionResult.NOT_CHECKED: "not checked",
 }
 
 
@@ -96,8 +92,10 @@ def make_view(service: Service, name: str) -> View:
     now, rules = service.clock(), service.change_rules()
     changes = list_changes(service.store, name, now, rules, limit=_MAX_CHANGES)
     about = Paragraph("What each change of the operator did to the time that users wait.")
-    heads = ("time", "change", "verdict", "figure", "before", "predicted", "measured")
-    rows = [_make_row(change, is_linked=index < _MAX_DETAILED) for index, change in enumerate(changes)]
+    heads = ("time", "change", "verdict", "figure", "before", "predicted", "measured", "result")
+    rows = [
+        _make_row(change, rules.comparison, is_linked=index < _MAX_DETAILED) for index, change in enumerate(changes)
+    ]
     overview = Table("All changes", heads, rows, (4, 6)) if changes else Paragraph(_NOTHING, style="empty")
     sections = [Section("All changes", [overview], "changes")]
     for change in changes[:_MAX_DETAILED]:
@@ -108,36 +106,18 @@ def make_view(service: Service, name: str) -> View:
     return View(title=f"Changes of {name}", headline=headline, sections=sections, data=data, operator=name)
 
 
-def _make_row(change: Change, *, is_linked: bool) -> Row:
+def _make_row(change: Change, rules: ComparisonRules, *, is_linked: bool) -> Row:
     about = (
         make_time_span(change.since),
         Span(use_arrows(change.description), link=f"change-{change.id}" if is_linked else ""),
         make_verdict_span(change),
     )
+    forecast, result = check_expectation(change, rules)
     if (rates := _format_trial_rates(change)) is not None:
         before, after = rates
-        return (*about, _TRIAL_FIGURE, before, _describe_prediction(change, is_in_backlog=True), after)
+        return (*about, _TRIAL_FIGURE, before, forecast, after, result)
     wait = get_wait(change)
-    return (
-        *about,
-        wait.title,
-        format_seconds(wait.before),
-        _describe_prediction(change, is_in_backlog=False),
-        format_seconds(wait.measured),
-    )
-
-
-def _describe_prediction(change: Change, *, is_in_backlog: bool) -> str:
-    """Give the forecast, or say why there is none. The row of a change during a backlog has Pods, and not a wait."""
-    wait = get_wait(change)
-    if wait.predicted is not None:
-        forecast = describe_forecast(wait.predicted)
-        return f"{wait.title}: {forecast}" if is_in_backlog else forecast
-    if change.predicted is not None and not change.predicted.had_recommendation:
-        return "no change was recommended"
-    awaited = None if change.predicted is None else change.predicted.awaited
-    was_behind = awaited is not None and awaited.is_late and not awaited.is_complete
-    return "no forecast during a backlog" if is_in_backlog or was_behind else "not predicted"
+    return (*about, wait.title, format_seconds(wait.before), forecast, format_seconds(wait.measured), result)
 
 
 def _describe(service: Service, name: str, change: Change, now: float) -> Iterator[Block]:
@@ -150,7 +130,7 @@ def _describe(service: Service, name: str, change: Change, now: float) -> Iterat
         interval = _get_interval(wait.predicted)
         yield Chart(partial(draw_before_after, wait.before, wait.measured, interval))
         legend = "" if interval is None else " Bracket: the forecast."
-        legend += f" The result is {_RESULTS[result]}." if legend and result is not None else ""
+        legend += f" The result is {RESULTS[result]}." if legend and result is not None else ""
         yield Paragraph(f"Upper bar: before. Lower bar: after.{legend}", is_note=True)
     if change.predicted is not None and change.predicted.reason:
         yield Paragraph(f"No forecast applies: {change.predicted.reason}.", is_note=True)
@@ -192,7 +172,7 @@ def _make_forecasts(change: Change) -> Table:
             format_figure(prediction.now, prediction.unit),
             describe_forecast(prediction),
             UNKNOWN if check is None else format_figure(check.measured, check.unit),
-            Span("" if check is None or _get_interval(prediction) is None else _RESULTS[check.result], "word"),
+            Span("" if check is None or _get_interval(prediction) is None else RESULTS[check.result], "word"),
         )
         for prediction in (() if predicted is None or predicted.reason else predicted.predictions)
         for check in [measured.get(prediction.quantity)]

@@ -30,6 +30,7 @@ from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragr
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import recommendation_wording
 from advisor.report.summary.incident_wording import describe_objective
+from advisor.report.summary.load_wording import format_load_delay
 from advisor.report.summary.readiness_wording import describe_assumptions
 from advisor.report.summary.server_failures import describe_own_failures
 from advisor.service.state.change_log import list_changes
@@ -152,9 +153,7 @@ def _list_tiles(recommendation: Recommendation) -> Iterator[Section]:
     if (readiness := recommendation.quiet_readiness) is not None:
         yield from list_readiness_tiles(readiness)
     else:
-        load = recommendation.leading_load
-        title = "Operator delay" if load is None else f"Operator delay of {name_load(load)}"
-        yield make_tile("effect", title, *_describe_effect(recommendation))
+        yield make_tile("effect", *_describe_gain(recommendation))
         yield Section("Why", [Paragraph(use_arrows(_give_reason(recommendation)))], "reason", "tile third")
     yield make_tile("risk", "Risk", *_describe_risk(recommendation))
 
@@ -190,6 +189,23 @@ def _describe_risk(recommendation: Recommendation) -> tuple[str, str]:
     if advice.concurrency.direction is Direction.RAISE and recommendation.webhooks != ():
         note += " If a webhook with failurePolicy Ignore times out, Pods skip it."
     return "More load on the API server", note
+
+
+def _describe_gain(recommendation: Recommendation) -> tuple[str, str, str]:
+    """Return the title, figure and note of the gain. The Pods of a backlog lead only if no delay is expected."""
+    load, pods = recommendation.leading_load, recommendation.pod_forecast
+    if (restored := recommendation.restored_load) is not None:
+        note = recommendation_wording.describe_forecast(recommendation)
+        return "Operator delay after going back", format_load_delay(restored), note
+    title = "Operator delay" if load is None else f"Operator delay of {name_load(load)}"
+    figure, note = _describe_effect(recommendation)
+    if pods is None:
+        return title, figure, note
+    if load is not None and load.forecast is not None:
+        return title, figure, f"{note} {forecast_wording.describe_pods(pods)}"
+    before, after = forecast_wording.format_pod_rate(pods.now_per_minute), forecast_wording.format_pod_range(pods)
+    note = "Without and with the change. A full API server or webhook would gain less."
+    return "Pods a minute during the backlog", use_arrows(f"{before} -> {after}"), note
 
 
 def _describe_effect(recommendation: Recommendation) -> tuple[str, str]:
