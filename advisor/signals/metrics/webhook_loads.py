@@ -49,13 +49,13 @@ class _Counted(NamedTuple):
     span: PodSpan
     pods: Calls  # of all clients
     creations: Calls  # the webhook's calls for them, and for any other object
-    call_count: float  # for all operations
+    calls: Calls  # for all operations, since updates take its time too
     skipped_count: float
 
     @property
     def seconds_per_pod(self) -> float:
         """The webhook's seconds for each of the operator's Pods that the servers can have seen."""
-        return self.creations.seconds / min(self.pods.number, self.span.pods.attempt_count)
+        return self.calls.seconds / min(self.pods.number, self.span.pods.attempt_count)
 
 
 def list_pod_webhooks(store: SeriesStore) -> list[PodWebhook] | None:
@@ -123,16 +123,16 @@ def _count_calls(store: SeriesStore, webhook: PodWebhook, spans: Sequence[PodSpa
 
     pods = list_calls(_REQUESTS, _is_pod_creation)
     creations = list_calls(_DURATION, lambda series: _is_about(series, webhook, CREATE))
-    call_counts = list_increases(f"{_DURATION}_count", lambda series: _is_about(series, webhook))
+    calls = list_calls(_DURATION, lambda series: _is_about(series, webhook))
     skipped_counts = list_increases(FAILED_OPEN, lambda series: _is_about(series, webhook))
-    return list(map(_Counted, spans, pods, creations, call_counts, skipped_counts))
+    return list(map(_Counted, spans, pods, creations, calls, skipped_counts))
 
 
 def _make_load(webhook: PodWebhook, parts: Sequence[_Counted]) -> WebhookLoad:
     pod_count = sum(part.span.pods.attempt_count for part in parts)
     creations = sum_calls(part.creations for part in parts)
     if webhook.is_failing_open:
-        failed_ratio = divide(sum(part.skipped_count for part in parts), sum(part.call_count for part in parts))
+        failed_ratio = divide(sum(part.skipped_count for part in parts), sum(part.calls.number for part in parts))
     else:
         failed_ratio = sum(part.span.pods.failed_count for part in parts) / pod_count
     return WebhookLoad(

@@ -155,7 +155,9 @@ OK, BUSY = FindingCode.HEALTHY, FindingCode.WORKERS_SATURATED
         ("concurrency", 8.0, 1.0, BUSY, True),
         ("concurrency", 1.0, 8.0, BUSY, False),
         ("concurrency", 8.0, 4.0, FindingCode.API_SERVER_SLOW, False),
-        ("concurrency", 8.0, 64.0, FindingCode.API_SERVER_SLOW, True),
+        ("concurrency", 8.0, 64.0, FindingCode.API_SERVER_SLOW, False),  # no write has failed
+        ("concurrency", 8.0, 64.0, FindingCode.CONTENTION, True),
+        ("concurrency", 8.0, 64.0, FindingCode.NOT_LEADER, True),
         ("concurrency", 8.0, 1.0, FindingCode.BOTTLENECK_ELSEWHERE, False),
         ("qps", -1.0, 50.0, FindingCode.CLIENT_THROTTLED, True),
         ("qps", 50.0, -1.0, FindingCode.CLIENT_THROTTLED, False),
