@@ -55,7 +55,7 @@ def make_way_back(change: HarmfulChange, last: Recommendation | None, inputs: Ad
         knobs[SettingName.CONCURRENCY] = keep_setting(present.workers, ceiling.reason)
     cores = None if last is None else last.needed.get(SettingName.CPU)
     if cores and old_workers > present.workers and not present.is_known(SettingName.CPU):
-        knobs[SettingName.CPU] = raise_setting(None, cores, "it may have been lost together with the workers")
+        knobs[SettingName.CPU] = raise_setting(None, cores, "it may have been lost together with the concurrency")
     advice = advise_going_back(present, change.settings, inputs.target, inputs.findings.episode.subject, knobs)
     return add_webhook_limit(advice, inputs)
 

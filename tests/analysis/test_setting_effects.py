@@ -66,7 +66,7 @@ WITNESSES = {
     "policy.planned_burst=500": "healthy-steady",
     "policy.qps_headroom=130": "c005",
     "policy.refused_ratio=1": "c077",
-    "policy.smallest_gain_ratio=5": "c039",
+    "policy.first_step_workers=16 policy.smallest_gain_ratio=5": "c039",
     "policy.target_utilisation=0.007": "c001",
     "policy.wait_target_seconds=0.05": "c005",
     "thresholds.api_share=50": "c007",

@@ -38,7 +38,7 @@ from advisor.model.setting_values import UNLIMITED, Sizing
 
 API_SERVER_IS_LIMIT: Final = "The API server is the limit: API requests take longer the more of them are in flight."
 WORKERS_OVERLAP_WRITES: Final = (
-    "A reconcile worker waits for each slow write in turn. More workers send them side by side, which helps unless "
+    "A reconcile worker waits for each slow write in turn. Several send theirs side by side, which helps unless "
     "the API server is full."
 )
 _MORE_WORKERS_GAIN_LITTLE: Final = "more reconcile workers would hardly shorten the wait"
@@ -120,7 +120,7 @@ def _explain_more_workers(ruling: Ruling, load: Load) -> str:
     """
     if ruling.is_untried:
         return (
-            "each reconcile worker sends its slow writes one at a time, so more workers get more done "
+            "each reconcile worker sends its slow writes one at a time, so more of them get more done "
             "if those writes overlap; only a step shows whether they do"
         )
     if not load.can_size:

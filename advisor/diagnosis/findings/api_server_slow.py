@@ -12,7 +12,7 @@ Suppose that two workers spend 90% of their time in API requests, and that a wri
 of the time in which workers were busy or objects waited for a worker.
 
 Whether more workers help depends on the kind of slowness. With latency, a write takes the same time however many writes
-are in flight, so more workers get more done. With congestion, writes queue at the server, and more workers only make
+are in flight, so more of them get more done. With congestion, writes queue at the server, and more workers only make
 that queue longer. They still help if a few long reconciles occupy all workers and the server does not shed load with
 429 (`causes.can_workers_overlap`).
 """
