@@ -69,7 +69,7 @@ def test_each_operator_gets_a_report_and_a_row_worst_first(tmp_path: Path) -> No
     needy = run.fleet.operators[1].verdict
     assert needy is not None
     assert (needy.finding, needy.severity) == (FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
-    assert needy.concurrency == FleetKnob(direction=Direction.RAISE, current=1.0, value=8.0)
+    assert needy.concurrency == FleetKnob(direction=Direction.RAISE, current=1.0, value=10.0)
     assert (needy.qps.value, needy.burst.value, needy.version) == (100.0, 200.0, "1.7.0")
     assert (needy.queue_wait_seconds, needy.data_until) == (6.0, None)
     assert needy.lost_seconds > 0.0

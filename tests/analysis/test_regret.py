@@ -200,7 +200,8 @@ def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_pat
             steps.append(describe_action(report).changes_settings)
     assert (steps, report.incidents) == ([False, True], ())
     assert "overload" in describe_action(report).text
-    assert report.advice.concurrency.value == pytest.approx(story.after.admission.seats, abs=1)
+    assert report.advice.concurrency.value == workers / 2
+    assert report.recommendation.capacity.workers == pytest.approx(story.after.admission.seats, abs=1)
 
 
 def list_rounds(story, cache):

@@ -24,7 +24,7 @@ _BURST_OBJECTS: Final = {
     LoadKind.PODS: "Pods",
 }
 _OTHER_LOAD_NAMES: Final = {
-    LoadKind.HELD_WORKERS: "a few objects that occupy the workers",
+    LoadKind.HELD_WORKERS: "a few objects that occupy the reconcile workers",
     LoadKind.SLOW_API_SERVER: "the usual work with a slow API server",
     LoadKind.STEADY: "the usual work",
 }

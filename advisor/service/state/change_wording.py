@@ -99,8 +99,6 @@ def explain_verdict(change: Change) -> str:
     if change.state is ChangeState.OVERTAKEN:
         return f"{reason} Another change followed before a comparable load came."
     forecast = "" if wait.predicted is None else describe_forecast(wait.predicted)
-    if unchecked := explain_unchecked(change):
-        forecast += f" ({unchecked})"
     if comparison.delays:  # its reason has both delays
         return reason if wait.predicted is None else f"{reason} Predicted mean: {forecast}."
     if wait.before is None or wait.measured is None:

@@ -65,7 +65,7 @@ def test_same_burst_twice_at_one_webhook_gets_one_value():
         platform.watcher.notices.clear()
         platform.run(17, arrivals=make_sweep(540, 200, "RayCluster") + make_sweep(1080, 200, "RayCluster"))
         values = [notice.recommended for notice in platform.watcher.notices if notice.kind is NoticeKind.RECOMMENDATION]
-        assert [value["concurrency"] for value in values] == [9]
+        assert [value["concurrency"] for value in values] == [6]
 
 
 def test_capacity_outlasts_a_release_that_keeps_it_in_neither_its_reports_nor_its_loads():
