@@ -240,7 +240,7 @@ def _find_cause_of_queue(
 def _describe_queue(cause: Finding | None, time: WorkerTime, case: Case, *, is_over: bool) -> str:
     """Return the sentences that say where the time of a controller's workers went; "" if nothing is certain.
 
-    They say what the few objects that occupy the reconcile workers are doing, what took most of the time, and which webhook or
+    They say what the few objects that occupy the workers are doing, what took most of the time, and which webhook or
     priority level held up the API requests. Each of the three is left out if the figures do not show it.
 
     The objects are described only if ``cause`` is about queue waits. The webhook or priority level is named only if API

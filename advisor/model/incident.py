@@ -198,7 +198,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     cause: FindingCode | None = None  # null if the data leaves it open
     reason: str = ""  # what the stated reason of that cause means
     findings: tuple[FindingCode, ...] = ()  # the other findings of its time, which follow from the cause
-    holders: tuple[str, ...] = ()  # the few objects that occupy the reconcile workers, if there are such
+    holders: tuple[str, ...] = ()  # the few objects that occupy the workers, if there are such
     quote: str = ""  # the error of the request that waited longest, if most of them had one
     is_lower_bound: bool = False  # the median request already waited when it was first seen
     account: str = ""  # where the time went, in words

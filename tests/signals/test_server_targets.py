@@ -7,7 +7,6 @@ import pytest
 
 from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.webhooks import PodWebhook
 from advisor.report.summary.server_failures import describe_unchecked
 from advisor.signals.samples.server_targets import SERVER_COUNTERS, name_process
 from tests.signals.failing_open import LOAD, READS, WEBHOOK, make_operator, make_webhook, observe
@@ -28,10 +27,9 @@ def scrape_target(get_start, names=SERVER_COUNTERS):
 def test_servers_that_answer_at_random_give_no_figure(starts, seed):
     draw = random.Random(seed)
     observed = observe(BUSY + scrape_target(lambda _: draw.choice(starts)))
-    webhook = PodWebhook(name=WEBHOOK, is_mutating=False, timeout_seconds=3.0, is_failing_open=True)
     assert observed.mixed_targets == ["shared"]
     assert not observed.list_unchecked_runs()
-    assert not observed.list_webhook_loads(webhook)
+    assert observed.can_skip_unseen
     assert observed.signals(Window(READS[0], READS[-1])).api_server is None
 
 

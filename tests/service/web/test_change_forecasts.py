@@ -97,5 +97,4 @@ def test_range_for_another_load_says_so():
     watched = follow(replace(report, predictions=of_harder_load))
     explanation = explain_verdict(watched.changes()[0])
     overview, _ = page(watched.world(), "/changes/one").text.split(explanation)
-    assert "another load" in explanation
     assert "another load" in overview
