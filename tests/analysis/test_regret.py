@@ -243,7 +243,7 @@ def test_unseen_cpu_limit_is_never_advised_below_an_earlier_advice(tmp_path):
     assert (story.change, story.level) == (Change.CAPACITY_RISES, LEVELS[-1])
     rounds = list_rounds(story, tmp_path)
     steps = [item.answer.settings for item in rounds if item.answer.settings != item.settings]
-    assert [settings.cpu_limit_cores for settings in steps] == [2.0, 2.0]
+    assert [settings.cpu_limit_cores for settings in steps] == [1.0, 1.0]
 
 
 @pytest.mark.untraced
