@@ -196,22 +196,24 @@ def find_earlier_late_load(report: Report) -> HardLoad | None:
 
 
 def classify_other_settings(action: Action, report: Report) -> OtherSettings | None:
-    """Return what the recommended settings are for, if an incident lasts and its action is something else.
+    """Return what the recommended settings are for, if an incident or a stated failure lasts with another action.
 
     The user then sees two things to do, and has to know whether the second helps now. The result is `PRESENT_BACKLOG`
     if the action is to fix something, while requests wait in the queue and the settings were sized for that backlog.
     Otherwise it is `EARLIER_TIME`: the settings follow from an earlier load.
 
-    The result is None if no incident lasts, if the action already is to change the settings or to go back, or if the
+    The result is None if neither lasts, if the action already is to change the settings or to go back, or if the
     recommendation asks for no values that a load needs.
     """
     recommendation = report.recommendation
     incident = report.ongoing_incident
-    if recommendation is None or incident is None or action.changes_settings:
+    reason = get_leading_reason(report)
+    has_lasting_problem = incident is not None or (reason is not None and reason.is_ongoing)
+    if recommendation is None or not has_lasting_problem or action.changes_settings:
         return None
     if recommendation.status is not Status.CHANGE or not recommendation.needed:
         return None
-    do_requests_queue = incident.leading_phase.kind is PhaseKind.QUEUE
+    do_requests_queue = incident is not None and incident.leading_phase.kind is PhaseKind.QUEUE
     are_settings_for_backlog = recommendation.is_provisional and report.advice.changes_settings
     if action.kind is ActionKind.FIX and do_requests_queue and are_settings_for_backlog:
         return OtherSettings.PRESENT_BACKLOG

@@ -216,7 +216,7 @@ def test_recommended_values(moments: list[Moment]) -> None:
         for name, title in _TITLES.items():
             value = format_setting(name, shown[name]["value"])
             is_changed = shown[name]["value"] not in (None, shown[name]["current"])
-            assert (f"{title} to {value}" in summary) == is_changed
+            assert bool(re.search(rf"{title} \S+ \N{{RIGHTWARDS ARROW}} {value}\b", summary)) == is_changed
             assert moment.get_series("recommended", "setting").get(name) == advice[name]["value"]
             assert set(re.findall(rf"{_FLAGS[name]}(?: from \d+)? to (\d+)", steps)) <= {value}
             assert all(notice["recommended"][name] == advice[name]["value"] for notice in new if notice["recommended"])
