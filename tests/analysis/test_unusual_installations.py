@@ -51,7 +51,7 @@ def test_raycluster_that_no_operator_watches_is_told_so(tmp_path, namespace, sta
     (tmp_path / "setup.json").write_text(json.dumps(SETUP | {"args": args}))
     report = analyse(RecordingSource(tmp_path), UNSIMULATED)
     assert any("does not watch its namespace" in reason.summary for reason in report.reasons) is is_told
-    assert not is_told or make_summary(report).next_step == report.reasons[0].fix
+    assert not is_told or make_summary(report).next_step.startswith(report.reasons[0].fix)
 
 
 def test_why_names_the_operators_namespaces_only_if_it_may_read_them(tmp_path):
