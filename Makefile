@@ -16,10 +16,10 @@ DEMO_ARGS ?=
 PYTEST_ARGS ?=
 # The tests of `make unit`. `make test-all` selects all tests, with more examples for property tests.
 SELECTION ?= -m "not long and not release"
-# `make unit` keeps its coverage data under this name, so that `make coverage` can join that of `test` and `test-long`.
-COVERAGE_NAME := test
-# Passed to `coverage report`.
-REPORT_ARGS ?=
+# WITH_COVERAGE=1 measures branch coverage during `make test` and `make test-long`, for `make coverage` to judge.
+WITH_COVERAGE ?=
+# `make unit` keeps the tests' times and coverage data under this name.
+RUN_NAME := test
 # `make lock UPGRADE=--upgrade` moves every pin to the newest release; otherwise valid pins stay.
 UPGRADE ?=
 DASHBOARDS_ARGS ?=
@@ -59,7 +59,9 @@ COMPILE := .venv-compile/bin
 BROWSER := tests/browser
 SUMMARY := .venv-test/summary.txt
 COVERAGE := build/coverage
-COVERAGE_DATA = --data-file=$(COVERAGE)/$(COVERAGE_NAME)
+COVERAGE_DATA = --data-file=$(COVERAGE)/$(RUN_NAME)
+TIMES = build/times/$(RUN_NAME).tsv
+RUN_PYTHON = $(if $(WITH_COVERAGE),$(TEST)/coverage run $(COVERAGE_DATA),$(TEST)/python)
 VERSION := $(shell sed -n 's/^__version__ = "\(.*\)"/\1/p' advisor/__init__.py)
 HELP_FILES = $(MAKEFILE_LIST)
 
@@ -101,18 +103,19 @@ test: ## run all checks, and all tests but the long ones (about 20 minutes on tw
 ##@ Longer checks
 .PHONY: test-long
 test-long: ## run the long replays and exhaustive variants that `test` leaves out
-	$(MAKE) --jobs=4 SELECTION='-m "long and not release"' COVERAGE_NAME=test-long REPORT_ARGS=--format=total system-deps unit
+	$(MAKE) --jobs=4 SELECTION='-m "long and not release"' RUN_NAME=test-long system-deps unit
 	@echo "test-long: passed"
 	@cat $(SUMMARY)
 
 .PHONY: coverage
-coverage: .venv-test/.stamp ## after `test` and `test-long`, fail if both together cover too little of the code
+coverage: .venv-test/.stamp ## after `test` and `test-long` with WITH_COVERAGE=1, fail if both together cover too little of the code
+	@test -f $(COVERAGE)/test -a -f $(COVERAGE)/test-long || { echo "coverage: first run make test test-long WITH_COVERAGE=1" >&2; exit 1; }
 	$(TEST)/coverage combine --quiet --keep $(COVERAGE)/test $(COVERAGE)/test-long
 	$(TEST)/coverage report
 
 .PHONY: test-all
 test-all: system-deps lab-build .venv-sbom/.stamp ## as `test` and `test-long`, plus what a release needs: image, compiled wheel, lab, Ray and exhaustive tests
-	PATH="$$PATH:$(CURDIR)/.venv-tools/bin" $(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' COVERAGE_NAME=test-all unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
+	PATH="$$PATH:$(CURDIR)/.venv-tools/bin" $(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' RUN_NAME=test-all WITH_COVERAGE=1 unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
 	$(TEST)/coverage report --data-file=$(COVERAGE)/test-all --format=total
 	$(MAKE) ray-test lab-smoke
 	@echo "test-all: passed"
@@ -131,7 +134,7 @@ format: .venv-test/.stamp ## format the code and apply ruff's fixes
 	$(TEST)/ruff format
 
 ##@ Single checks
-# At the lowest priority, mypy uses the time in which tests wait or coverage is reported.
+# At the lowest priority, mypy uses the time in which tests wait.
 .PHONY: types
 types: .venv-test/.stamp ## check types with mypy
 	nice -n 19 $(TEST)/mypy
@@ -146,19 +149,18 @@ core-tests: .venv-test/.stamp ## test the core in the source tree, without long 
 
 # PYTHONSAFEPATH keeps the source tree off sys.path, so the tests use the installed wheel.
 # Debian's packages are installed beside the environments, and only the tests wait for them.
-# A selection of the tests need not reach the bar for coverage, so the report here does not check it.
 .PHONY: unit
 unit: $(filter system-deps,$(MAKECMDGOALS))
 unit: wheel .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
-unit: ## test the installed wheel, with branch coverage
-	mkdir -p $(COVERAGE)
+unit: ## test the installed wheel, and record each test's time in build/times
+	mkdir -p $(COVERAGE) $(dir $(TIMES))
 	$(TEST)/coverage erase $(COVERAGE_DATA)
 	: >$(SUMMARY)
+	: >$(TIMES)
 	$(TEST)/python -m tests.shards | PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_TEST_SUMMARY=$(SUMMARY) xargs -P 16 -I {} \
-	  env ADVISOR_TEST_SHARD={} $(TEST)/coverage run $(COVERAGE_DATA) -m pytest --randomly-seed=$$RANDOM \
+	  env ADVISOR_TEST_SHARD={} ADVISOR_TEST_TIMES="$(CURDIR)/$(TIMES)" $(RUN_PYTHON) -m pytest --randomly-seed=$$RANDOM \
 	  -o verbosity_test_cases=-1 -o console_output_style=classic $(SELECTION) $(PYTEST_ARGS) || { cat $(SUMMARY); exit 1; }
-	$(TEST)/coverage combine --quiet $(COVERAGE_DATA)
-	$(TEST)/coverage report $(COVERAGE_DATA) --fail-under=0 $(REPORT_ARGS)
+	$(if $(WITH_COVERAGE),$(TEST)/coverage combine --quiet $(COVERAGE_DATA))
 
 .PHONY: test-shared
 test-shared: wheel ## repeat the scoring tests with further data (ADVISOR_SHARED=FOLDER)

@@ -15,6 +15,7 @@ import pytest
 from advisor.simulator.simulation import Simulation
 from fakes.http.servers import FastClock
 from fakes.paths import ROOT
+from tests.cpu_times import recording_times
 from tests.long_cases import mark_long_cases
 from tests.shards import SHARD, has_tests_of_shard
 from tests.simulation_cache import CALLERS, simulate_once
@@ -50,6 +51,7 @@ _LEAKING: Final = frozenset(
     }
 )
 _LEAKING_PREFIXES: Final = ("AWS_", "KUBERAY_ADVISOR_", "KUBERNETES_")
+_TIMES_PATH: Final = os.environ.get("ADVISOR_TEST_TIMES")
 
 # A shell that runs the tests in the background leaves SIGINT ignored, and what tests start would ignore it too.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
@@ -102,9 +104,10 @@ def pytest_collection() -> Generator[None, object, object]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    """Save CPU time in a test and in the processes that it or its fixtures start."""
+    """Save CPU time in a test and in the processes that it or its fixtures start, and record what they still use."""
+    timing = recording_times(item.nodeid, Path(_TIMES_PATH)) if _TIMES_PATH else contextlib.nullcontext()
     tracing = without_tracing() if item.get_closest_marker("untraced") else contextlib.nullcontext()
-    with tracing, pytest.MonkeyPatch.context() as patch:
+    with timing, tracing, pytest.MonkeyPatch.context() as patch:
         if not item.get_closest_marker("process_coverage"):
             patch.delenv(PROCESS_COVERAGE, raising=False)
         # A real operator or API server must behave as in production.
