@@ -7,7 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.results import explanation
-from advisor.model.advice import Direction, Prediction
+from advisor.model.advice import Direction
 from advisor.model.formatting import describe_quantity
 from advisor.model.setting_table import SIZING_SETTINGS
 from advisor.model.setting_values import Sizing
@@ -180,7 +180,7 @@ def test_fully_used_server_is_the_next_limit():
 
 @pytest.mark.parametrize("values", [{}, {"concurrency": 1.0}, {"qps": None}, {"memory_bytes": 1e9}])
 def test_only_a_higher_limit_of_throughput_has_a_risk(values):
-    assert explanation.describe_risk(build_advice(**values), build_load(), ()) is None
+    assert explanation.describe_risk(build_advice(**values), build_load()) is None
 
 
 @pytest.mark.parametrize(
@@ -196,17 +196,11 @@ def test_only_a_higher_limit_of_throughput_has_a_risk(values):
 def test_risk_names_the_dangers_of_the_raised_settings_and_their_known_old_values(limit, values, has_calls, dangers):
     present = PRESENT | ({"cpu_cores": limit} if limit else {})
     load = build_load(build_queue(waits_for_calls=has_calls))
-    risk = explanation.describe_risk(build_advice(present, **values), load, ())
+    risk = explanation.describe_risk(build_advice(present, **values), load)
     assert [danger for danger in ("services", "node", "not known") if danger in risk.summary] == dangers
     assert risk.rollback == {name: present[name] for name in values if name in present}
 
 
 def test_figure_to_watch_is_the_goal():
-    present = {"cpu_cores": 1.0, "queue_wait_seconds_mean": 20.0, "delay_seconds_mean": 60.0}
-    predictions = [
-        Prediction(quantity=name, unit="", now=now, then=now, low=now, high=now, method="")
-        for name, now in present.items()
-    ]
     advice = replace(build_advice(concurrency=8.0), goal="delay_seconds_mean")
-    watch = explanation.describe_risk(advice, build_load(), predictions).watch
-    assert f"{describe_quantity(advice.goal)} (60 s expected without the change)" in watch
+    assert describe_quantity(advice.goal) in explanation.describe_risk(advice, build_load()).watch

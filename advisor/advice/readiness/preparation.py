@@ -228,4 +228,4 @@ def _make_advice(raised: SettingValues, readiness: Readiness, inputs: AdviceInpu
         memory_bytes=make_memory_knob(advice, inputs),
         min_cpu_cores=None if present.is_known(SettingName.CPU) else raised.get(SettingName.CPU),
     )
-    return add_patches(replace(advice, risk=describe_risk(advice, inputs.findings.episode, ())), inputs.target)
+    return add_patches(replace(advice, risk=describe_risk(advice, inputs.findings.episode)), inputs.target)

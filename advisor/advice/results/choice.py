@@ -168,7 +168,7 @@ def make_choice(
     if adds_workers and leading.load.cause is FindingCode.API_SERVER_SLOW:
         advice = replace(advice, arithmetic=f"{WORKERS_OVERLAP_WRITES} {advice.arithmetic}".strip())
 
-    risk = describe_risk(advice, leading.load, predicted.predictions, is_kuberay=inputs.target.profile.is_kuberay)
+    risk = describe_risk(advice, leading.load, is_kuberay=inputs.target.profile.is_kuberay)
     forecasts = predicted.forecasts
     return Choice(
         advice=replace(advice, risk=risk),

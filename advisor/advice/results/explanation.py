@@ -12,7 +12,7 @@ harm. This module changes no value. For a step from 2 to 8 workers and from QPS 
 """
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Final
 
 from advisor.advice.loads.load import Load
@@ -27,7 +27,6 @@ from advisor.model.advice import (
     Contribution,
     Direction,
     KnobAdvice,
-    Prediction,
     Risk,
     keep_setting,
     raise_setting,
@@ -258,9 +257,7 @@ def describe_full_server(capacity: Capacity) -> str:
     )
 
 
-def describe_risk(
-    advice: Advice, load: Load, predictions: Sequence[Prediction], *, is_kuberay: bool = True
-) -> Risk | None:
+def describe_risk(advice: Advice, load: Load, *, is_kuberay: bool = True) -> Risk | None:
     """Return what may get worse with higher settings, which figures to watch, and the current values to go back to.
 
     The result is None unless the concurrency, QPS or the CPU limit is raised to a new value. So fewer workers alone
@@ -288,9 +285,6 @@ def describe_risk(
         summary += " The new Pod may need more room on its node."
 
     figure = describe_quantity(advice.goal or "queue_wait_seconds_mean")
-    goal = next((prediction for prediction in predictions if prediction.quantity == advice.goal), None)
-    if goal is not None:
-        figure += f" ({format_value(goal.now, 'seconds')} expected without the change)"
     return Risk(
         summary=summary,
         watch=f"the {figure}, webhook timeouts and 429 responses",

@@ -27,10 +27,9 @@ from advisor.model.incident import LoadDelay
 from advisor.model.inputs.change import CausingChange, Rollout, get_new_values, get_old_values, list_changed_values
 from advisor.model.phase import PhaseKind
 from advisor.model.report import Report
-from advisor.model.setting_table import SettingName
+from advisor.model.setting_table import LIMITER_SETTINGS, SettingName
 from advisor.model.setting_values import SettingValues
 
-_LIMITER_SETTINGS: Final = frozenset({SettingName.QPS, SettingName.BURST})
 _OWN_FAILURES: Final = (FindingCode.MEMORY_LIMITED, FindingCode.NOT_LEADER)
 
 
@@ -47,7 +46,7 @@ def follow_cut(report: Report, history: ChangeHistory, rollouts: Sequence[Rollou
         return None
     present = get_new_values(cut.settings).with_values(inputs.present)
     lost = get_old_values(cut.settings).select_above(present)
-    unsettable = _LIMITER_SETTINGS if find_qps_release(inputs.target.settings) else frozenset()
+    unsettable = LIMITER_SETTINGS if find_qps_release(inputs.target.settings) else ()
     settings = tuple(changed for changed in cut.settings if changed.setting in lost.keys() - unsettable)
     if not settings or have_failed(lost, inputs) or _ends_futile_step(cut, inputs):
         return None
