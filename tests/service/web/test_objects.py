@@ -2,6 +2,7 @@ import threading
 from types import SimpleNamespace
 
 import pytest
+from msgspec.structs import replace
 
 from advisor.analysis import Options
 from advisor.analysis.fleet import summarise_report
@@ -53,10 +54,22 @@ def test_all_objects_of_all_operators_are_listed_blocked_and_oldest_first(world)
 
 
 def test_pages_of_the_list_have_each_object_once(world):
-    first, second = page(world, "/objects"), page(world, "/objects?page=2")
-    assert "/objects?page=2" in first.hrefs()
+    first, second = page(world, "/objects?q=job-"), page(world, "/objects?q=job-&page=2")
+    assert "/objects?q=job-&page=2" in first.hrefs()
     assert [row[0].split()[0].partition("/")[2] for row in first.rows[1:] + second.rows[1:]] == list_names(world)
     assert "70 of 71" in first.text
+
+
+def test_many_objects_with_the_same_problem_share_a_row_that_links_to_them_all():
+    equal = [replace(make_chain(1), name=f"sweep-{number}") for number in range(8)]
+    world = make_object_world(a=[*equal, replace(make_chain(1), namespace="other")])
+    listed = page(world, "/objects")
+    assert len(listed.rows[1:]) == 2
+    assert "and 7 more" in listed.text
+    (address,) = (href for href in listed.hrefs() if "reason=" in href)
+    names = [row[0].split()[0].partition("/")[2] for row in page(world, address).rows[1:]]
+    assert names == [chain.name for chain in equal]
+    assert len(world.client().get("/objects?export=json").json["data"]["objects"]) == 9
 
 
 @pytest.mark.parametrize(

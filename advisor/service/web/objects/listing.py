@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
+from operator import attrgetter
 from typing import Final
 
 from flask import Response, g, request, url_for
@@ -11,7 +12,7 @@ from advisor.errors import AdvisorError
 from advisor.model.chain import ChainState
 from advisor.model.formatting import UNKNOWN, format_age, format_names
 from advisor.model.reason import RAY_KINDS
-from advisor.report.document_model import Block, Headline, Html, Paragraph, Row, Section, Span, Table
+from advisor.report.document_model import Block, Headline, Html, Line, Paragraph, Row, Section, Span, Table
 from advisor.report.documents.chain import describe_outcome
 from advisor.report.documents.report import make_report_document
 from advisor.report.rendering.markup import Markup, element
@@ -27,12 +28,14 @@ from advisor.service.web.objects.queries import (
     get_object_address,
     get_refusal_status,
 )
-from advisor.service.web.page_layout import View, redirect_to, render_select, render_view
+from advisor.service.web.page_layout import View, is_export, redirect_to, render_select, render_view
 from advisor.service.web.request_args import get_page, make_pager
 from advisor.service.web.whatif_requests import make_refusal
 
 _ROWS: Final = 50
 _FEW_ROWS: Final = 5
+_MIN_GROUP: Final = 5
+"""This many objects with the same problem share a row."""
 _MAX_OPTIONS: Final = 100
 """Values that a filter offers, those with most objects; the search finds the others."""
 _LABELS: Final = {"kind": {kind.lower(): kind for kind in RAY_KINDS}, "reason": {NO_REASON: "none is stated"}}
@@ -55,7 +58,7 @@ def list_matches(service: Service, text: str) -> Iterator[Block]:
     known = KnownObjects.read(service)
     query = ObjectQuery(text[:MAX_SEARCH_LENGTH], {})
     rows = known.objects.search(query.text, query.filters)
-    yield _make_table(known, rows[:_FEW_ROWS])
+    yield _make_table(known, [[row] for row in rows[:_FEW_ROWS]])
     if len(rows) > _FEW_ROWS:
         yield Paragraph(Span(f"All {len(rows):,} objects", href=query.get_address()))
 
@@ -63,14 +66,16 @@ def list_matches(service: Service, text: str) -> Iterator[Block]:
 def _make_list_view(service: Service, list_more: _ListMore) -> View:
     query, known = ObjectQuery.parse(request.args), KnownObjects.read(service)
     rows = known.objects.search(query.text, query.filters)
-    page = get_page(len(rows), _ROWS)
-    shown = rows[page.first - 1 : page.last]
+    names_each_object = bool(query.text) or "reason" in query.filters or is_export()
+    groups = [[row] for row in rows] if names_each_object else _group_equal_problems(rows)
+    page = get_page(len(groups), _ROWS)
+    shown = groups[page.first - 1 : page.last]
     is_filtered = bool(query.text or query.filters)
     content: list[Block] = [_make_table(known, shown)]
     if not rows:
         nothing = "It was not there at the last analysis." if "incident" in request.args else "No object matches."
         content = [Paragraph(nothing if is_filtered else "None is known.", style="empty")]
-    content.append(make_pager(page, len(rows), lambda number: query.get_address(page=number)))
+    content.append(make_pager(page, len(groups), lambda number: query.get_address(page=number)))
     title = f"{len(rows):,} matching" if is_filtered else "Not ready"
     sections = [
         _make_box(known.objects, query),
@@ -80,7 +85,7 @@ def _make_list_view(service: Service, list_more: _ListMore) -> View:
 
     def data() -> dict[str, object]:
         totals = {"count": len(rows), "page": page.number, "pages": page.count}
-        return {**totals, "objects": known.make_values(shown), **known.list_gaps()}
+        return {**totals, "objects": known.make_values([row for group in shown for row in group]), **known.list_gaps()}
 
     headline = Headline("Objects", blocks=list(_summarise(known)))
     operator = query.filters.get("operator", "")
@@ -111,19 +116,46 @@ def _summarise(known: KnownObjects) -> Iterator[Block]:
             )
 
 
-def _make_table(known: KnownObjects, rows: Sequence[ListedObject]) -> Table:
-    has_operators = len(known.objects.counts["operator"].keys() | {row.operator for row in rows}) > 1
+def _group_equal_problems(rows: Sequence[ListedObject]) -> list[list[ListedObject]]:
+    """Join the objects with a stated reason that no filter tells apart. A group takes the place of its oldest."""
+    get_problem = attrgetter(*FILTERS)
+    by_problem: dict[tuple[str, ...], list[ListedObject]] = {}
+    for row in rows:
+        by_problem.setdefault(get_problem(row), []).append(row)
+    groups = []
+    for row in rows:
+        equal = by_problem[get_problem(row)]
+        if row.reason == NO_REASON or len(equal) < _MIN_GROUP:
+            groups.append([row])
+        elif row is equal[0]:
+            groups.append(equal)
+    return groups
+
+
+def _make_table(known: KnownObjects, groups: Sequence[Sequence[ListedObject]]) -> Table:
+    has_operators = len(known.objects.counts["operator"].keys() | {group[0].operator for group in groups}) > 1
     heads = ("object", "state", "why", "age", "operator")[: None if has_operators else -1]
-    cells = [_make_row(row, is_outdated=row.operator in known.outdated)[: len(heads)] for row in rows]
+    cells = [_make_row(group, is_outdated=group[0].operator in known.outdated)[: len(heads)] for group in groups]
     return Table("Objects", heads, cells, numbers=(3,), style="objects")
 
 
-def _make_row(row: ListedObject, *, is_outdated: bool) -> Row:
+def _name_objects(group: Sequence[ListedObject]) -> Line:
+    """Link to the first object of a group, and to the list of all."""
+    first, chain = group[0], group[0].chain
+    link = Span(f"{chain.namespace}/{chain.name}", "name", href=get_object_address(first))
+    named = (link, " ", Span(chain.kind, "note"))
+    if len(group) == 1:
+        return named
+    query = ObjectQuery("", {name: getattr(first, name) for name in FILTERS})
+    return (*named, " ", Span(f"and {len(group) - 1:,} more", "word", href=query.get_address()))
+
+
+def _make_row(group: Sequence[ListedObject], *, is_outdated: bool) -> Row:
+    row = group[0]
     chain = row.chain
-    name = Span(f"{chain.namespace}/{chain.name}", "name", href=get_object_address(row))
     reason = "" if row.reason == NO_REASON else row.reason
     return (
-        (name, " ", Span(chain.kind, "note")),
+        _name_objects(group),
         make_state_badge(chain, is_outdated=is_outdated),
         (describe_outcome(chain), " ", Span(reason, "note")),
         format_age(row.time - datetime.fromisoformat(chain.created).timestamp()) if chain.created else UNKNOWN,
