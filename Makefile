@@ -196,6 +196,10 @@ dashboards-check: .venv-dashboards/.stamp ## fail if the dashboards are out of d
 dashboards-pictures: .venv-test/.stamp ## draw the dashboards for the docs into docs/pictures
 	$(TEST)/python -m scripts.dashboards.pictures
 
+.PHONY: demo-history
+demo-history: .venv-test/.stamp ## let the service watch the demo's operators, and write the history that the demo opens with
+	$(TEST)/python -m scripts.demo_history
+
 # Needs chromium.
 .PHONY: pictures
 pictures: .venv-test/.stamp ## take screenshots of the demo into docs/pictures

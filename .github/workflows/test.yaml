@@ -18,6 +18,7 @@ jobs:
         python: [.venv-python/bin/python, python3.11] # the pinned one, and the oldest supported
     env:
       TEST_PYTHON: ${{ matrix.python }}
+      WITH_COVERAGE: "1"
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {persist-credentials: false}

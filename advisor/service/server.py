@@ -7,6 +7,7 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from errno import EADDRINUSE
+from functools import partial
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Final
@@ -30,6 +31,7 @@ from advisor.service.scheduling.scheduler import Scheduler
 from advisor.service.scheduling.sidecar_checks import SidecarChecks
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget, WatchPlan, make_watch_plan
+from advisor.service.state.freshness import has_outdated_report
 from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
 from advisor.service.state.lost_operators import LostOperators
 from advisor.service.state.notices import Notice, Notifier
@@ -38,7 +40,7 @@ from advisor.service.store.connections import MAX_UNWRITTEN_BYTES
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.store import Store
 from advisor.service.web import api, mcp_endpoint, metrics, pages
-from advisor.service.web.page_layout import DEMO, HEALTH_ISSUES, make_error_response
+from advisor.service.web.page_layout import DEMO, HEALTH_ISSUES, IS_OUTDATED, make_error_response
 from advisor.service.web.security import AccessPolicy, protect, serve_below_prefix
 from advisor.sources.metrics.scraping import Clock
 
@@ -68,7 +70,9 @@ class Advisor:
     the configuration names cannot be read.
     """
 
-    def __init__(self, config: Config, clock: Clock | None = None, describe_demo: Callable[[], str] = str) -> None:
+    def __init__(
+        self, config: Config, clock: Clock | None = None, describe_demo: Callable[[str], str] | None = None
+    ) -> None:
         self._clock = clock or Clock()
         self._stop = threading.Event()
         self.store = Store.open(
@@ -152,13 +156,9 @@ class Advisor:
         """Tell the pages which kind of source each operator has, without reading the sources."""
         self._kinds = {operator.name: operator.kind for operator in operators}
 
-    def apply(self, config: Config) -> None:
-        """Apply a new configuration, except address and store path.
-
-        Operators that stay keep their state, and waiting notices go to the new webhook of the same kind. If a
-        configured file cannot be read, nothing changes.
-        """
-        context = AnalysisContext(
+    def make_context(self, config: Config) -> AnalysisContext:
+        """Return what the analyses of this service read from, and write to."""
+        return AnalysisContext(
             config.analysis,
             config.schedule.timeout_seconds,
             config.schedule.last_seconds,
@@ -172,7 +172,14 @@ class Advisor:
             standings=self.standings,
             get_incidents=self.store.record.recall,
         )
-        plan = make_watch_plan(config.operators, context, self._history)
+
+    def apply(self, config: Config) -> None:
+        """Apply a new configuration, except address and store path.
+
+        Operators that stay keep their state, and waiting notices go to the new webhook of the same kind. If a
+        configured file cannot be read, nothing changes.
+        """
+        plan = make_watch_plan(config.operators, self.make_context(config), self._history)
         self._access = _make_access(config, self._host)
         self.store.retention = config.store
         self._notifier.rules = config.notify
@@ -387,6 +394,7 @@ def create_app(service: Service, access: AccessPolicy | Callable[[], AccessPolic
     app = Flask("advisor.service.web", static_folder=None, template_folder=None)
     app.extensions[HEALTH_ISSUES] = service.health_issues
     app.extensions[DEMO] = service.describe_demo
+    app.extensions[IS_OUTDATED] = partial(has_outdated_report, service)
     app.config["MAX_CONTENT_LENGTH"] = _MAX_BODY_BYTES
     get_access = (lambda: access) if isinstance(access, AccessPolicy) else access
     protect(app, get_access)

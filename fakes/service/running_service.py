@@ -1,6 +1,6 @@
 """A service with a history that tests fill."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 from unittest.mock import patch
@@ -85,7 +85,7 @@ class World:
     objects: ObjectIndex = field(default_factory=ObjectIndex)
     pastes: PasteRunner = field(default_factory=lambda: PasteRunner(seconds=HANG_SECONDS))
     """A paste is analysed at a low priority, so on a busy machine it can take longer than the service allows."""
-    playing: str = ""
+    describe_demo: Callable[[str], str] | None = None
     """What a demo is playing."""
 
     def analysed(self, operator: str, time: float = NOW - 60.0, **changed: object) -> int:
@@ -108,7 +108,7 @@ class World:
             scrapes=lambda: self.scrapes,
             objects=self.objects,
             pastes=self.pastes,
-            describe_demo=lambda: self.playing,
+            describe_demo=self.describe_demo,
         )
         return make_app(service, self.access)
 

@@ -9,7 +9,7 @@ from typing import Any, Final, Protocol
 from advisor.analysis import Options
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, make_operator
 from advisor.cli.serving.demo_sidecar import DemoSidecar
-from advisor.cli.serving.live_demo import make_operator_spec
+from advisor.cli.serving.past_service import make_operator_spec
 from advisor.model.advice import Recommendation
 from advisor.model.report import Report
 from advisor.service.configuration.operators import OperatorSpec

@@ -155,6 +155,16 @@ class TestRefresh:
             expect(page.locator("#history tbody tr")).to_have_count(3)
             expect(page.locator(".live-state")).to_contain_text("Live")
 
+    def test_page_is_not_called_live_while_its_data_are_out_of_date(self, browser: Browser) -> None:
+        world = make_world()
+        world.now += 86_400.0
+        with visit(browser, world, "/operators/one") as page:
+            expect(page.locator(".live-bar")).to_have_attribute("data-state", "outdated")
+            expect(page.locator(".live-state")).not_to_contain_text("Live")
+            world.now = NOW
+            advance_clock(page, PERIOD_MS)
+            expect(page.locator(".live-state")).to_contain_text("Live")
+
     def test_hidden_page_stops_requests_until_visible(self, browser: Browser) -> None:
         world = make_world()
         hide = "Object.defineProperty(document, 'hidden', {value: %s, configurable: true});"

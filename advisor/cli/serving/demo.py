@@ -51,7 +51,7 @@ def demo(*, port: int | None, opens: bool, seconds: float | None, check: bool) -
 
 
 def _check() -> int:
-    from advisor.cli.serving.live_demo import PastService, make_main_operator
+    from advisor.cli.serving.past_service import PastService, make_main_operator
     from advisor.service.demo.demo_operator import WatchIntervals, replay_history
     from advisor.service.demo.story import SeenFinding, Story, judge
     from advisor.service.scheduling.standing_store import StandingStore
@@ -73,7 +73,7 @@ def _check() -> int:
         operator = make_main_operator(story, _CHECK_START, store, intervals)
         operator.serve()
         try:
-            replay_history(operator, service, intervals, _CHECK_START, lambda: end, threading.Event())
+            replay_history(operator, service, intervals, _CHECK_START, end)
         finally:
             operator.end()
     judged = judge(story, seen)
@@ -93,23 +93,20 @@ def _make_document(judged: "Sequence[Judgement]") -> Document:
 
 
 def _run(port: int | None, *, opens: bool, seconds: float | None) -> int:
-    from advisor.cli.serving.live_demo import LiveDemo
-    from advisor.service.demo.demo_operator import WatchIntervals
-    from advisor.service.demo.story import LIVE_CHAPTERS, Story
+    from advisor.cli.serving.live_demo import STORY, LiveDemo
     from advisor.sources.net.interruption import first_signal
 
     log_to_stderr()
-    stop, story = threading.Event(), Story(LIVE_CHAPTERS)
+    stop = threading.Event()
     end = None if seconds is None else time.monotonic() + seconds
     with first_signal(stop.set):
-        live = LiveDemo(_free_port() if port is None else port, story, WatchIntervals())
+        live = LiveDemo(_free_port() if port is None else port)
         try:
-            click.echo("simulating the last minutes; the address follows", err=True)
-            serving = f"serving {live.address}; Ctrl-C ends it\nthe pages fill up while the last minutes are replayed"
-            live.begin(stop, lambda: click.echo(serving, err=True))
+            click.echo("loading the last minutes; the address follows", err=True)
+            live.open()
             if not stop.is_set():
                 _introduce(live, opens=opens)
-            _follow(live, story, stop, end)
+            _follow(live, STORY, stop, end)
         finally:
             live.end()
     return 0
@@ -127,11 +124,13 @@ def _free_port() -> int:
 
 
 def _introduce(live: "LiveDemo", *, opens: bool) -> None:
-    from advisor.cli.serving.live_demo import MAIN, NEW, QUIET
+    from advisor.cli.serving.live_demo import NEW, QUIET
+    from advisor.service.demo.story import MAIN
 
     overview = f"{live.address}operators/{MAIN}"
     click.echo(
-        f"the last {live.seconds / 60:.0f} minutes are replayed; from now on three simulated operators are live\n"
+        f"serving {live.address}; Ctrl-C ends it\n"
+        f"three simulated operators are live, with a history of {live.seconds / 60:.0f} minutes\n"
         f"  {overview}  start here: past incidents, changes that helped or did harm, and a hot object\n"
         f"  {live.address}advisory/{QUIET}  a recommendation that is still to be applied\n"
         f"  {live.address}advisory/{NEW}  a first day: what a quiet operator can take, and how to prepare it\n"

@@ -45,7 +45,7 @@ _REFUSAL: Final = Statement(
     message="pods is forbidden: exceeded quota: compute, requested: pods=1, used: pods=100, limited: pods=100",
 )
 _CHANGES_SHARE = 0.25
-"""Enough for one chapter. Each replayed analysis reads all kept changes, which is most of the time of the start."""
+"""Enough for one chapter. Each analysis reads all kept changes, which is most of its time."""
 
 
 class DemoSidecar:

@@ -1,6 +1,5 @@
 """The simulated operators of the demo: their load, their metrics endpoint and their replayed history."""
 
-import threading
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from itertools import count
@@ -202,18 +201,13 @@ class Observer(Protocol):
 
 
 def replay_history(
-    operator: DemoOperator,
-    observer: Observer,
-    intervals: WatchIntervals,
-    start: float,
-    until: Callable[[], float],
-    stop: threading.Event,
+    operator: DemoOperator, observer: Observer, intervals: WatchIntervals, start: float, until: float
 ) -> None:
-    """Replay an operator's history from where it stands until `until()`, which may advance, or until it is stopped."""
+    """Replay an operator's history from where it stands up to the Unix time `until`; it began at `start`."""
     scrapes_per_analysis = round(intervals.analysis_seconds / intervals.scrape_seconds)
     for step in count(round(operator.seconds / intervals.scrape_seconds) + 1 if operator.seconds else 0):
         time = start + step * intervals.scrape_seconds
-        if stop.is_set() or time > until():
+        if time > until:
             return
         operator.play(time - start)
         observer.keep(operator, time, operator.answer(SELECTION))

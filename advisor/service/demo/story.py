@@ -12,6 +12,8 @@ from advisor.model.report import Report
 from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, SettingName
 from advisor.simulator.parameters import OperatorSettings
 
+MAIN: Final = "kuberay"
+"""The name of the operator that goes through the story."""
 START: Final = OperatorSettings(concurrency=1, qps=100.0, burst=200)
 """KubeRay's defaults, with which the operator starts."""
 FULL_NAMESPACE: Final = "research"
@@ -39,7 +41,7 @@ _TRIAL_SECONDS: Final = 105.0
 """The calm time after which a burst is known to be whole, and so counts as a trial of its settings."""
 _CRASH_SECONDS: Final = 105.0
 CLOSING_CHAPTER: Final = "stuck clusters"
-"""The chapter in which the demo goes live; earlier chapters are replayed as history."""
+"""The chapter in which the demo opens; earlier chapters are its stored history."""
 PERIODS: Final = 2
 """Number of analyses within which a fault has to be found."""
 
@@ -186,7 +188,7 @@ CHAPTERS: Final = (
     ),
 )
 LIVE_CHAPTERS: Final = (*CHAPTERS[:-1], replace(CHAPTERS[-1], seconds=900.0))
-"""The closing chapter already runs while the earlier ones are replayed, which takes minutes on a busy machine."""
+"""A longer closing chapter gives a visitor time to look around before the story begins again."""
 PAST_BURST: Final = (
     replace(CHAPTERS[0], settings=None, seconds=90.0),
     Chapter(

@@ -148,7 +148,7 @@ class Scheduler:
     def is_watched(self, name: str) -> bool:
         """Return whether an operator is a target, or may be found by a search that has not yet succeeded.
 
-        Before the start all count as watched: the demo serves its replayed past until then.
+        Before the start all count as watched: the demo serves its stored history until then.
         """
         if self._loop is None:
             return True

@@ -222,12 +222,7 @@ class OperatorTarget:
         task = replace(task, incidents=context.get_incidents(self.name, self._get_span(now)))
         if context.standings is not None:
             task = replace(task, days=context.standings.list_days(self.name, now))
-        if self.history is None:
-            result = context.run(task, context.timeout_seconds, stop)
-        else:
-            source = self.history.source(self.name, self._get_span(now))
-            loaded = load_source(source, overrides=self.spec.to_source().overrides)
-            result = analyse_loaded(loaded, task)
+        result = self.run_task(task, stop)
         context.installations[self.name] = result.installation
         if context.standings is not None and result.standing is not None:
             if context.is_quick:
@@ -242,6 +237,13 @@ class OperatorTarget:
         if context.objects is not None:
             context.objects.keep(self.name, result.objects)
         return result.report
+
+    def run_task(self, task: AnalysisTask, stop: threading.Event) -> AnalysisResult:
+        """Read the operator's source and analyse it, without storing anything."""
+        if self.history is None:
+            return self.context.run(task, self.context.timeout_seconds, stop)
+        source = self.history.source(self.name, self._get_span(task.now))
+        return analyse_loaded(load_source(source, overrides=self.spec.to_source().overrides), task)
 
 
 def _select_time(spec: PrometheusSpec | None, window: Window) -> PrometheusSpec:

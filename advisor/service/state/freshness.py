@@ -72,6 +72,12 @@ def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Ma
     return reasons
 
 
+def has_outdated_report(service: Service, operator: str) -> bool:
+    """Whether an operator has a report, and that report is out of date."""
+    status = service.store.status(operator)
+    return status is not None and operator in explain_outdated(service, [status])
+
+
 def get_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
     """Return an operator's present state: critical until an incident's end is known, else by the findings."""
     if status.incident is not None:

@@ -146,8 +146,8 @@ class Service:
     deliveries: Callable[[], Sequence[DeliveryFigures]] = tuple
     is_watched: Callable[[str], bool] = lambda _: True
     """False for an operator of the history that was removed or renamed."""
-    describe_demo: Callable[[], str] = str
-    """What a demo is playing, for all pages; "" if the operators are real."""
+    describe_demo: Callable[[str], str] | None = None
+    """Says what is happening to an operator of a demo, or to all for "". None if the operators are real."""
     loads: LoadHistory = field(init=False, repr=False, compare=False)
     """Histories of keys and priorities."""
 

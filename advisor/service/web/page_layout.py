@@ -104,6 +104,8 @@ HEALTH_ISSUES: Final = "kuberay-advisor-health-issues"
 """Key in `app.extensions` of the function that returns current problems."""
 DEMO: Final = "kuberay-advisor-demo"
 """Key in `app.extensions` of the function that says what a demo is playing."""
+IS_OUTDATED: Final = "kuberay-advisor-is-outdated"
+"""Key in `app.extensions` of the function that says whether an operator's last report is out of date."""
 OPERATORS: Final = "kuberay-advisor-operators"
 """Key in `app.extensions` of the function that returns the names of all operators."""
 PROBLEM_TYPE: Final = "application/problem+json"
@@ -145,7 +147,9 @@ def is_export() -> bool:
 def _render_parts(view: View) -> tuple[Markup, list[html_document.Section]]:
     """Render what precedes the sections, and the sections."""
     document = Document(view.headline, view.sections)
-    return blocks([render_block(*_list_banners(), *view.above), render_header(document)]), render_sections(document)
+    return blocks([render_block(*_list_banners(view.operator), *view.above), render_header(document)]), render_sections(
+        document
+    )
 
 
 def asset_address(name: str) -> str:
@@ -156,6 +160,7 @@ def asset_address(name: str) -> str:
 
 
 def _render_page(view: View) -> str:
+    operators = _list_operators()
     head = [element("link", rel="stylesheet", href=asset_address(name)) for name in _SHEETS]
     head.append(element("link", rel="icon", type="image/svg+xml", href=asset_address("favicon.svg")))
     head += [element("script", src=asset_address(name), defer="") for name in _SCRIPTS]
@@ -166,16 +171,27 @@ def _render_page(view: View) -> str:
         # The script updates the page in place, and keeps opened details open.
         content = f"{view.refresh_seconds or _REFRESH_SECONDS}"
         goes_on = "" if view.refresh_seconds else None
-        head.append(element("meta", name="advisor-refresh", content=content, data_goes_on=goes_on))
+        outdated = "" if _are_outdated([view.operator] if view.operator else operators) else None
+        head.append(
+            element("meta", name="advisor-refresh", content=content, data_goes_on=goes_on, data_outdated=outdated)
+        )
     return served_page(
         _title(view),
         *_render_parts(view),
         skip=view.skip,
         head=head,
-        navigation=render_navigation(view.operator, _list_operators()),
+        navigation=render_navigation(view.operator, operators),
         classes=view.classes,
         below=_render_footer(view),
     )
+
+
+def _are_outdated(operators: Sequence[str]) -> bool:
+    """Whether the reports of all operators of a page are out of date, so that the page must not call itself live."""
+    try:
+        return bool(operators) and all(map(current_app.extensions[IS_OUTDATED], operators))
+    except StoreReadError:
+        return True
 
 
 def _list_warnings() -> list[str]:
@@ -184,10 +200,10 @@ def _list_warnings() -> list[str]:
     return [f"{issue.text}." for issue in list_issues() if issue.is_grave]
 
 
-def _list_banners() -> Iterator[Block]:
+def _list_banners(operator: str) -> Iterator[Block]:
     """Yield what is above every page: that it is a demo, and the warnings."""
-    if playing := current_app.extensions.get(DEMO, str)():
-        yield Paragraph((Span("Demo", "strong"), f" with simulated operators. {playing}"), style="demo")
+    if describe := current_app.extensions.get(DEMO):
+        yield Paragraph((Span("Demo", "strong"), f" with simulated operators. {describe(operator)}"), style="demo")
     yield from (Paragraph(warning, style="stale", role="alert") for warning in _list_warnings())
 
 
@@ -260,7 +276,8 @@ def _html(view: View) -> str:
 
 def _markdown(view: View) -> str:
     document, root = Document(view.headline, view.sections), request.host_url.rstrip("/")
-    return f"{render_markdown_page(document, [*_list_banners(), *view.above], root)}\nFrom <{_get_absolute_url()}>\n"
+    above = [*_list_banners(view.operator), *view.above]
+    return f"{render_markdown_page(document, above, root)}\nFrom <{_get_absolute_url()}>\n"
 
 
 def _json(view: View) -> bytes:

@@ -21,7 +21,7 @@ from advisor.analysis import Options
 from advisor.analysis.fleet import describe_failure
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, make_operator
 from advisor.cli.serving.demo_sidecar import DemoSidecar
-from advisor.cli.serving.live_demo import make_operator_spec
+from advisor.cli.serving.past_service import make_operator_spec
 from advisor.errors import AdvisorError
 from advisor.model.inputs.policy import Policy
 from advisor.model.reason import Owner

@@ -42,6 +42,11 @@ def list_files(folder: Path) -> list[str]:
     return [path.name for path in folder.iterdir() if not path.name.startswith(".coverage")]
 
 
+def _count_scheduled(port: int) -> int:
+    """Count the operators for which a scheduled analysis has ended."""
+    return get(port, "/metrics")[1].count("kuberay_advisor_analysis_duration_seconds{")
+
+
 @pytest.mark.process_coverage
 @pytest.mark.long
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
@@ -49,11 +54,6 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         until(lambda: read_port(log))
         port = read_port(log)
         assert port is not None
-        # The pages have a report as soon as the address is shown, long before the replay ends.
-        assert json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"]
-        assert "check the source" not in get(port, "/")[1]
-        assert "are live" not in log.read_text().partition("serving ")[0]
-        until(lambda: "are live" in log.read_text(), 3 * HANG_SECONDS)  # the replay takes minutes on a busy machine
         for path in ("/", "/operators/kuberay", "/operators/kuberay-staging", "/data"):
             assert get(port, path)[0] == 200
         assert "Ray has not reported" not in get(port, "/objects?state=blocked")[1].partition("<tbody>")[2]
@@ -62,7 +62,6 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         overview = get(port, "/operators/kuberay")[1]
         assert all(part in overview for part in ("API server", "/incidents/1", "helped", "cost-exporter"))
         assert "The operator kuberay is in chapter 10 of 10: The namespace research" in overview
-        assert "being replayed" not in overview
         assert run("mcp", "--service", f"http://127.0.0.1:{port}", "--call", "list_operators") == 0
         metrics = get(port, "/metrics")[1]
         assert 'kuberay_advisor_current{operator="kuberay",setting="concurrency"}' in metrics
@@ -93,11 +92,12 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert "team-a/standing-0" in keys
         assert "cost-exporter" in keys
         assert "-100" in get(port, "/priorities/kuberay")[1]
-        # The replayed history has a snapshot, so a what-if need not wait for the next analysis.
+        # The stored history has a snapshot, so a what-if need not wait for the next analysis.
         assert "Settings to try" in get(port, "/what-if/kuberay")[1]
-        # The reports so far are replayed; the first scheduled one reads samples scraped over HTTP.
-        last = kept[0]["id"]
-        until(lambda: json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"][0]["id"] > last)
+        # The schedule takes over from the history, and finds no further incident or change.
+        until(lambda: _count_scheduled(port) == 3, 3 * HANG_SECONDS)
+        assert json.loads(get(port, "/api/v1/operators/kuberay/incidents")[1])["incidents"][0] == latest
+        assert len(json.loads(get(port, "/api/v1/operators/kuberay/changes")[1])["changes"]) == len(changes)
         assert "Slowest starts" in get(port, "/keys/kuberay")[1]
         until(lambda: "reconcileConcurrency" in get(port, "/advisory/kuberay-new")[1])
         process.send_signal(signal.SIGINT)
@@ -110,8 +110,11 @@ def test_demo_serves_its_first_report_and_can_be_stopped_during_the_replay(tmp_p
         until(lambda: read_port(log))
         port = read_port(log)
         assert json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"]
-        for path in ("/", "/operators/kuberay"):
-            assert get(port, path)[0] == 200
+        assert len(json.loads(get(port, "/api/v1/operators/kuberay/incidents")[1])["incidents"]) == 3
+        for name in ("kuberay", "kuberay-staging", "kuberay-new"):
+            status, text = get(port, f"/operators/{name}")
+            assert status == 200
+            assert f"simulated operators. The operator {name} " in text
         process.send_signal(signal.SIGTERM)
         assert process.wait(HANG_SECONDS) == 0
     assert list_files(tmp_path / "home") == []
@@ -120,7 +123,7 @@ def test_demo_serves_its_first_report_and_can_be_stopped_during_the_replay(tmp_p
 @pytest.mark.process_coverage
 def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
-        until(lambda: "simulating" in log.read_text())
+        until(lambda: "loading" in log.read_text())
         process.send_signal(signal.SIGTERM)
         assert process.wait(HANG_SECONDS) == 0
         assert "are live" not in log.read_text()

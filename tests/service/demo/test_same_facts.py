@@ -1,8 +1,10 @@
-"""After each report of the demo's story, pages, API, metrics and notices state the same facts."""
+"""After each report of the demo's story, pages, API, metrics and notices state the same facts.
+
+The same replay shows whether the demo's stored history is still what the service concludes.
+"""
 
 import html
 import re
-import threading
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
@@ -11,14 +13,15 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 from prometheus_client.samples import Sample
 
-from advisor.cli.serving.live_demo import MAIN, LiveDemo
+from advisor.cli.serving.live_demo import OPENING_SECONDS, DemoService, LiveDemo
+from advisor.cli.serving.past_service import FixedClock
 from advisor.model.formatting import format_age, format_instant, format_setting
-from advisor.service.demo.demo_operator import WatchIntervals
-from advisor.service.demo.story import CHAPTERS, START, Story
+from advisor.service.demo.story import CHAPTERS, MAIN, START, Story
 from fakes.http.servers import serve_in_thread
 from fakes.http.webhook_server import Hook, statuses
 from fakes.waiting import HANG_SECONDS, until
 from lab.shift.orders import read_pages
+from scripts.demo_history import HistoryWriter
 from tests.messages import Mentions
 from tests.report.verdict.contradictions import check_moments
 from tests.report.verdict.moments import format_notice
@@ -26,6 +29,8 @@ from tests.report.verdict.staleness import GRACE_SECONDS, TrueTimes, check_truth
 from tests.service.web.pages import ParsedPage
 
 pytestmark = [pytest.mark.long, pytest.mark.untraced]
+_START: Final = 1_790_000_040.0
+"""A whole minute, but another one than that of the stored history."""
 _TITLES: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst"}
 _FLAGS: Final = {"concurrency": "--reconcile-concurrency", "qps": "--qps", "burst": "--burst"}
 _EFFECTS: Final = {"better": "helped", "worse": "did harm", None: "awaits"}
@@ -77,28 +82,60 @@ def _look(client: httpx.Client, hook: Hook, seconds: float) -> Moment:
     )
 
 
+def _list_conclusions(demo: DemoService) -> dict:
+    """Return what a service has concluded about each operator, without the figures that rounding may change."""
+    store, conclusions = demo.advisor.store, {}
+    for name in store.operators():
+        conclusions[name, "reports"] = [
+            (row.time, row.verdict.finding, [knob.value for _, knob in row.verdict.knobs()])
+            for row in store.reports(name)
+        ]
+        conclusions[name, "headline"] = store.latest(name).verdict.verdict
+        incidents = [recorded.incident for recorded in store.record.list_incidents(name)]
+        conclusions[name, "incidents"] = [
+            (round(incident.since), incident.request_count, [phase.cause for phase in incident.phases])
+            for incident in incidents
+        ]
+        conclusions[name, "changes"] = [(change.setting, change.before, change.after) for change in store.changes(name)]
+    return conclusions
+
+
 @pytest.fixture(scope="module")
-def moments(tmp_path_factory: pytest.TempPathFactory) -> list[Moment]:
-    hook, stop, seen, story = Hook(statuses(200)), threading.Event(), list[Moment](), Story()
+def replay(tmp_path_factory: pytest.TempPathFactory) -> tuple[list[Moment], dict]:
+    """Replay the demo up to its opening; return the moments of its main operator, and the conclusions."""
+    hook, seen = Hook(statuses(200)), list[Moment]()
     url_file = tmp_path_factory.mktemp("demo") / "webhook"
     url_file.write_text(hook.url)
-    live = LiveDemo(0, story, WatchIntervals(), {"notify.webhook_url_file": str(url_file)})
 
     def look(operator: str) -> None:
-        if operator == MAIN and live.seconds < story.seconds:
-            seen.append(_look(client, hook, live.seconds))
-        else:
-            stop.set()
+        if operator == MAIN:
+            seen.append(_look(client, hook, writer.demo.seconds))
 
+    writer = HistoryWriter(_START, {"notify.webhook_url_file": str(url_file)}, look)
     with (
         serve_in_thread(hook, hook.released),
-        httpx.Client(base_url=live.address, trust_env=False, timeout=HANG_SECONDS) as client,
+        httpx.Client(base_url=writer.demo.address, trust_env=False, timeout=HANG_SECONDS) as client,
     ):
         try:
-            live.begin(stop, on_report=look)
+            writer.demo.advisor.start_serving()
+            writer.replay(OPENING_SECONDS)
+            return seen, _list_conclusions(writer.demo)
         finally:
-            live.end()
-    return seen
+            writer.demo.end()
+
+
+@pytest.fixture(scope="module")
+def moments(replay) -> list[Moment]:
+    return replay[0]
+
+
+def test_stored_history_is_what_the_service_concludes_today(replay) -> None:
+    demo = LiveDemo(0, FixedClock(_START + OPENING_SECONDS))
+    try:
+        demo.open()
+        assert _list_conclusions(demo) == replay[1], "run `make demo-history`"
+    finally:
+        demo.end()
 
 
 def test_state_and_its_headline(moments: list[Moment]) -> None:
@@ -249,9 +286,9 @@ def test_step_during_the_stream_has_its_result_and_ends_the_backlog(moments: lis
     assert stream.seconds - stream.pause_seconds < incident["last_late"] - incident["since"] < stream_seconds
 
 
-def test_banner_says_that_the_past_is_replayed_and_what_is_happening(moments: list[Moment]) -> None:
+def test_banner_says_what_is_happening(moments: list[Moment]) -> None:
     for moment in moments:
-        assert re.search(r"being replayed .* kuberay is in chapter \d+ of 10: ", moment.pages["overview"])
+        assert re.search(r"kuberay is in chapter \d+ of 10: ", moment.pages["overview"])
         assert "Metrics show no objects" not in moment.pages["overview"]  # the operator has a watcher
 
 

@@ -3,7 +3,6 @@
 import importlib
 import re
 import socket
-import threading
 import webbrowser
 from dataclasses import replace
 
@@ -12,7 +11,8 @@ from click.testing import CliRunner
 
 from advisor.analysis.inputs.simulated_operator import scrape_operator
 from advisor.cli.commands import cli
-from advisor.cli.serving.live_demo import MAIN, LiveDemo, PastService, get_advised_settings, make_main_operator
+from advisor.cli.serving.live_demo import LiveDemo
+from advisor.cli.serving.past_service import PastService, get_advised_settings, make_main_operator
 from advisor.model.finding import FindingCode
 from advisor.model.report import Report
 from advisor.service.demo.demo_operator import (
@@ -22,7 +22,17 @@ from advisor.service.demo.demo_operator import (
     make_quiet_operator,
     replay_history,
 )
-from advisor.service.demo.story import CHAPTERS, CLOSING_CHAPTER, PERIODS, START, Chapter, SeenFinding, Story, judge
+from advisor.service.demo.story import (
+    CHAPTERS,
+    CLOSING_CHAPTER,
+    MAIN,
+    PERIODS,
+    START,
+    Chapter,
+    SeenFinding,
+    Story,
+    judge,
+)
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
@@ -87,13 +97,13 @@ class PhaseObserver:
 
 @pytest.fixture(scope="module")
 def replayed_story() -> tuple[PhaseObserver, Store]:
-    """Replay the whole story once. In `make test-long`, the replay of the running demo stands for it (test_demo.py)."""
+    """Replay the whole story once. In `make test-long`, the replay of test_same_facts.py stands for it."""
     store = Store.open(None, now=BEGIN)
     watching = PhaseObserver(store)
     actor = watching.actor = make_main_operator(STORY, BEGIN, store, INTERVALS)
     actor.serve()
     try:
-        replay_history(actor, watching, INTERVALS, BEGIN, lambda: BEGIN + STORY.seconds, threading.Event())
+        replay_history(actor, watching, INTERVALS, BEGIN, BEGIN + STORY.seconds)
     finally:
         actor.end()
     return watching, store
@@ -153,7 +163,7 @@ def test_second_round_asks_for_the_lost_workers_within_90_seconds_and_keeps_aski
         actor.serve()
         try:
             end = reset + STORY.get_begin(STORY.get_number("more workers"))
-            replay_history(actor, service, INTERVALS, BEGIN, lambda: end, threading.Event())
+            replay_history(actor, service, INTERVALS, BEGIN, end)
         finally:
             actor.end()
     last_in_time = max(time for time in reports if time <= reset + 90.0)
@@ -279,7 +289,7 @@ def test_browser_opens_only_on_request_and_absence_is_reported(
         return is_there
 
     monkeypatch.setattr(webbrowser, "open", show)
-    live = LiveDemo(0, STORY, INTERVALS)
+    live = LiveDemo(0)
     try:
         demo._introduce(live, opens=False)
         assert opened == []

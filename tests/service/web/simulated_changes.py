@@ -1,11 +1,10 @@
 """A simulated operator whose settings change, watched by the service in virtual time."""
 
-import threading
 from dataclasses import dataclass, field, replace
 
 from msgspec.structs import replace as replace_rules
 
-from advisor.cli.serving.live_demo import PastService
+from advisor.cli.serving.past_service import PastService
 from advisor.model.finding import FindingCode
 from advisor.model.report import Report
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals, make_story_operator, replay_history
@@ -61,7 +60,7 @@ def watch(*periods: Chapter) -> Run:
     operator.serve()
     try:
         end = run.world.now - 1.0
-        replay_history(operator, PastService(store, sink, INTERVALS), INTERVALS, BEGIN, lambda: end, threading.Event())
+        replay_history(operator, PastService(store, sink, INTERVALS), INTERVALS, BEGIN, end)
     finally:
         operator.end()
     return run

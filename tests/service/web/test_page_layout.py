@@ -110,7 +110,7 @@ def test_unlisted_asset_is_404(name: str) -> None:
 def test_only_the_pages_of_a_demo_say_so(path: str) -> None:
     world = make_world()
     assert "simulated operators" not in world.client().get(path).text
-    world.playing = "Now playing a burst"
+    world.describe_demo = lambda _operator: "Now playing a burst"
     assert "with simulated operators. Now playing a burst" in world.client().get(path).text
 
 

@@ -1,12 +1,11 @@
 """The service on simulated operators in virtual time: what is ongoing, what is over, and rollouts."""
 
-import threading
 from dataclasses import replace
 from functools import partial
 
 import pytest
 
-from advisor.cli.serving.live_demo import PastService
+from advisor.cli.serving.past_service import PastService
 from advisor.model.finding import FindingCode, Severity
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals, make_story_operator, replay_history
 from advisor.service.demo.story import START, Chapter, Story
@@ -34,7 +33,7 @@ def watch(*chapters, analysis_seconds=30.0):
     operator = DemoOperator("prod/eu", make_story_operator(story, start, lambda: None))
     operator.serve()
     try:
-        replay_history(operator, service, intervals, start, lambda: NOW - 1.0, threading.Event())
+        replay_history(operator, service, intervals, start, NOW - 1.0)
         service.analyse(operator, NOW)
     finally:
         operator.end()

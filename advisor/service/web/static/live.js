@@ -245,23 +245,31 @@
 
   const shouldRefresh = () => goesOn() || (isLive && !document.hidden);
 
+  const getState = () => {
+    if (!isLive) {
+      return "Paused";
+    }
+    if (failures) {
+      return "Waiting";
+    }
+    return wanted.dataset.outdated === undefined ? "Live" : "Outdated";
+  };
+
   const showState = () => {
-    const kind = !isLive ? "Paused" : failures ? "Waiting" : "Live";
+    const kind = getState();
     bar.dataset.state = kind.toLowerCase();
-    state.textContent = `${kind}, as of ${clock(refreshed)}`;
+    state.textContent = kind === "Outdated" ? "No new data" : `${kind}, as of ${clock(refreshed)}`;
     toggle.textContent = isLive ? "Pause" : "Resume";
   };
 
   const periodSeconds = () =>
     Math.min(Math.max(Number(wanted.content) || 30, 2) * 2 ** Math.min(failures, 6), LONGEST_SECONDS);
 
-  // Sets the update interval.
+  // Takes over a new page's update interval, and what it says about its data.
   const follow = (given) => {
     wanted.content = given?.content ?? "";
-    if (given?.dataset.goesOn === undefined) {
-      delete wanted.dataset.goesOn;
-    } else {
-      wanted.dataset.goesOn = "";
+    for (const name of ["data-goes-on", "data-outdated"]) {
+      wanted.toggleAttribute(name, given?.hasAttribute(name) ?? false);
     }
   };
 
