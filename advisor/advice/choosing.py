@@ -226,15 +226,27 @@ def _list_standing(
 ) -> SettingValues:
     """Return the values that were recommended before, are not applied yet, and that no ceiling forbids.
 
-    There are none once all loads have been in time with the present settings and nothing waits: the values have then
-    turned out to be needless. Only the ``deciding`` loads count, so there are also none if no load decides and nothing
-    waits. A load whose last run with the present settings was doubtful does not count as in time.
+    There are none once nothing waits, and none of the ``deciding`` loads may lack them.
     """
-    are_loads_served = all(model.is_served_now and not model.is_doubtful_now for model in deciding)
     is_anything_waiting = inputs.backlog is not None or inputs.findings.is_behind
-    if are_loads_served and not is_anything_waiting:
-        return SettingValues()
-    return select_allowed(inputs.unapplied, ceilings)
+    if is_anything_waiting or any(_may_lack_needed_values(model, inputs) for model in deciding):
+        return select_allowed(inputs.unapplied, ceilings)
+    return SettingValues()
+
+
+def _may_lack_needed_values(model: LoadModel, inputs: AdviceInputs) -> bool:
+    """Whether a load is a reason to keep asking for values that are not applied yet.
+
+    A load remains one until it has been in time, without doubt, with the present settings. But if it was over before
+    the values were recommended, it must also be expected to be late. Suppose that a sweep has got ten workers, and a
+    later backlog calls for 32. If that backlog turns out to be an outage, the 32 do not wait for the next sweep.
+    """
+    if model.is_doubtful_now:
+        return True
+    if model.is_served_now:
+        return False
+    is_older = model.kept is not None and all(run.until < inputs.needed_since for run in model.kept.load.occurrences)
+    return not is_older or model.misses_objective
 
 
 def _find_settings_that_served(

@@ -142,7 +142,7 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
         # Each analysis decides anew whether to go back. Otherwise the old values would be asked for after the harm
         # has ended. But values that a late load has lacked are needed for the next such load too.
         unapplied = SettingValues()
-    return dataclasses.replace(inputs, applied=applied, unapplied=unapplied)
+    return dataclasses.replace(inputs, applied=applied, unapplied=unapplied, needed_since=last.since)
 
 
 def _limit_unapplied_workers(inputs: AdviceInputs) -> AdviceInputs:

@@ -70,6 +70,7 @@ class AdviceInputs:
     # objective has changed since the last recommendation.
     applied: SettingValues = field(default_factory=SettingValues)
     unapplied: SettingValues = field(default_factory=SettingValues)
+    needed_since: float = 0.0  # the Unix time since which those values have been recommended
     # The work that fills the reconcile workers now: late requests queue behind it, or it has nearly filled the workers
     # for several minutes. It is None without such work, and also while requests are late because the operator is down
     # or its writes fail. If nothing is late, `advise` keeps the backlog only if it is rising, or if a needed value is

@@ -255,6 +255,13 @@ def test_only_a_measurement_withdraws_needed_values(later, workers):
     assert choose([make_kept(occur(1), *later)], 8, unapplied={"concurrency": 10.0})[1] == workers
 
 
+@pytest.mark.parametrize(("present", "workers"), [(8, None), (1, 32)], ids=["has got its workers", "is still late"])
+def test_values_for_a_backlog_that_left_no_load_stand_only_if_an_older_load_lacks_workers(present, workers):
+    sweep = occur(1)
+    given = {"unapplied": {"concurrency": 32.0}, "needed_since": sweep.until + 600.0}
+    assert choose([make_kept(sweep)], present, **given)[1] == workers
+
+
 @pytest.mark.parametrize(
     ("changed", "has_more_qps"), [((("burst", 200.0, 400.0),), False), ((("burst", 200.0, 4000.0),), True)]
 )

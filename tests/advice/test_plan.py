@@ -173,7 +173,7 @@ def test_each_setting_has_its_contribution():
 def test_risk_has_the_values_to_go_back_to():
     risk = plan(case(LONG_WAITS, loaded_client(), CHART))[0].risk
     assert risk.rollback == {"concurrency": 1.0, "qps": 100.0, "burst": 200.0, "cpu_cores": 0.1}
-    assert "60 s" in risk.watch
+    assert "queue wait" in risk.watch
 
 
 def test_api_server_latency_without_queueing_raises_concurrency():
