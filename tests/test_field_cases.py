@@ -23,34 +23,58 @@ FIELD = SHARED / "field"
 RIGHT_CASES = "field-cases.txt"
 LISTED = (ROOT / "tests" / "golden" / RIGHT_CASES).read_text().split()
 LONG = {
+    "admission/native-buckets",
+    "admission/webhook-sees-every-write",
+    "advice/one-worker-and-slow-dashboards",
     "advice/trickle",
+    "advice/trickle-metrics-alone",
+    "agreement/advice-already-applied",
     "agreement/late-sweeps-59-minutes",
     "agreement/late-sweeps-61-minutes",
+    "backlogs/cpu-limit-was-cut",
     "backlogs/doubled-and-still-growing",
     "backlogs/doubled-from-metrics",
     "backlogs/second-turns-are-short",
     "causes/dead-webhook-beside-many-jobs",
+    "claims/loop-log-asks-for-log",
+    "joined/patch-ignores-cpu-limit-in-file",
+    "lasting/old-clusters-deleted-for-ever",
     "lasting/two-writers-fight",
     "lasting/workers-replaced-without-end",
     "one-step/defaults-burst",
+    "one-step/low-qps-large-clusters",
     "owed/deletions-fail",
+    "owed/jobs-lack-the-dashboard-port",
+    "owed/lost-workers-wait",
+    "owed/one-worker-stays-terminating",
+    "pastes/dashboard-rejects-json-log",
+    "pastes/quota-exceeded-twenty-clusters",
+    "pastes/rayjob-waits-json-log",
+    "patches/release-with-fixed-qps",
     "quotes/cut-paste-refused",
+    "ready/quiet-at-the-defaults",
+    "recordings/burst-is-over-three-clusters-broken",
     "recordings/more-workers-did-not-help",
+    "recordings/none-of-30-gets-ready",
     "recordings/old-burst-hides-outage",
     "shift/after-a-restart",
     "shift/back-off-after-an-outage",
     "shift/hot-key-began-later",
     "shift/no-pod-can-be-created",
+    "shift/ordinary-sidecar",
     "standing/critical-and-no-change",
     "standing/sweep-from-prometheus",
+    "standing/sweep-is-forgotten",
     "steps/late-again-after-the-advice",
     "steps/one-worker-behind-a-webhook",
     "steps/the-same-from-metrics",
+    "trials/slow-webhook-two-workers",
     "unfolding/backlog-after-repairs",
+    "unfolding/lease-lost-in-a-backlog",
     "unfolding/two-scale-ups-hold-the-workers",
     "unfolding/webhook-dies-in-a-backlog",
 }
-"""The cases that take seconds each, and so are left to `make test-long`. Most others take a tenth of a second."""
+"""The cases that take over half a second each, and so are left to `make test-long`."""
 
 pytestmark = pytest.mark.untraced
 
@@ -95,13 +119,14 @@ def test_every_right_case_is_listed(judge, golden):
 @pytest.mark.parametrize(
     ("case", "step"), [("lost-workers-wait", "--reconcile-concurrency"), ("deletions-fail", "API server")]
 )
-@pytest.mark.long_except("deletions-fail-API server")
+@pytest.mark.long
 def test_next_step_fits_the_cause_and_the_advice(case, step, capsys):
     with pytest.raises(SystemExit):
         main(["analyze", "--recording", str(FIELD / "owed" / case)])
     assert step in next(line for line in capsys.readouterr().out.splitlines() if line.startswith("Do "))
 
 
+@pytest.mark.long
 def test_skipped_worker_group_is_a_problem_of_the_platform_only_in_an_incident():
     def get_owner(report):
         return {problem.finding.code: problem.owner for problem in list_problems(report)}["cache-lag"]

@@ -27,6 +27,7 @@ def list_imported_test_modules(source: str) -> list[str]:
     return [name for name in names if any(part.startswith("test_") for part in name.split("."))]
 
 
+@pytest.mark.long
 def test_no_module_imports_a_test_file() -> None:
     found = []
     for folder in FOLDERS:

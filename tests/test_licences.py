@@ -29,6 +29,7 @@ def found(*fields: str) -> tuple[str, bool]:
     return licences.licence_of("some-thing", {"some-thing": Described(*fields)})
 
 
+@pytest.mark.long
 def test_each_locked_distribution_has_a_known_licence() -> None:
     page = licences.page()
     rows = {line.split("`")[1]: line.split(" | ")[1] for line in page.splitlines() if line.startswith("| `")}
@@ -40,6 +41,7 @@ def test_each_locked_distribution_has_a_known_licence() -> None:
 
 
 @pytest.mark.parametrize("name", ["build", pytest.param("sbom", marks=pytest.mark.release)])
+@pytest.mark.long
 def test_licence_table_agrees_with_installed_metadata(name: str) -> None:
     folders = [str(folder) for folder in (ROOT / f".venv-{name}").glob("lib/python*/site-packages")]
     environment = licences.installed(folders)

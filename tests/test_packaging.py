@@ -53,6 +53,7 @@ def test_wheel_holds_every_file_of_the_package_and_nothing_else() -> None:
 
 
 @needs_wheel
+@pytest.mark.long
 def test_sdist_holds_tests_and_docs() -> None:
     with tarfile.open(only_in_dist("*.tar.gz")) as sdist:
         shipped = {name.split("/", 1)[1] for name in sdist.getnames()}

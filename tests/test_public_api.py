@@ -24,6 +24,7 @@ def run_python(program, folder):
     return done.stdout
 
 
+@pytest.mark.long
 def test_manual_example_prints_what_it_shows(tmp_path):
     (_, _, program), (_, _, output) = BLOCK.findall(read_section("python", "example"))
     (tmp_path / "advisor").symlink_to(ROOT / "advisor")

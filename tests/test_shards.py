@@ -29,6 +29,7 @@ def test_each_shard_has_ports_of_its_own():
     assert shards.LAST_SHARD <= ports.SHARES
 
 
+@pytest.mark.long
 def test_exactly_one_shard_reaches_each_test_file():
     """The collection only enters a folder if the shard has tests in it."""
     for file in shards.TESTS.rglob("test_*.py"):

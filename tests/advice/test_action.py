@@ -187,6 +187,7 @@ def test_operator_that_stops_during_a_backlog_gets_more_workers_only_once_it_run
     assert decide_action(add_outlook(report, BacklogTrend.GROWS)).changes_settings
 
 
+@pytest.mark.long
 def test_ongoing_warning_is_not_answered_by_keeping_a_setting_that_cannot_be_judged_yet():
     report = make_report(FindingCode.CLIENT_THROTTLED, AdvisedInstruction.RAISE_QPS, status=Status.UNKNOWN)
     warning = replace(report.findings[0], severity=Severity.WARNING, incident_since=None)

@@ -282,6 +282,7 @@ GUARDS: Final = frozenset(
 
 
 @given(sample=cases(), is_cautious=st.booleans())
+@pytest.mark.long
 def test_advice_is_consistent_bounded_and_deterministic(sample: Sample, is_cautious: bool) -> None:
     one = sample.case
     diagnosis = diagnose(one)
@@ -317,6 +318,7 @@ def test_advice_is_consistent_bounded_and_deterministic(sample: Sample, is_cauti
 
 
 @given(sample=cases())
+@pytest.mark.long
 def test_findings_have_unique_codes_and_valid_losses(sample: Sample) -> None:
     findings = diagnose(sample.case).findings
     assert len({made.code for made in findings}) == len(findings)

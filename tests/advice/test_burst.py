@@ -50,6 +50,7 @@ def run_burst(costs, count, settings):
         (Costs(kind="RayJob", pod_seconds=0.25, poll_seconds=0.02), CHART, "concurrency"),
     ],
 )
+@pytest.mark.long_except("costs0-settings0-cpu_cores")
 def test_forecast_and_capability_hold_in_the_simulator(costs, settings, limit):
     capability = estimate(costs, settings)
     assert capability.limit == limit

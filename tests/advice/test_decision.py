@@ -42,6 +42,7 @@ def decide(loads, values=None, earlier=None, **given):
 
 
 @given(SHAPES, WORKERS, QPS)
+@pytest.mark.long
 def test_late_load_with_busy_workers_gets_a_change_or_a_stated_limit(shape, workers, qps):
     standing = decide([make_late(shape, {"concurrency": workers, "qps": qps})]).recommendation
     assert standing.status in (Status.CHANGE, Status.NEAREST)
@@ -51,6 +52,7 @@ def test_late_load_with_busy_workers_gets_a_change_or_a_stated_limit(shape, work
 
 
 @given(SHAPES, WORKERS, QPS, st.booleans())
+@pytest.mark.long
 def test_applied_advice_is_not_advised_again(shape, workers, qps, remembers):
     values = {"concurrency": workers, "qps": qps}
     loads = [make_late(shape, values)]
@@ -60,6 +62,7 @@ def test_applied_advice_is_not_advised_again(shape, workers, qps, remembers):
 
 @example([(85.0, 20.0), 32.0, 1.0, "apply"], (6.0, 2.0))
 @given(st.lists(st.one_of(SHAPES, WORKERS, st.just("apply")), max_size=6), SHAPES)
+@pytest.mark.long
 def test_any_sequence_starts_from_the_present_settings_and_rests_without_news(steps, first):
     values, loads, last = {"concurrency": 1.0, "qps": 100.0}, [], None
     for step in (first, *steps):

@@ -31,6 +31,7 @@ def make_report(present, **recommended):
 
 
 @pytest.mark.parametrize("is_simulated", [False, True])
+@pytest.mark.long
 def test_settings_that_served_without_the_limiter_are_recommended_in_full(is_simulated):
     reproduction = {"reproduction": reproduce(20)} if is_simulated else {}
     loads = [make_kept(LATE_WITH_LIMITER, IN_TIME_WITHOUT, **reproduction)]

@@ -58,7 +58,7 @@ def draw(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.long_except("0")
+@pytest.mark.long
 def test_commands_and_lengths_give_the_same_values(seed, tmp_path):
     settings, *shape = draw(seed)
     short = record(tmp_path / "short", settings, 360.0, arrivals=sweep(125, *shape))
@@ -76,6 +76,7 @@ def test_commands_and_lengths_give_the_same_values(seed, tmp_path):
         assert grid["cells"][grid["smallest"]][name] == values.get(name, getattr(settings, name))
 
 
+@pytest.mark.long
 def test_advice_starts_from_the_settings_that_run_now(tmp_path):
     applied = (Restart(300.0, 5.0, OperatorSettings(concurrency=32)),)
     report = make_report(
@@ -92,6 +93,7 @@ def test_workers_that_the_advice_gives_are_no_finding(tmp_path):
         assert (make_report(loaded, Options()).findings[0].code is FindingCode.OVER_PROVISIONED) == (workers == 64)
 
 
+@pytest.mark.long
 def test_late_burst_outranks_the_model_of_a_timely_one(tmp_path):
     lowered, arrivals = (Restart(300.0, 5.0, OperatorSettings()),), sweep(65, 60) + sweep(605, 66)
     loaded = record(tmp_path / "a", OperatorSettings(concurrency=8), 840.0, arrivals=arrivals, restarts=lowered)
@@ -101,6 +103,7 @@ def test_late_burst_outranks_the_model_of_a_timely_one(tmp_path):
     assert [(seen.value, seen.is_late) for seen in standing.curve.measured] == [(8, False), (1, True)]
 
 
+@pytest.mark.long
 def test_scale_up_is_named_by_each_source_and_its_scale_down_needs_no_more_qps(tmp_path):
     settings, advised = OperatorSettings(concurrency=8, qps=5.0, burst=10), []
     jobs = tuple(job for number in range(5) for job in sweep(130 + 12 * number, 1, 1, "RayJob"))
@@ -116,6 +119,7 @@ def test_scale_up_is_named_by_each_source_and_its_scale_down_needs_no_more_qps(t
     assert set(advised) <= {50.0, 100.0}  # metrics do not show the arrivals, so their value may be the neighbouring one
 
 
+@pytest.mark.long
 def test_metrics_show_what_a_change_did_to_a_scale_up(tmp_path):
     def list_delays(workers):
         settings, parts = OperatorSettings(concurrency=workers), {"existing": TEN, "scalings": scale(125, 50)}
@@ -126,6 +130,7 @@ def test_metrics_show_what_a_change_did_to_a_scale_up(tmp_path):
     assert judge_delays(list_delays(1), list_delays(16), Options().comparison).deciding.trend is Trend.BETTER
 
 
+@pytest.mark.long
 def test_scale_down_that_delays_other_requests_needs_no_more_qps_than_its_scale_up(tmp_path):
     settings, advised = OperatorSettings(concurrency=8, qps=5.0, burst=10), []
     jobs = tuple(job for number in range(6) for job in sweep(610 + 8 * number, 1, 1))
@@ -137,6 +142,7 @@ def test_scale_down_that_delays_other_requests_needs_no_more_qps_than_its_scale_
     assert advised[0] == advised[1]
 
 
+@pytest.mark.long
 def test_small_requests_beside_a_burst_do_not_hide_its_delay(tmp_path):
     small = tuple(new for number in range(14) for new in sweep(121 + number / 4, 1, 0))
     parts = {"existing": TEN, "arrivals": small, "scalings": scale(129, 50)}
@@ -145,6 +151,7 @@ def test_small_requests_beside_a_burst_do_not_hide_its_delay(tmp_path):
 
 
 @pytest.mark.parametrize(("down_seconds", "is_load"), [(5.0, True), (200.0, False)])
+@pytest.mark.long
 def test_requests_are_a_load_behind_the_work_of_a_start_but_not_behind_an_outage(down_seconds, is_load, tmp_path):
     parts = {"existing": TEN, "scalings": scale(126, 60), "restarts": (Restart(125.0, down_seconds),)}
     report = make_report(record(tmp_path / "a", OperatorSettings(), 600.0, **parts), Options())
@@ -152,6 +159,7 @@ def test_requests_are_a_load_behind_the_work_of_a_start_but_not_behind_an_outage
     assert bool(report.recommendation.needed) == is_load
 
 
+@pytest.mark.long
 def test_load_has_the_delay_of_its_own_requests(tmp_path):
     arrivals = sweep(20, 3) + sweep(245, 60) + sweep(500, 3)
     loaded = record(tmp_path / "a", OperatorSettings(), 660.0, arrivals=arrivals)
@@ -161,6 +169,7 @@ def test_load_has_the_delay_of_its_own_requests(tmp_path):
 
 
 @pytest.mark.parametrize(("factor", "is_simulated"), [(1.0, True), (20.0, False)])
+@pytest.mark.long
 def test_delay_from_metrics_outranks_a_model_that_is_far_below_it(factor, is_simulated, tmp_path):
     loaded = record(tmp_path / "a", OperatorSettings(), 420.0, has_objects=False, arrivals=sweep(125, 100))
     _, standing = follow_operator(loaded, Options(), Past(loaded, Standing(), ChangeHistory()))

@@ -250,6 +250,7 @@ def test_quiet_time_does_not_undo_the_advice_for_a_burst(workers, direction):
 
 
 @given(st.integers(1, 64), st.floats(1.0, 1000.0), st.floats(0.01, 30.0), st.sampled_from([-1.0, 20.0, 100.0]))
+@pytest.mark.long
 def test_lack_of_capacity_never_lowers_a_setting(workers, wait_seconds, work_seconds, qps):
     busy = saturated(
         workers=float(workers),

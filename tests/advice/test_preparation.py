@@ -187,6 +187,7 @@ def test_preparation_follows_an_applied_one_only_if_its_bound_rises(measured_pod
 
 
 @pytest.mark.parametrize("pod_seconds", [0.03, 0.24, 0.6])
+@pytest.mark.long
 def test_healthy_week_has_no_revision_and_changes_the_preparation_at_most_once(pod_seconds):
     random, last, hourly = Random(pod_seconds), None, []
     for hour in range(7 * 24):

@@ -84,6 +84,7 @@ def test_applied_step_is_followed_by_no_other_until_the_load_has_come_again():
     assert not choose_for([load], now, applied).advice.changes_settings
 
 
+@pytest.mark.long
 def test_forecast_beyond_the_measured_range_names_its_condition_and_promises_nothing():
     report = report_on(EXAMPLE)
     standing = report.recommendation
@@ -95,11 +96,13 @@ def test_forecast_beyond_the_measured_range_names_its_condition_and_promises_not
     assert "line first unproven" in draw_delay_curve(standing.curve, "", is_from_metrics=False)
 
 
+@pytest.mark.long
 def test_load_in_time_is_offered_only_a_small_step():
     standing = analyse(RecordingSource(EXAMPLE), Options(objective=Objective(delay_seconds=60.0))).recommendation
     assert (standing.needed, standing.advice.concurrency.value) == ({}, 4)
 
 
+@pytest.mark.long
 def test_real_overload_of_a_webhook_leads_back_without_a_forecast():
     report = report_on(STEPS / "late-again-after-the-advice")
     standing = msgspec.json.decode(msgspec.json.encode(report.recommendation), type=type(report.recommendation))
@@ -110,6 +113,7 @@ def test_real_overload_of_a_webhook_leads_back_without_a_forecast():
     assert report.predictions == ()
 
 
+@pytest.mark.long
 def test_real_timeouts_at_the_peaks_of_a_stream_lead_back_although_nothing_waits_for_a_worker():
     """The webhook judged two Pods at a time in 1.2 s, so its timeout of 3 s allows four."""
     report = analyse(RecordingSource(ROOT / "tests" / "data" / "timeouts-at-peaks"), UNSIMULATED)
@@ -119,6 +123,7 @@ def test_real_timeouts_at_the_peaks_of_a_stream_lead_back_although_nothing_waits
     assert decide_action(report).situation is Situation.OVERLOADS_SERVER
 
 
+@pytest.mark.long
 def test_hundreds_of_running_jobs_get_the_workers_for_their_polls():
     """Eight workers fixed this load on the real operator, and its delay was then 0.9 s."""
     report = report_on(ROOT / "tests" / "data" / "polling-14-minutes")

@@ -78,6 +78,7 @@ def test_setting_that_exists_needs_no_upgrade(analyze, version, controller, limi
     assert analyze(version, controller, limiter_wait_seconds)["advice"].get("upgrade") is None
 
 
+@pytest.mark.long
 def test_gain_of_the_upgrade_is_simulated_with_more_workers(data):
     report = report_on(data / "older-releases" / "fixed-qps-1.2.2")
     (ready,) = (prediction for prediction in report.predictions if prediction.quantity == "ready_seconds_mean")

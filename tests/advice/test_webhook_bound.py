@@ -210,6 +210,7 @@ def test_step_up_to_the_capacity_ends_at_the_bound_and_a_step_down_stays():
 
 
 @pytest.mark.parametrize(("bound", "advised"), [(3, 3), (1, None)])
+@pytest.mark.long
 def test_bound_stays_while_the_data_has_neither_configurations_nor_calls(bound, advised):
     recording = FileSpec(SHARED / "recordings" / "saturated-one-worker")
     loaded = open_source(SourceSpec(None, (recording,), Setup()))

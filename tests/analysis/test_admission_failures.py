@@ -14,6 +14,8 @@ from advisor.sources.recordings.recording import RecordingSource
 from fakes.reports import UNSIMULATED
 from tests.signals.failing_open import count
 
+pytestmark = pytest.mark.long
+
 WAIT = "apiserver_flowcontrol_request_wait_duration_seconds"
 
 

@@ -63,6 +63,7 @@ def test_fairness_queue_is_named_and_gets_no_more_workers(tmp_path):
     [{"without_series": b"apiserver_"}, {"without_series": b"apiserver_flowcontrol", "has_objects": False}],
     ids=["times of objects", "request times of the server"],
 )
+@pytest.mark.long
 def test_one_kind_of_evidence_distinguishes_latency_from_congestion(missing, tmp_path):
     """A queue that the server does not report itself proves no capacity. It gets the first step, but no forecast."""
     latency, congestion = (analyse_recording(run, tmp_path / run, **missing) for run, _ in DIRECTIONS)

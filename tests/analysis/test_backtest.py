@@ -45,6 +45,7 @@ def row(quantity: str = "makespan_seconds", predicted: float = 10.0, measured: f
     )
 
 
+@pytest.mark.long
 def test_simulator_reproduces_its_calibration_run_within_10_percent() -> None:
     rows = {entry.quantity: entry for entry in backtest([load_point(EXAMPLE)], [load_point(EXAMPLE)], draws=4)}
     for quantity in ("makespan_seconds", "ready_seconds_mean", "queue_wait_seconds_mean"):
@@ -113,18 +114,21 @@ class TestAgainstTheRealOperator:
         assert median(errors) <= 0.15
         assert max(errors) <= 0.30
 
+    @pytest.mark.long
     def test_one_recording_predicts_up_to_four_times_the_workers(self, shared: Path) -> None:
         names = [
             path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c*")) if "-c16-" not in path.name
         ]
         self.check(self.rows(shared, ["grid-1.7.0-c1-q100"], names))
 
+    @pytest.mark.long
     def test_intervals_hold_at_sixteen_times_the_workers(self, shared: Path) -> None:
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c16-*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100"], names, draws=10)
         self.check(rows)
         assert sum(entry.holds for entry in rows) >= 0.8 * len(rows)
 
+    @pytest.mark.long
     def test_two_recordings_predict_the_whole_grid(self, shared: Path) -> None:
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100", "grid-1.7.0-c16-q100"], names, draws=6)
@@ -144,12 +148,13 @@ class TestAgainstTheRealOperator:
         ],
         ids=["classic", "saturated", "another-pace", "throttled", "throttled-one", "throttled-classic", "hot-key"],
     )
-    @pytest.mark.long_except("hot-key", "throttled")
+    @pytest.mark.long
     def test_other_loads_and_queues_are_predicted(
         self, shared: Path, calibrated_on: list[str], targets: list[str]
     ) -> None:
         self.check(self.rows(shared, calibrated_on, targets))
 
+    @pytest.mark.long
     def test_best_worker_count_is_found_within_one_doubling(self, shared: Path) -> None:
         folder = shared / "recordings"
         one, many = (load_point(folder / f"grid-1.7.0-c{workers}-q100") for workers in (1, 16))

@@ -59,6 +59,7 @@ def test_keys_decide_the_setting_that_their_case_is_about(shared: Path) -> None:
     assert [path.name for path, expected in cases(shared) if Answer.of(expected).leaves_subject_open] == []
 
 
+@pytest.mark.long
 def test_default_reports_are_short_and_in_the_readers_words(all_keyed: Path) -> None:
     found = {path.name: readability.list_faults(report(path)) for path, _ in cases(all_keyed)}
     assert {name: wrong for name, wrong in found.items() if wrong} == {}
@@ -69,6 +70,7 @@ def test_reports_do_not_contradict_themselves(all_keyed: Path) -> None:
     assert {name: wrong for name, wrong in found.items() if wrong} == {}
 
 
+@pytest.mark.long
 def test_renaming_a_case_keeps_findings_and_advice(all_keyed: Path, tmp_path: Path) -> None:
     """KubeRay's controllers keep their names, because the analysis knows what they do."""
     for number, (path, _) in enumerate(cases(all_keyed)):
@@ -103,6 +105,7 @@ def test_evaluation_keys_do_not_change_the_report(all_keyed: Path, tmp_path: Pat
 OF_KUBERAY = re.compile(r"Ray|--qps|--burst|--reconcile-concurrency|kuberay-operator|kuberay_")
 
 
+@pytest.mark.long
 def test_reports_on_other_operators_have_no_kuberay_terms(all_keyed: Path) -> None:
     others = 0
     for path, _ in cases(all_keyed):

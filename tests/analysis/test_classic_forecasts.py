@@ -17,6 +17,8 @@ from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.forecast_runs import LOAD, REAL, WORLD, read
 
+pytestmark = pytest.mark.long
+
 
 def record(folder: Path, workers: int, qps: float, burst: int) -> Path:
     settings = OperatorSettings(

@@ -81,6 +81,7 @@ def test_45_seeds_have_each_shape_twice_with_the_watcher_and_once_without():
 
 
 @pytest.mark.parametrize("seed", range(len(SHAPES)))
+@pytest.mark.long_except("4")
 def test_story_is_late_with_its_starting_settings(seed):
     story = draw_story(seed)
     run = Run(story, story.settings)
@@ -250,6 +251,7 @@ def test_waits_restarts_and_timeouts_are_judged_only_where_no_webhook_fails_open
 
 
 @pytest.mark.untraced
+@pytest.mark.long
 def test_scripted_rollout_gets_a_verdict_and_a_notice_names_the_webhook():
     with closing(ServedRun(Story(webhook=ROOMY, workload=make_stream(clusters_per_minute=24)))) as served:
         served.run_until(300)
@@ -261,7 +263,7 @@ def test_scripted_rollout_gets_a_verdict_and_a_notice_names_the_webhook():
 
 @pytest.mark.untraced
 @pytest.mark.parametrize("has_watcher", [True, False])
-@pytest.mark.long_except("True")
+@pytest.mark.long
 def test_service_notices_a_burst_and_gets_more_workers(tmp_path, has_watcher):
     trial = run_trial(make_burst(count=100, has_watcher=has_watcher), tmp_path, [ADVICE])
     trace = trial.outcomes[ADVICE].trace
@@ -307,6 +309,7 @@ def test_preparation_is_judged_by_waits_where_the_rule_is_harmless_and_by_unchec
 
 
 @pytest.mark.untraced
+@pytest.mark.long
 def test_service_gets_its_preparation_applied_without_a_notice():
     with closing(ServedRun(add_quiet_beginning(make_burst(count=1)))) as served:
         served.follow_until(QUIET_SECONDS)

@@ -1,6 +1,7 @@
 import math
 
 import msgspec
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -60,6 +61,7 @@ def test_a_report_does_not_differ_from_itself(report: Report) -> None:
 
 
 @given(before=reports(AMOUNTS), after=reports(AMOUNTS))
+@pytest.mark.long
 def test_swapping_the_sides_swaps_better_and_worse(before: Report, after: Report) -> None:
     forth, back = compare(before, after), compare(after, before)
     assert back.outcome is SWAPPED.get(forth.outcome, forth.outcome)

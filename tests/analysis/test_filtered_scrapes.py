@@ -71,7 +71,7 @@ def is_called_healthy(report: Report) -> bool:
 
 
 @pytest.mark.parametrize("recording", BACKLOGS)
-@pytest.mark.long_except("recordings/saturated-one-worker", "recordings-1.8.0/cpu-limited-1.8.0")
+@pytest.mark.long
 def test_any_metrics_with_a_backlog_are_not_called_healthy(recording, tmp_path):
     scrapes, random = read_scrapes(recording), Random(recording)
     deep = [index for index, (_, lines) in enumerate(scrapes) if add_up(lines, DEPTH) >= BACKLOG_KEYS]
@@ -81,6 +81,7 @@ def test_any_metrics_with_a_backlog_are_not_called_healthy(recording, tmp_path):
 
 
 @pytest.mark.parametrize("recording", FAILURES)
+@pytest.mark.long
 def test_any_metrics_with_failures_are_not_called_healthy(recording, tmp_path):
     scrapes, random = read_scrapes(recording), Random(recording)
     errors = [add_up(lines, ERRORS[0]) for _, lines in scrapes]
@@ -95,6 +96,7 @@ def test_any_metrics_with_failures_are_not_called_healthy(recording, tmp_path):
 
 
 @pytest.mark.parametrize("recording", HEALTHY)
+@pytest.mark.long
 def test_any_metrics_of_a_healthy_operator_get_no_cause(recording, tmp_path):
     scrapes, random = read_scrapes(recording), Random(recording)
     for _ in range(DRAWS):

@@ -77,12 +77,14 @@ def test_each_operator_gets_a_report_and_a_row_worst_first(tmp_path: Path) -> No
     assert run.reused == 0
 
 
+@pytest.mark.long
 def test_the_result_fits_its_schema(tmp_path: Path) -> None:
     analyse_fleet(make_fleet_plan(make_fleet(tmp_path), tmp_path / "out"), InlineEngine())
     schema = json.loads((ROOT / "advisor" / "schemas" / "fleet-v1.schema.json").read_text(encoding="utf-8"))
     jsonschema.validate(json.loads((tmp_path / "out" / "fleet.json").read_text(encoding="utf-8")), schema)
 
 
+@pytest.mark.long
 def test_recording_row_has_data_time_and_stated_settings(tmp_path: Path) -> None:
     path = RECORDINGS / "grid-c1-q100" / "metrics.om.gz"
     entry = FleetEntry(name="one", recording=str(path), version="1.6.1", args=("--qps=30", "--burst=40"))
@@ -96,6 +98,7 @@ def test_recording_row_has_data_time_and_stated_settings(tmp_path: Path) -> None
     )
 
 
+@pytest.mark.long
 def test_every_engine_gives_identical_results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     entries = [
         *make_fleet(tmp_path),
@@ -138,6 +141,7 @@ def test_second_run_repeats_only_failed_operators(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("change", ["facts", "options", "form", "told", "report", "fresh"])
+@pytest.mark.long_except("told")
 def test_changed_input_or_settings_are_analysed_again(change: str, tmp_path: Path) -> None:
     recording = RECORDINGS / "standby-replica" / "metrics.om.gz"
     entries = [facts(tmp_path, "calm", CALM), FleetEntry(name="standby", recording=str(recording))]
@@ -269,6 +273,7 @@ class LimitsFirstTask(LocalEngine):
         return super().attempt(function, tasks, [seconds[0], *[HANG_SECONDS] * len(tasks[1:])])
 
 
+@pytest.mark.long
 def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
     out = tmp_path / "out"

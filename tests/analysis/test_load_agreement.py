@@ -39,8 +39,8 @@ def pair_loads(report):
     ]
 
 
-@pytest.mark.long_except("grid-1.7.0-c4-q100")
 @pytest.mark.parametrize("name", sorted(folder.name for folder in RECORDINGS.iterdir()))
+@pytest.mark.long
 def test_no_load_is_both_late_and_in_time(name):
     for report in make_reports(name):
         pairs = pair_loads(report)
@@ -48,8 +48,8 @@ def test_no_load_is_both_late_and_in_time(name):
         assert [delay.is_late for delay, _ in pairs] == [occurrence.is_late for _, occurrence in pairs]
 
 
-@pytest.mark.long_except("services-polling")
 @pytest.mark.parametrize("name", ["services-polling", "slow-dashboard"])
+@pytest.mark.long
 def test_burst_that_waits_behind_polls_is_late_although_its_pods_came_quickly(name):
     ((delay, occurrence),) = pair_loads(make_reports(name)[0])
     assert delay.is_late
@@ -57,6 +57,7 @@ def test_burst_that_waits_behind_polls_is_late_although_its_pods_came_quickly(na
 
 
 @pytest.mark.parametrize(("name", "shape"), [("paced-c1-0.8-per-s", "stream"), ("grid-1.7.0-c1-q100", "burst")])
+@pytest.mark.long
 def test_load_is_named_by_its_arrivals_and_not_by_how_long_it_was_served(name, shape):
     for report in make_reports(name):
         (load,) = report.recommendation.loads

@@ -82,6 +82,7 @@ def save_log(
 
 @pytest.mark.parametrize("write", [write_kuberay, write_json, write_console, write_klog, write_logfmt])
 @pytest.mark.parametrize(("seconds", "per_second"), [(100, 2), (15, 20)])
+@pytest.mark.long_except("100-2-write_kuberay")
 def test_object_in_a_loop_is_named(write, seconds, per_second, tmp_path):
     report = analyse_files(save_log(tmp_path, write, seconds=seconds, per_second=per_second))
     assert (report.findings[0].code, report.findings[0].subject) == (FindingCode.HOT_KEY, "shop/orders")
@@ -90,6 +91,7 @@ def test_object_in_a_loop_is_named(write, seconds, per_second, tmp_path):
 
 
 @pytest.mark.parametrize(("quiet_seconds", "is_ongoing"), [(0, True), (600, False)])
+@pytest.mark.long
 def test_loop_has_the_times_of_its_lines(quiet_seconds, is_ongoing, tmp_path):
     last = write_kuberay(datetime.fromtimestamp(BEGIN + 100 + quiet_seconds, UTC), "other", "last")
     state = analyse_files(save_log(tmp_path, write_kuberay, seconds=100, per_second=6, rest=f"{last}\n")).state

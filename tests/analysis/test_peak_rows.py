@@ -61,6 +61,7 @@ def test_other_slow_pods_are_no_capacity(load):
     assert find(**load) is None
 
 
+@pytest.mark.long
 def test_webhook_whose_time_varies_by_itself_is_hardly_ever_taken_for_a_full_one():
     random = Random(7)
 
@@ -72,6 +73,7 @@ def test_webhook_whose_time_varies_by_itself_is_hardly_ever_taken_for_a_full_one
 
 
 @pytest.mark.parametrize("failed_share", [0.01, 0.04, 0.12])
+@pytest.mark.long
 def test_calls_that_time_out_at_random_are_hardly_ever_taken_for_an_overload(failed_share):
     random = Random(7)
 

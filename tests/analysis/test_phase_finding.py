@@ -76,6 +76,7 @@ def test_pause_of_a_restart_is_no_phase():
     assert list_kinds(follow((*drop(BACKLOG, 20, 21), failed_scrapes(20, 21)))) == ["queue"]
 
 
+@pytest.mark.long
 def test_analysis_after_analysis_finds_the_phases_and_the_waiting_of_a_single_one():
     found, incident = (*drop(BACKLOG, 20, 28), failed_scrapes(20, 28)), None
     for until in (12, 19, 24, 31, 35, LAST):

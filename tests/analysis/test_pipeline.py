@@ -26,6 +26,7 @@ def test_the_shipped_example_is_small() -> None:
     assert sum(path.stat().st_size for path in EXAMPLE.iterdir()) <= 200_000
 
 
+@pytest.mark.long
 def test_progress_names_each_step() -> None:
     steps: list[str] = []
     analyse(RecordingSource(EXAMPLE), UNSIMULATED, steps.append)
@@ -37,6 +38,7 @@ def test_verdict_names_its_episode(report: Report) -> None:
     assert [episode.episode.kind.value for episode in report.episodes if episode.is_verdict] == ["load"]
 
 
+@pytest.mark.long
 def test_episodes_cover_the_window_without_gaps(report: Report) -> None:
     windows = [episode.episode.window for episode in report.episodes]
     assert windows[0].start == report.source.window.start
@@ -44,6 +46,7 @@ def test_episodes_cover_the_window_without_gaps(report: Report) -> None:
     assert [window.end for window in windows[:-1]] == [window.start for window in windows[1:]]
 
 
+@pytest.mark.long
 def test_a_metrics_file_alone_is_enough(tmp_path: Path) -> None:
     alone = tmp_path / "some.om.gz"
     shutil.copy(EXAMPLE / "metrics.om.gz", alone)
@@ -142,6 +145,7 @@ def test_alias_given_in_python_sets_the_threshold() -> None:
     assert Options(policy=Policy(target_utilisation=0.5)) == Options(thresholds=Thresholds(target_utilisation=0.5))
 
 
+@pytest.mark.long
 def test_an_overridden_bound_changes_the_advice() -> None:
     options = override(Options(), ("policy.cautious=true", "policy.largest_step=2"))
     assert analyse(RecordingSource(EXAMPLE), options).advice.concurrency.value == 2

@@ -3,12 +3,15 @@
 import json
 import shutil
 
+import pytest
+
 from advisor.analysis import analyse
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.paths import ROOT
 from fakes.reports import UNSIMULATED
 
 
+@pytest.mark.long
 def test_patch_names_recorded_deployment(tmp_path):
     folder = shutil.copytree(ROOT / "advisor" / "examples" / "saturated-one-worker", tmp_path / "recording")
     names = {"namespace": "ml", "deployment": "ray-controller", "container": "manager"}

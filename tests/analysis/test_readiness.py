@@ -23,6 +23,7 @@ QUIET = SHARED / "field" / "ready" / "quiet-at-the-defaults"
 REAL_DELAY_SECONDS = 82.0
 
 
+@pytest.mark.long
 def test_quiet_minutes_predict_the_first_burst():
     readiness = report_on(QUIET).recommendation.readiness
     assert (readiness.costs.kind, readiness.costs.pod_count, readiness.costs.assumed) == ("RayJob", 4, ())
@@ -46,6 +47,7 @@ def test_range_from_metrics_alone_includes_a_real_delay_far_above_its_forecast()
     assert float(low) < forecast_seconds < real_seconds < float(high)
 
 
+@pytest.mark.long
 def test_release_that_does_not_time_its_requests_has_about_the_same_costs():
     reports = (report_on(SHARED / "recordings" / f"grid-{release}-c1-q100") for release in ("1.6.1", "1.7.0"))
     untimed, timed = (report.recommendation.readiness for report in reports)
@@ -54,6 +56,7 @@ def test_release_that_does_not_time_its_requests_has_about_the_same_costs():
 
 
 @pytest.mark.parametrize("flags", [(), ("--set=policy.planned_burst=100",)])
+@pytest.mark.long
 def test_short_report_has_one_patch_and_does_not_say_to_keep_the_settings(flags, capsys):
     assert run("analyze", "--recording", str(QUIET), *flags) == 0
     text = capsys.readouterr().out
@@ -62,6 +65,7 @@ def test_short_report_has_one_patch_and_does_not_say_to_keep_the_settings(flags,
 
 
 @pytest.mark.parametrize(("flags", "workers"), [((), 1), (("--set=policy.planned_burst=100",), 8)])
+@pytest.mark.long
 def test_only_a_stated_burst_is_written(flags, workers, tmp_path, capsys):
     values = tmp_path / "values.yaml"
     values.write_text("reconcileConcurrency: 1\n")
@@ -71,6 +75,7 @@ def test_only_a_stated_burst_is_written(flags, workers, tmp_path, capsys):
 
 
 @pytest.mark.parametrize("name", ["quiet-at-the-defaults", "quiet-with-ten"])
+@pytest.mark.long
 def test_stated_burst_that_would_be_late_has_an_action_even_without_new_values(name, capsys):
     assert run("analyze", "--recording", str(QUIET.with_name(name)), "--set=policy.planned_burst=500") == 0
     action = re.search(r"^Do +(.*)", capsys.readouterr().out, re.MULTILINE)[1]

@@ -44,6 +44,7 @@ def get_point(source, index=0):
     ("name", "count", "workers"),
     [("defaults-80x3", 80, 3), ("defaults-6x50", 6, 50), ("defaults-1.6", 50, 3), ("classic-60x5-run1", 60, 5)],
 )
+@pytest.mark.long
 def test_clusters_of_a_real_operator_are_rebuilt_from_its_metrics(name, count, workers):
     sizes = list_sizes(get_point(RecordingSource(REAL / name), 1).workload)
     assert len(sizes) == count
@@ -52,6 +53,7 @@ def test_clusters_of_a_real_operator_are_rebuilt_from_its_metrics(name, count, w
 
 @pytest.mark.parametrize("settings", [NEW, OLD], ids=["1.8", "1.6"])
 @pytest.mark.parametrize("level", [METRICS, SPARSE], ids=["2 s", "30 s"])
+@pytest.mark.long
 def test_huge_cluster_stands_out_from_the_small_ones(tmp_path, settings, level):
     workload = Workload(arrivals=(*clusters(1, 200), *clusters(15, 2, 0.5)))
     *small, huge = sorted(list_sizes(get_point(observe(tmp_path, workload, level, settings)).workload))
@@ -64,6 +66,7 @@ def test_equal_clusters_are_rebuilt_without_the_buckets_of_the_histogram(tmp_pat
     assert list_sizes(get_point(replace(source, store=store)).workload) == [4] * 30
 
 
+@pytest.mark.long
 def test_long_reconciles_without_new_clusters_are_scale_ups(tmp_path):
     existing = tuple(Existing(f"a/old-{index}", 1) for index in range(20))
     workload = Workload(existing=existing, scalings=tuple(Scaling(0.0, item.key, 9) for item in existing))
@@ -72,6 +75,7 @@ def test_long_reconciles_without_new_clusters_are_scale_ups(tmp_path):
     assert list_sizes(rebuilt) == [8] * 20
 
 
+@pytest.mark.long
 def test_start_of_pods_is_known_only_from_clusters_that_hardly_waited(tmp_path):
     slow = replace(SERVER, pod_start_seconds=6.0)
     burst = tuple(replace(item, at_seconds=40.0) for item in clusters(60, 3))
@@ -82,6 +86,7 @@ def test_start_of_pods_is_known_only_from_clusters_that_hardly_waited(tmp_path):
 
 
 @pytest.mark.parametrize("level", [EVERYTHING, METRICS])
+@pytest.mark.long
 def test_jobs_that_come_and_go_keep_their_run_time(tmp_path, level):
     jobs = clusters(60, 1, 1.0, kind="RayJob", run_seconds=15.0)
     point = get_point(
@@ -91,6 +96,7 @@ def test_jobs_that_come_and_go_keep_their_run_time(tmp_path, level):
     assert point.workload.arrivals[0].run_seconds == pytest.approx(15.0, rel=0.2)
 
 
+@pytest.mark.long
 def test_services_that_only_run_get_a_simulated_forecast(tmp_path):
     services = tuple(Existing(f"a/service-{index}", 1, kind="RayService") for index in range(20))
     report = analyse(observe(tmp_path, Workload(existing=services, duration_seconds=30.0)), Options())
@@ -98,6 +104,7 @@ def test_services_that_only_run_get_a_simulated_forecast(tmp_path):
     assert (report.predictions[0].controller, report.predictions[0].simulated) == ("rayservice", True)
 
 
+@pytest.mark.long
 def test_long_load_is_simulated_by_its_worst_part(tmp_path):
     burst = tuple(replace(item, at_seconds=150.0) for item in clusters(40, 5))
     workload = Workload(arrivals=(*clusters(300, 2, 1.0), *burst))
@@ -108,6 +115,7 @@ def test_long_load_is_simulated_by_its_worst_part(tmp_path):
 
 @pytest.mark.untraced
 @pytest.mark.parametrize("arrivals", [clusters(300, 4), clusters(6, 250)], ids=["many", "large"])
+@pytest.mark.long
 def test_reduced_run_stands_for_the_whole_load(tmp_path, arrivals):
     point = get_point(observe(tmp_path, Workload(arrivals=arrivals), EVERYTHING))
     load, settings = ReducedLoad(point, Random), replace(NEW, concurrency=4)
@@ -117,6 +125,7 @@ def test_reduced_run_stands_for_the_whole_load(tmp_path, arrivals):
     assert fmean(load.list_delay_seconds(reduced)) == pytest.approx(whole.delay_seconds_mean, rel=0.1)
 
 
+@pytest.mark.long
 def test_unknown_cpu_limit_gets_a_least_value_in_the_patch(tmp_path):
     throttled = replace(NEW, cpu_limit_cores=0.1)
     report = analyse(observe(tmp_path, Workload(arrivals=clusters(80, 3)), SPARSE, throttled), Options())
@@ -127,6 +136,7 @@ def test_unknown_cpu_limit_gets_a_least_value_in_the_patch(tmp_path):
 
 
 @pytest.mark.parametrize("count", [25, 15])
+@pytest.mark.long
 def test_backlog_between_two_scrapes_is_found_by_the_counters(tmp_path, count):
     burst = tuple(replace(item, at_seconds=8.0) for item in clusters(count, 3))
     report = analyse(observe(tmp_path, Workload(arrivals=burst), SPARSE), UNSIMULATED)
@@ -135,6 +145,7 @@ def test_backlog_between_two_scrapes_is_found_by_the_counters(tmp_path, count):
 
 
 @pytest.mark.parametrize("settings", [NEW, OLD], ids=["1.8", "1.6"])
+@pytest.mark.long
 def test_restart_and_resync_change_no_setting(tmp_path, settings):
     existing = tuple(Existing(f"a/old-{index}", 1) for index in range(400))
     workload = Workload(existing=existing, restarts=(Restart(0.0),), duration_seconds=280.0)

@@ -61,6 +61,7 @@ def test_recordings_get_their_expected_verdicts(all_keyed: Path, capsys: pytest.
     assert {name: faults for name, _, faults in rows if faults} == {}
 
 
+@pytest.mark.long
 def test_every_fourth_recording_gets_its_expected_verdict(shared: Path) -> None:
     some = list(recordings_with_verdict(shared))[::4]
     faults = {folder.name: answer.faults(report_on(folder)) for folder, answer in some}
@@ -102,6 +103,7 @@ def test_rendered_reports_give_one_verdict(reports: dict[str, Report]) -> None:
     assert [found for name, text in pages.items() for found in check_moment({name: text})] == []
 
 
+@pytest.mark.long
 def test_healthy_operator_is_not_restarted_for_a_forecast_gain_below_a_second(shared: Path, tmp_path: Path) -> None:
     """Without the client's histograms, single runs differ by a second, but the forecast expects a third of that."""
     folder = shared_recordings(shared)["pods-stay-pending"]
@@ -149,6 +151,7 @@ def test_the_answer_key_is_never_read(all_keyed: Path, tmp_path: Path, sample: s
         ("hot-key-big-scale-up", "hot-key", ("keep", "keep", "keep")),
     ],
 )
+@pytest.mark.long
 def test_shipped_recordings_get_their_verdict_and_advice(
     data: Path, name: str, finding: str, directions: tuple[str, str, str]
 ) -> None:

@@ -76,6 +76,7 @@ def test_slowing_others_is_harm_only_if_half_the_workers_do_as_well(workers, har
 
 
 @pytest.mark.parametrize("admission", [WEBHOOK, PriorityLevel(seats=3, seconds=0.05, queue_length=20)])
+@pytest.mark.long
 def test_limited_admission_fails_only_with_many_workers(admission):
     world = make_world(40, 2, admission=admission)
     undone = score(world, with_workers(32), with_workers(3))
@@ -89,12 +90,14 @@ def test_webhook_bounds_the_rate_of_pods():
     assert max(delay for _, delay in run.requests) == pytest.approx(300 * 0.3 / 3, rel=0.15)
 
 
+@pytest.mark.long
 def test_recording_names_the_webhook_that_timed_out(tmp_path):
     evidence = make_world(40, 2, settings=GENEROUS, admission=WEBHOOK).record(tmp_path)[0]
     assert any("failed calling webhook" in record.detail for record in evidence.log())
 
 
 @pytest.mark.parametrize(("writes_per_second", "expected"), [(25.0, False), (200.0, True), (2000.0, True)])
+@pytest.mark.long_except("2000.0-True")
 def test_short_search_agrees_with_the_whole_grid(writes_per_second, expected):
     world = make_world(60, 3, replace(SERVER, writes_per_second=writes_per_second))
     cells = (make_grid_settings(START, *values) for values in product(GRID_WORKERS, GRID_QPS))
@@ -108,6 +111,7 @@ def test_one_correction_is_no_back_and_forth(workers, expected):
 
 
 @pytest.mark.parametrize(("workers", "rounds", "rollouts"), [((2, 2, 3), 2, 1), ((2, 3, 4, 5, 6), 4, 3)])
+@pytest.mark.long
 def test_advice_is_followed_until_it_keeps_the_settings_or_three_times(tmp_path, workers, rounds, rollouts):
     world, answers = make_world(1, 1), map(with_workers, workers)
     followed = follow_advice(world, tmp_path, LEVELS[1], lambda _: next(answers))
@@ -117,7 +121,7 @@ def test_advice_is_followed_until_it_keeps_the_settings_or_three_times(tmp_path,
 
 @pytest.mark.untraced
 @pytest.mark.parametrize("level", LEVELS)
-@pytest.mark.long_except("every 30 s")
+@pytest.mark.long
 def test_follower_remembers_loads_and_the_verdict_on_a_change(tmp_path, level):
     world, answers = make_world(150, 3), map(with_workers, (10, 16, 16))
     with (
@@ -174,6 +178,7 @@ def test_each_shape_gets_each_level():
     assert len({(seed % len(PLATFORM_SHAPES), get_level(seed)) for seed in range(7, 52)}) == 45
 
 
+@pytest.mark.long
 def test_only_the_patch_is_applied(tmp_path):
     advice = analyse(make_world(60, 3).record(tmp_path)[0], Options()).advice
     patched = apply_patch(START, advice)
@@ -184,7 +189,7 @@ def test_only_the_patch_is_applied(tmp_path):
 
 @pytest.mark.untraced
 @pytest.mark.parametrize(("seed", "level"), [(51, LEVELS[0]), (41, LEVELS[-1])], ids=["everything", "sparse scrapes"])
-@pytest.mark.long_except("everything")
+@pytest.mark.long
 def test_next_step_is_the_step_back_after_timeouts_that_made_no_incident(tmp_path, seed, level):
     """A webhook loses so many seats that the calls of the present workers no longer fit into its timeout."""
     story, steps = draw_story(seed), []

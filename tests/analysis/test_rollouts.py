@@ -16,6 +16,8 @@ from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.reports import UNSIMULATED
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize(
     ("before", "after", "is_named"), [(8, 1, True), pytest.param(1, 2, False, marks=pytest.mark.release)]

@@ -22,6 +22,7 @@ def forecast_workers(name: str, workers: int) -> Forecast:
     return forecast(ForecastTask(point.workload, settings, calibrate([point], random.Random)), random.Random)
 
 
+@pytest.mark.long
 def test_one_worker_shows_where_a_small_server_saturates() -> None:
     """Writes were slower while the clusters were created; four real workers are only twice as fast."""
     rows = list(backtest([read(REAL / "sizing-100x3")], [read(REAL / "sizing-100x3-c4-q100")], draws=0))
@@ -35,6 +36,7 @@ def test_waits_for_the_cpu_quota_are_not_a_queue_at_the_server() -> None:
     assert calibrate([point], random.Random).world.server_work_seconds == pytest.approx(0.006, rel=0.3)
 
 
+@pytest.mark.long
 def test_server_that_ten_writes_a_second_slow_down_is_not_taken_to_be_full() -> None:
     """It has a problem of its own, such as a busy node, which says nothing about its capacity on other days."""
     point = read(REAL / "sizing-100x3")
@@ -44,6 +46,7 @@ def test_server_that_ten_writes_a_second_slow_down_is_not_taken_to_be_full() -> 
 
 
 @pytest.mark.parametrize("lag_seconds", [0.002, 0.02])
+@pytest.mark.long
 def test_a_large_server_is_not_taken_for_a_small_one(tmp_path: Path, lag_seconds: float) -> None:
     world = replace(WORLD, server_work_seconds=0.0002, pod_work_seconds=0.0002, watch_lag_seconds=lag_seconds)
     for workers in (1, 2):
@@ -54,6 +57,7 @@ def test_a_large_server_is_not_taken_for_a_small_one(tmp_path: Path, lag_seconds
 
 
 @pytest.mark.parametrize(("name", "is_assumed"), [("workers-70x5-run1", True), ("workers-70x5-run3", False)])
+@pytest.mark.long
 def test_an_assumed_capacity_is_reported(name: str, *, is_assumed: bool) -> None:
     """Only if the recording shows no queue at the server, and the settings could saturate it."""
     assert forecast_workers(name, 4).assumes_capacity is is_assumed
@@ -61,6 +65,7 @@ def test_an_assumed_capacity_is_reported(name: str, *, is_assumed: bool) -> None
     assert all(made.condition for made in report_on(REAL / name).predictions)
 
 
+@pytest.mark.long
 def test_slow_pods_do_not_hide_an_assumed_capacity() -> None:
     """Image pulls make up most of the time until ready, but the queue wait still depends on the API server."""
     point = read(REAL / "workers-70x5-run1")
@@ -74,6 +79,7 @@ def test_slow_pods_do_not_hide_an_assumed_capacity() -> None:
     assert prediction.assumes_capacity
 
 
+@pytest.mark.long
 def test_saturating_run_shows_what_fewer_workers_do() -> None:
     """Four workers doubled the request time, which the quiet times of their recording show."""
     rows = list(backtest([read(REAL / "sizing-100x3-c4-q100")], [read(REAL / "sizing-100x3")], draws=0))
@@ -84,6 +90,7 @@ def test_saturating_run_shows_what_fewer_workers_do() -> None:
     ("name", "workers", "is_guess"),
     [("sizing-100x3-c4-q100", 1, True), ("sizing-100x3-c4-q100", 4, False), ("classic-200x3-run1", 1, False)],
 )
+@pytest.mark.long
 def test_fewer_workers_are_a_guess_without_quiet_times(name: str, workers: int, *, is_guess: bool) -> None:
     point = read(REAL / name)
     point = replace(point, measured=replace(point.measured, queueing_seconds=None))

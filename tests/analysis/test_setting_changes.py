@@ -52,6 +52,7 @@ class TestBasis:
 
 
 class TestMeasure:
+    @pytest.mark.long
     def test_only_loads_since_a_change_measure_it(self) -> None:
         assert measure_change(example(), shift_report(after_ten(), SEEN - 60.0), SEEN, RULES) is None
         assert compare_with_example(after_ten()).outcome is Outcome.BETTER

@@ -160,6 +160,7 @@ def test_every_setting_has_a_witness() -> None:
 
 
 @pytest.mark.parametrize(("assignments", "inputs"), WITNESSES.items())
+@pytest.mark.long
 def test_setting_changes_a_decision(assignments: str, inputs: str) -> None:
     *preparations, assignment = assignments.split()
     assert decide(inputs, *preparations, assignment) != decide(inputs, *preparations)

@@ -87,11 +87,13 @@ VERDICTS = {
 
 
 @pytest.mark.parametrize("code", VERDICTS)
+@pytest.mark.long
 def test_each_simulated_fault_gets_its_verdict(code: str, tmp_path: Path) -> None:
     _, report = record_and_analyse(tmp_path, VERDICTS[code])
     assert report.findings[0].code == code
 
 
+@pytest.mark.long
 def test_constant_writer_is_found_as_hot_key(tmp_path: Path) -> None:
     writer = Writer(("a/old-3",), 40.0, 5.0, 55.0)
     file = make_workload_file(
@@ -102,6 +104,7 @@ def test_constant_writer_is_found_as_hot_key(tmp_path: Path) -> None:
     assert report.findings[0].subject == "a/old-3"
 
 
+@pytest.mark.long
 def test_cache_lag_with_many_workers_gives_conflicts(tmp_path: Path) -> None:
     file = make_workload_file(settings=OperatorSettings(concurrency=16), world=replace(WORLD, watch_lag_seconds=0.2))
     result, report = record_and_analyse(tmp_path, file)
@@ -112,6 +115,7 @@ def test_cache_lag_with_many_workers_gives_conflicts(tmp_path: Path) -> None:
 class TestFigures:
     @pytest.mark.parametrize("queue", list(QueueKind))
     @pytest.mark.parametrize("limited", [False, True])
+    @pytest.mark.long
     def test_recorded_figures_equal_those_of_the_run(self, queue: QueueKind, limited: bool, tmp_path: Path) -> None:
         settings = OperatorSettings(4, qps=10.0 if limited else 100.0, burst=20, queue=queue)
         result = record_simulation(make_workload_file(settings=settings), tmp_path, RecordingPlan())
@@ -138,6 +142,7 @@ class TestFigures:
         assert (signals.settings.version, signals.settings.concurrency.value) == (get_version(settings), 4.0)
         assert (signals.settings.qps.value, signals.settings.burst.value) == (settings.qps, 20.0)
 
+    @pytest.mark.long
     def test_recorded_objects_reproduce_the_load(self, tmp_path: Path) -> None:
         result = record_simulation(make_workload_file(), tmp_path, RecordingPlan())
         point = get_operating_point("again", load_source(RecordingSource(tmp_path))).point
@@ -146,6 +151,7 @@ class TestFigures:
         assert point.measured.makespan_seconds == pytest.approx(result.makespan_seconds, abs=0.01)
         assert point.measured.ready_seconds_mean == pytest.approx(result.ready_seconds_mean, abs=0.01)
 
+    @pytest.mark.long
     def test_more_simulated_workers_compare_as_better(self, tmp_path: Path) -> None:
         _, before = record_and_analyse(tmp_path / "before", make_workload_file())
         _, after = record_and_analyse(tmp_path / "after", make_workload_file(settings=replace(SETTINGS, concurrency=4)))
@@ -153,6 +159,7 @@ class TestFigures:
 
 
 class TestFiles:
+    @pytest.mark.long
     def test_recording_is_byte_for_byte_repeatable(self, tmp_path: Path) -> None:
         for name in ("one", "two"):
             record_simulation(make_workload_file(), tmp_path / name, RecordingPlan())
@@ -161,6 +168,7 @@ class TestFiles:
         for name in files:
             assert (tmp_path / "one" / name).read_bytes() == (tmp_path / "two" / name).read_bytes()
 
+    @pytest.mark.long
     def test_setup_has_version_args_and_times(self, tmp_path: Path) -> None:
         start = 1_700_000_000.0
         result, report = record_and_analyse(
@@ -178,6 +186,7 @@ class TestFiles:
         }
         assert report.source.window.start == start
 
+    @pytest.mark.long
     def test_all_series_enlarges_the_file_and_keeps_findings(self, tmp_path: Path) -> None:
         some = RecordingPlan()
         for name, plan in (("all", replace(some, selection=None)), ("some", some)):

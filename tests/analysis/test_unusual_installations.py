@@ -26,6 +26,7 @@ EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 SETUP = json.loads((EXAMPLE / "setup.json").read_text())
 
 
+@pytest.mark.long
 def test_hidden_operator_has_a_measured_delay_and_no_guess_at_its_cause(tmp_path):
     shutil.copy(EXAMPLE / "objects.jsonl.gz", tmp_path)
     (tmp_path / "metrics.om").write_text("# EOF\n")
@@ -41,6 +42,7 @@ def test_hidden_operator_has_a_measured_delay_and_no_guess_at_its_cause(tmp_path
 @pytest.mark.parametrize(
     ("namespace", "state", "is_told"), [("team-z", None, True), ("team-z", "ready", False), ("team-a", None, False)]
 )
+@pytest.mark.long
 def test_raycluster_that_no_operator_watches_is_told_so(tmp_path, namespace, state, is_told):
     shutil.copy(EXAMPLE / "metrics.om.gz", tmp_path)
     changes = list(map(json.loads, gzip.decompress((EXAMPLE / "objects.jsonl.gz").read_bytes()).splitlines()))

@@ -79,6 +79,7 @@ class TestTimes:
             assert "UTC" not in page.locator("body").inner_text()
             assert "At 14:31:31 GMT-5" in page.locator("body").inner_text()
 
+    @pytest.mark.long
     def test_times_are_utc_without_scripts(self, browser: Browser) -> None:
         with (
             serve_app(make_world().app()) as address,
@@ -281,6 +282,7 @@ def test_copy_button_copies_the_patch(browser: Browser) -> None:
         assert page.evaluate("navigator.clipboard.readText()") == page.locator("#advice pre").first.text_content()
 
 
+@pytest.mark.long
 def test_markup_in_operator_name_stays_text(browser: Browser) -> None:
     world = World(targets=[target(name, last_failure=failure(name, name)) for name in HOSTILE])
     for name in HOSTILE:

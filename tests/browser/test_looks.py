@@ -187,7 +187,7 @@ def check_keyboard(page: Page) -> None:
 
 
 @pytest.mark.parametrize("name", PAGES)
-@pytest.mark.long_except("some-fleet", "some-operator", "some-incident", "some-advisory", "some-report")
+@pytest.mark.long
 def test_page_fits_and_is_accessible_in_every_theme_and_width(tabs: Tabs, name: str, sample: slice) -> None:
     page, watch = tabs.at(PAGES[name], scripts=True)
     # Each page has another view first, so the samples of the pages together cover all views.
@@ -203,6 +203,7 @@ def test_page_fits_and_is_accessible_in_every_theme_and_width(tabs: Tabs, name: 
 
 
 @pytest.mark.parametrize("name", PAGES)
+@pytest.mark.long
 def test_page_fits_without_scripts(tabs: Tabs, name: str) -> None:
     page, watch = tabs.at(PAGES[name], scripts=False)
     for theme, width in (("dark", NARROW), ("light", WIDE)):
@@ -226,6 +227,7 @@ def test_next_step_is_on_the_first_screen_of_a_phone(tabs):
         ("queues", "over-time priorities keys teams"),
     ],
 )
+@pytest.mark.long_except("operator-share median advice delay incidents blocked")
 def test_answer_needs_no_scrolling_on_a_laptop(tabs: Tabs, name: str, sections: str) -> None:
     page, _ = tabs.at(PAGES[name], scripts=True)
     for section in sections.split():

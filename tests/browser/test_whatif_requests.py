@@ -8,6 +8,8 @@ from fakes.waiting import HANG_SECONDS, until
 from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
 from tests.service.web.whatif_requests import FakeWorker, ManualClock, WhatIfWorld, make_fake_runner, results
 
+pytestmark = pytest.mark.long
+
 Stage = tuple[WhatIfWorld, list[FakeWorker]]
 
 

@@ -47,6 +47,7 @@ def test_working_installation_passes_every_link(install, check):
         pytest.param(["--config=/unread.yaml"], "1", [], id="the workers are unknown"),
     ],
 )
+@pytest.mark.long_except("the workers are unknown")
 def test_defaults_of_kuberays_chart_are_a_risk_and_no_failure(install, check, flags, cpu_limit, named):
     cluster = install()
     cluster.set_operator(*flags, cpu_limit=cpu_limit)
@@ -54,6 +55,7 @@ def test_defaults_of_kuberays_chart_are_a_risk_and_no_failure(install, check, fl
     assert [word for word in ("worker", "CPU") if word in warnings] == named
 
 
+@pytest.mark.long
 def test_static_target_with_the_services_name_counts_as_a_scrape(install, check):
     cluster = install({**STACK, "monitoring.operatorMonitor": False})
     cluster.targets[OPERATOR][0]["host"] = f"{OPERATOR}.{NAMESPACE}.svc"
@@ -68,6 +70,7 @@ def test_parts_that_are_not_enabled_are_no_fault(install, check):
 
 
 @pytest.mark.parametrize("case", BROKEN.values(), ids=list(BROKEN))
+@pytest.mark.long
 def test_broken_installation_is_named_with_a_fix(install, check, case):
     cluster = install(case.values, namespace=case.namespace)
     case.change(cluster)
@@ -78,7 +81,7 @@ def test_broken_installation_is_named_with_a_fix(install, check, case):
 
 
 @pytest.mark.parametrize("name", [name for name, case in BROKEN.items() if case.fixed_by])
-@pytest.mark.long_except("wrong name of the stack", "chart in another namespace")
+@pytest.mark.long
 def test_suggested_command_fixes_what_the_objects_alone_show(install, check, name):
     case = BROKEN[name]
     cluster = install(case.values, namespace=case.namespace)
@@ -146,7 +149,7 @@ def use_team_label(cluster):
     ],
     ids=["stack", "scraped already", "old Prometheus", "other labels", "OpenShift", "Google"],
 )
-@pytest.mark.long_except("stack", "OpenShift", "Google")
+@pytest.mark.long
 def test_install_line_gives_an_installation_without_failures(install, check, change, value):
     empty = CheckedCluster([], time.time())
     change(empty)
@@ -182,6 +185,7 @@ def test_usual_cluster_gets_the_commands_of_the_readme(helm, check):
 
 
 @pytest.mark.parametrize(("is_default", "status"), [(True, None), (False, None), (True, 403)])
+@pytest.mark.long_except("True-403")
 def test_install_line_keeps_the_history_where_a_claim_will_bind(helm, check, is_default, status):
     cluster = CheckedCluster([], time.time())
     add_storage_class(cluster, "standard", is_default=is_default)
@@ -214,6 +218,7 @@ def test_install_line_keeps_the_history_where_a_claim_will_bind(helm, check, is_
         ("rancher.io/local-path", {}, True),
     ],
 )
+@pytest.mark.long_except("csi.trident.netapp.io-more7-False")
 def test_install_line_keeps_no_history_on_a_network_file_system(check, provisioner, more, is_disk):
     cluster = CheckedCluster([], time.time())
     add_storage_class(cluster, "standard", provisioner=provisioner, **more)
@@ -225,6 +230,7 @@ def test_install_line_keeps_no_history_on_a_network_file_system(check, provision
 
 
 @pytest.mark.parametrize(("name", "warned"), [("share", ["service"]), ("disk", [])])
+@pytest.mark.long
 def test_history_on_a_network_file_system_gets_a_warning(install, check, name, warned):
     cluster = install({**STACK, "persistence.enabled": True, "persistence.storageClass": name})
     add_storage_class(cluster, "share", provisioner="nfs.csi.k8s.io")
@@ -232,6 +238,7 @@ def test_history_on_a_network_file_system_gets_a_warning(install, check, name, w
     assert [found["link"] for found in check(cluster) if found["is_warning"]] == warned
 
 
+@pytest.mark.long
 def test_alerts_and_dashboards_work_without_service_and_watcher(install, check):
     cluster = install({**STACK, "serve.enabled": False, "watcher.enabled": False})
     assert [deployment["metadata"]["name"] for deployment in cluster.list("Deployment")] == [OPERATOR]
@@ -246,6 +253,7 @@ def test_install_line_needs_no_monitoring(check):
     assert "monitoring" not in missing["command"]
 
 
+@pytest.mark.long
 def test_overwritten_namespace_of_the_watcher_fails(install, check):
     cluster = install({**STACK, "operator.namespace": NAMESPACE}, namespace="tools")
     use_openshift(cluster)
@@ -263,6 +271,7 @@ def test_text_has_the_fix_and_no_control_characters(install, check, form):
     assert "\x1b" not in text
 
 
+@pytest.mark.long
 def test_text_shows_one_command_for_one_fault(install, check):
     cluster = install(BROKEN["wrong name of the stack"].values)
     select_nothing(cluster)

@@ -23,6 +23,7 @@ def test_files_are_not_stale(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--check"]) == 0, capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_check_names_stale_files_without_writing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--check", "--out", str(tmp_path)]) == 1
     assert list(tmp_path.iterdir()) == []

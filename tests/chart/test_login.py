@@ -59,12 +59,14 @@ def list_created_secrets(commands: str) -> dict[tuple[str, str, str], str]:
         ({}, []),
     ],
 )
+@pytest.mark.long
 def test_service_sends_the_token_that_the_watcher_requires(helm: Helm, tmp_path: Path, login, expected) -> None:
     manifests = helm.rendered({}, [f"--set-json=watcher={json.dumps({'login': login})}"])
     assert find_tokens(manifests, tmp_path) == expected
     assert all(manifest["kind"] != "Secret" for manifest in manifests)
 
 
+@pytest.mark.long
 def test_readme_and_check_create_the_secret_that_they_name(helm: Helm, check, tmp_path: Path) -> None:
     (missing,) = select(check(CheckedCluster([], time.time()), code=1), "failed")
     for commands in (read_readme_installation(), missing["command"]):
@@ -75,6 +77,7 @@ def test_readme_and_check_create_the_secret_that_they_name(helm: Helm, check, tm
 
 @pytest.mark.parametrize("form", ["text", "markdown"])
 @pytest.mark.parametrize("is_installed", [False, True])
+@pytest.mark.long
 def test_printed_commands_create_the_secret_and_then_run_helm(
     helm: Helm, install, check, tmp_path: Path, form: str, *, is_installed: bool
 ) -> None:
@@ -92,6 +95,7 @@ def test_line_break_in_an_option_does_not_become_another_command(check) -> None:
     assert shlex.split(line)[:2] == ["helm", "install"]
 
 
+@pytest.mark.long
 def test_check_warns_without_a_login_until_its_commands_are_run(install, check) -> None:
     (warning,) = (found for found in check(install(NO_LOGIN)) if found["is_warning"])
     assert list(list_created_secrets(warning["command"])) == [(NAMESPACE, "advisor-watcher", "token")]
@@ -99,6 +103,7 @@ def test_check_warns_without_a_login_until_its_commands_are_run(install, check) 
     assert not any(found["is_warning"] for found in check(install(NO_LOGIN, *list_value_options(warning["command"]))))
 
 
+@pytest.mark.long
 def test_open_sidecar_gets_one_token_in_its_namespace_and_in_the_services(install, check) -> None:
     cluster = install({**SIDECAR, "operator.namespace": NAMESPACE}, namespace="tools")
     add_sidecar(cluster, args=["sidecar"])
@@ -110,6 +115,7 @@ def test_open_sidecar_gets_one_token_in_its_namespace_and_in_the_services(instal
     assert "--login-secret=advisor-watcher" in warning["fix"]
 
 
+@pytest.mark.long
 def test_notes_inject_a_sidecar_with_the_token_that_the_service_sends(helm: Helm, tmp_path: Path) -> None:
     key = "--set=watcher.login.key=bearer"
     (option,) = (word for word in shlex.split(helm.notes("sidecar", key).replace("'", "")) if "--login-secret" in word)

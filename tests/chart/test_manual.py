@@ -32,6 +32,7 @@ def test_manual_lists_exactly_the_granted_rules(helm: Helm) -> None:
     assert listed == granted
 
 
+@pytest.mark.long
 def test_argo_cd_application_renders_the_chart(helm: Helm) -> None:
     text = (ROOT / "helm" / "gitops" / "argo-cd" / "advisor-application.yaml").read_text(encoding="utf-8")
     source = yaml.safe_load(text)["spec"]["source"]
@@ -50,6 +51,7 @@ def test_slack_example_mounts_its_secret(helm: Helm) -> None:
 
 
 @pytest.mark.parametrize("receiver", ["serve.notify.slack.existingSecret=a", "serve.config.notify.webhook_url_file=/a"])
+@pytest.mark.long
 def test_notes_warn_of_a_receiver_that_the_policy_blocks_until_their_fix_is_applied(helm: Helm, receiver: str) -> None:
     policy, notify = "--set=networkPolicy.enabled=true", f"--set={receiver}"
     (fix,) = re.findall(r"WARNING: The NetworkPolicy.*\n +--set '(.+)'", helm.notes("default", policy, notify))
@@ -57,12 +59,14 @@ def test_notes_warn_of_a_receiver_that_the_policy_blocks_until_their_fix_is_appl
         assert "WARNING" not in helm.notes("default", *options)
 
 
+@pytest.mark.long
 def test_operators_monitor_uses_the_stated_port(helm: Helm) -> None:
     manifests = helm.rendered({"monitoring.kubePrometheusStack": "prom", "operator.metricsPortName": "http-metrics"})
     (endpoint,) = named(manifests, "ServiceMonitor", "advisor-kuberay-advisor-operator")["spec"]["endpoints"]
     assert endpoint["targetPort"] == "http-metrics"
 
 
+@pytest.mark.long
 def test_alerts_and_dashboards_alone_need_no_pod_role_or_image(helm: Helm) -> None:
     values = "--set=monitoring.kubePrometheusStack=prom,serve.enabled=false,watcher.enabled=false"
     kinds = {manifest["kind"] for manifest in helm.rendered({}, [values])}

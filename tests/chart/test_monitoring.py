@@ -61,6 +61,7 @@ def index_alerts(manifests: tuple[Manifest, ...]) -> dict[str, Manifest]:
     return {rule["alert"]: rule for group in groups for rule in group["rules"] if "alert" in rule}
 
 
+@pytest.mark.long
 def test_stack_value_enables_monitors_alerts_and_dashboards(helm: Helm) -> None:
     manifests = helm.rendered({STACK: "prom"})
     monitors = [manifest for manifest in manifests if manifest["kind"] == "ServiceMonitor"]
@@ -86,10 +87,12 @@ def test_stack_value_enables_monitors_alerts_and_dashboards(helm: Helm) -> None:
         ({"prometheusRule.enabled": False}, "PrometheusRule"),
     ],
 )
+@pytest.mark.long
 def test_explicit_switches_override_stack_value(helm: Helm, values: dict[str, object], gone: str) -> None:
     assert gone not in {manifest["kind"] for manifest in helm.rendered({STACK: "prom", **values})}
 
 
+@pytest.mark.long
 def test_explicit_labels_and_set_override_stack_value(helm: Helm) -> None:
     values = {STACK: "prom", "prometheusRule.set": "all", "prometheusRule.labels": {"release": "rules"}}
     manifests = helm.rendered(values)
@@ -97,6 +100,7 @@ def test_explicit_labels_and_set_override_stack_value(helm: Helm) -> None:
     assert named(manifests, "PrometheusRule")["metadata"]["labels"]["release"] == "rules"
 
 
+@pytest.mark.long
 def test_per_alert_values_override_set_and_disabled_list(helm: Helm) -> None:
     alerts = {
         "KubeRayHotKey": {"severity": "page", "for": "1h"},
@@ -120,6 +124,7 @@ def test_per_alert_values_override_set_and_disabled_list(helm: Helm) -> None:
     ],
     ids=["ingress", "route"],
 )
+@pytest.mark.long
 def test_links_lead_to_the_service(helm: Helm, values: dict[str, object], address: str) -> None:
     manifests = helm.rendered({STACK: "prom", "prometheusRule.set": "all", **values})
     service = World().client()
@@ -159,6 +164,7 @@ def normalise_query(expr: str) -> str:
     ],
     ids=["auto", "auto-victoriametrics", "always", "never"],
 )
+@pytest.mark.long
 def test_native_histogram_functions_follow_store_and_value(
     helm: Helm, values: dict[str, object], more: tuple[str, ...], *, reads_native: bool
 ) -> None:
@@ -194,6 +200,7 @@ def test_disabling_all_alerts_leaves_only_recording_groups(helm: Helm) -> None:
 
 
 @pytest.mark.parametrize(("delay", "seconds"), [("1m30s", "90"), ("1500ms", "1.5")])
+@pytest.mark.long
 def test_rules_follow_the_objective(helm: Helm, delay: str, seconds: str) -> None:
     objective = {"delay": delay, "seconds_per_pod": 0, "ratio": 0.99}
     values = {"enabled": True, "keepFiring": False, "runbooks": "https://docs.test"}
@@ -204,6 +211,7 @@ def test_rules_follow_the_objective(helm: Helm, delay: str, seconds: str) -> Non
     assert rule["spec"]["groups"] == generate_groups(settings)
 
 
+@pytest.mark.long
 def test_rules_match_the_job_of_a_renamed_release(helm: Helm) -> None:
     """A ServiceMonitor's job is the name of its Service."""
     values = {"prometheusRule.enabled": True, "fullnameOverride": "tuning", "serve.enabled": False}
@@ -211,6 +219,7 @@ def test_rules_match_the_job_of_a_renamed_release(helm: Helm) -> None:
     assert rule["spec"]["groups"] == generate_groups(Settings(advisor_job=".*tuning.*"))
 
 
+@pytest.mark.long
 def test_dashboards_select_the_same_jobs_as_the_rules(helm: Helm) -> None:
     manifests = helm.rendered({"dashboards.enabled": True, "prometheusRule.operatorJob": "ray/.*"})
     boards = [manifest for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]
@@ -224,6 +233,7 @@ def test_dashboards_select_the_same_jobs_as_the_rules(helm: Helm) -> None:
 
 
 @pytest.mark.parametrize(("values", "ratio"), [({}, 0.95), ({"serve.config.objective.ratio": 0.999}, 0.999)])
+@pytest.mark.long
 def test_only_the_threshold_of_requests_in_time_follows_the_objective(
     helm: Helm, values: dict[str, object], ratio: float
 ) -> None:
@@ -313,6 +323,7 @@ def test_google_gets_its_own_kinds_with_jobs_that_the_rules_tell_apart(helm: Hel
 
 
 @pytest.mark.parametrize("platform", ["openshift", "google"])
+@pytest.mark.long
 def test_platform_that_overwrites_the_namespace_needs_the_operators(helm: Helm, platform: str) -> None:
     assert "operator's namespace kuberay" in helm.refused(
         {"monitoring.platform": platform, "operator.namespace": "kuberay"}

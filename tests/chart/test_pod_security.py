@@ -65,6 +65,7 @@ def inject_watcher(operator_context: Manifest, options: Options) -> Manifest:
 @pytest.mark.parametrize(
     "values", [{}, _WITH_ALL_VOLUMES, {"openshift": True}], ids=["default", "volumes", "openshift"]
 )
+@pytest.mark.long_except("openshift")
 def test_service_watcher_and_test_pod_are_restricted(helm: Helm, values: Manifest) -> None:
     manifests = helm.rendered(values)
     pods = [manifest["spec"]["template"] for manifest in manifests if manifest["kind"] == "Deployment"]

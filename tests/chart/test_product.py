@@ -34,6 +34,7 @@ from tests.support import run
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if name != "watcher"])
+@pytest.mark.long_except("everything")
 def test_service_accepts_its_rendered_configuration(
     helm: Helm, name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -51,6 +52,7 @@ def test_service_accepts_its_rendered_configuration(
 
 
 @pytest.mark.parametrize("name", SETS)
+@pytest.mark.long_except("quiet")
 def test_files_that_the_configuration_names_are_mounted(helm: Helm, name: str, tmp_path: Path) -> None:
     for deployment in deployments(helm.manifests(name), "service"):
         configuration(helm.manifests(name), tmp_path)
@@ -67,6 +69,7 @@ def test_files_that_the_configuration_names_are_mounted(helm: Helm, name: str, t
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if name not in ("prometheus", "sidecar", "other")])
+@pytest.mark.long_except("openshift")
 def test_watcher_accepts_its_rendered_arguments(helm: Helm, name: str) -> None:
     (deployment,) = deployments(helm.manifests(name), "watcher")
     container = get_main_container(deployment)
@@ -161,6 +164,7 @@ def test_prometheus_values_reach_the_configuration(helm: Helm, tmp_path: Path) -
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if name != "watcher"])
+@pytest.mark.long_except("role")
 def test_allowed_hosts_include_service_ingress_route_and_pod_addresses(helm: Helm, name: str, tmp_path: Path) -> None:
     manifests = helm.manifests(name)
     _, config = configuration(manifests, tmp_path)
@@ -212,6 +216,7 @@ def run_helm_test(helm, address):
     return subprocess.run(command, env={"WAIT_SECONDS": "0"}, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.long
 def test_helm_test_fails_without_operator(helm):
     missing = f"http://127.0.0.1:{free_port()}/metrics"
     with sidecar("--operator-metrics", missing, "--no-watch") as (address, _):
@@ -221,12 +226,14 @@ def test_helm_test_fails_without_operator(helm):
     assert f"{missing}: Connection refused" in done.stderr
 
 
+@pytest.mark.long
 def test_helm_test_passes_with_operator(helm):
     with operator() as metrics, sidecar("--operator-metrics", metrics, "--no-watch") as (address, _):
         until(lambda: get_sample(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok"))
         assert run_helm_test(helm, address).returncode == 0
 
 
+@pytest.mark.long
 def test_data_page_shows_the_check_that_fails_helm_test(helm, tmp_path):
     missing = f"http://127.0.0.1:{free_port()}/metrics"
     with sidecar("--operator-metrics", missing, "--no-watch") as (address, _):

@@ -178,6 +178,7 @@ def complaints(helm: Helm) -> list[tuple[dict[str, Any], str]]:
 
 
 @pytest.mark.parametrize(("values", "message"), BY_SCHEMA, ids=ids(BY_SCHEMA))
+@pytest.mark.long_except("serve.prometheus.mode=all")
 def test_schema_rejects_invalid_value_and_names_it(
     complaints: list[tuple[dict[str, Any], str]], values: dict[str, Any], message: str
 ) -> None:
@@ -187,5 +188,6 @@ def test_schema_rejects_invalid_value_and_names_it(
 
 
 @pytest.mark.parametrize(("values", "message"), BY_TEMPLATE, ids=ids(BY_TEMPLATE))
+@pytest.mark.long_except("serve.ingress.enabled=True")
 def test_templates_reject_conflicting_values(helm: Helm, values: dict[str, Any], message: str) -> None:
     assert message in helm.refused(values)

@@ -37,11 +37,13 @@ def test_manifests_match_golden(helm: Helm, golden: Golden, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", SETS)
+@pytest.mark.long
 def test_notes_match_golden(helm: Helm, golden: Golden, name: str) -> None:
     golden.check(f"chart/{name}.txt", helm.notes(name))
 
 
 @pytest.mark.parametrize("name", SETS)
+@pytest.mark.long
 def test_strict_lint_passes(helm: Helm, name: str) -> None:
     output = helm.run("lint", "--strict", str(CHART), f"--values={CHART / 'ci' / name}-values.yaml").stdout
     assert "[WARNING]" not in output
@@ -70,6 +72,7 @@ def test_package_excludes_ci_values(helm: Helm, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["everything", "default", "sidecar"])
+@pytest.mark.long_except("sidecar")
 def test_long_names_stay_valid_and_unique(helm: Helm, name: str) -> None:
     text = helm.text(name, release=LONG, namespace="n" * 63)
     seen = set()
@@ -85,6 +88,7 @@ def test_long_names_stay_valid_and_unique(helm: Helm, name: str) -> None:
         seen.add(key)
 
 
+@pytest.mark.long
 def test_name_and_namespace_overrides_apply(helm: Helm) -> None:
     whole = helm.rendered({"fullnameOverride": "tuning", "namespaceOverride": "tools"})
     service = named(whole, "Service", "tuning")
@@ -95,6 +99,7 @@ def test_name_and_namespace_overrides_apply(helm: Helm) -> None:
     assert named(same, "Service", "kuberay-advisor-eu")
 
 
+@pytest.mark.long
 def test_releases_share_no_names_outside_their_namespace(helm: Helm) -> None:
     values = {"operator.namespace": "ray-system", "operator.watchNamespaces": ["team-a"]}
 
@@ -113,6 +118,7 @@ def test_releases_share_no_names_outside_their_namespace(helm: Helm) -> None:
     assert not first & outside("other", "one")
 
 
+@pytest.mark.long
 def test_old_kubernetes_is_rejected_and_vendor_suffix_accepted(helm: Helm) -> None:
     output = helm.run("template", "advisor", str(CHART), "--kube-version=1.24.9", code=1).stderr
     assert "chart requires kubeVersion: >=1.25.0-0" in output

@@ -36,6 +36,7 @@ def format_option(name: str, value: object) -> str:
 
 
 @pytest.mark.parametrize("form", ["typed", "--set"])
+@pytest.mark.long
 def test_service_reads_each_setting_from_the_chart(helm: Helm, tmp_path: Path, form: str) -> None:
     values = {f"serve.config.{key.name}": choose_value(key) for key in KEYS}
     options = [format_option(name, value) for name, value in values.items()]
@@ -59,5 +60,6 @@ def test_quoted_numbers_of_an_earlier_release_still_work(helm: Helm, tmp_path: P
 
 
 @pytest.mark.parametrize("value", ["many", 1.5, True])
+@pytest.mark.long_except("many")
 def test_chart_refuses_a_burst_that_is_no_count(helm: Helm, value: object) -> None:
     assert "planned_burst" in helm.refused({"serve.config.policy.planned_burst": value})

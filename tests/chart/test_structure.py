@@ -335,6 +335,7 @@ _SIDECAR: Final = {"watcher.enabled": False, "sidecar.enabled": True, "sidecar.r
         ",".join(f"{key}={setting}" for key, setting in value.items())[:60] if isinstance(value, dict) else None
     ),
 )
+@pytest.mark.long
 def test_roles_grant_only_what_the_values_need(
     helm: Helm, values: dict[str, object], wanted: dict[tuple[str, str], list[Any]]
 ) -> None:
@@ -361,6 +362,7 @@ def test_existing_cluster_role_is_bound_clusterwide_and_in_namespace(helm: Helm)
     ],
     ids=lambda value: ",".join(value) if isinstance(value, dict) else None,
 )
+@pytest.mark.long
 def test_persistence_or_notifications_select_recreate_strategy(
     helm: Helm, values: dict[str, object], strategy: str
 ) -> None:
@@ -368,6 +370,7 @@ def test_persistence_or_notifications_select_recreate_strategy(
     assert deployment["spec"]["strategy"]["type"] == strategy
 
 
+@pytest.mark.long
 def test_only_service_configuration_changes_the_checksum(helm: Helm) -> None:
     def checksum(values: dict[str, object]) -> str:
         deployment = named(helm.rendered(values), "Deployment", "advisor-kuberay-advisor")
@@ -418,5 +421,6 @@ def test_user_and_group_are_omitted_on_openshift(helm: Helm) -> None:
         *((limit, 340) for limit in ("510Mi", "512Mi", "1Gi", "1E", None)),
     ],
 )
+@pytest.mark.long
 def test_watchers_own_memory_limit_leaves_a_third_of_its_containers(helm: Helm, container: object, own: int) -> None:
     assert f"'--memory-limit={own}'" in str(helm.rendered({"watcher.resources.limits.memory": container}))

@@ -136,6 +136,7 @@ def test_critical_alert_becomes_a_pagerduty_event_and_a_warning_does_not(tmp_pat
     assert shell(route, tmp_path) == "default\n"
 
 
+@pytest.mark.long
 def test_silence_hides_only_kuberays_alerts_until_it_is_ended(tmp_path: Path) -> None:
     files = read_task_files("maintenance")
     with alertmanager(files["alertmanager.yaml"], tmp_path) as url:
@@ -172,6 +173,7 @@ def test_backup_has_what_is_only_in_the_write_ahead_log_and_restores_it(helm: He
         assert history.execute("SELECT * FROM kept").fetchall() == [(1,)]
 
 
+@pytest.mark.long
 def test_single_sign_on_admits_the_proxys_user_and_the_token(helm: Helm, tmp_path: Path) -> None:
     manifests = render(helm, "single-sign-on", "--set=prometheusRule.enabled=true")
     labels = named(manifests, "Deployment", "kuberay-advisor")["spec"]["template"]["metadata"]["labels"]
@@ -184,6 +186,7 @@ def test_single_sign_on_admits_the_proxys_user_and_the_token(helm: Helm, tmp_pat
         assert get(port, "/metrics", {"Authorization": "Bearer secret"})[0] == 200
 
 
+@pytest.mark.long
 def test_links_work_below_a_path(helm: Helm, tmp_path: Path) -> None:
     manifests = render(helm, "sub-path", "--set=serve.login.proxyTrusted={127.0.0.1},prometheusRule.enabled=true")
     assert "https://tools.example.com/advisor/alerts/" in str(named(manifests, "PrometheusRule"))
@@ -199,6 +202,7 @@ def test_links_work_below_a_path(helm: Helm, tmp_path: Path) -> None:
         assert [link for link in links if not 200 <= get(proxy, link, host)[0] < 400] == []
 
 
+@pytest.mark.long
 def test_route_below_a_path_removes_and_names_the_prefix(helm: Helm) -> None:
     route = {"enabled": True, "parentRefs": [{"name": "web"}], "hostnames": ["tools.example.com"]}
     values = {"serve.httpRoute": route, "serve.pathPrefix": "/advisor"}
@@ -216,6 +220,7 @@ def test_central_service_reads_a_fleet_without_any_role(helm: Helm, tmp_path: Pa
     assert not any("Role" in manifest["kind"] for manifest in manifests)
 
 
+@pytest.mark.long
 def test_renamed_operator_keeps_the_name_of_its_record(helm: Helm, tmp_path: Path) -> None:
     (before,) = configuration(helm.rendered({}, namespace="kuberay"), tmp_path)[1].operators
     manifests = render(helm, "rename")

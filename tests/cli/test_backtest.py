@@ -11,6 +11,7 @@ from tests.support import run
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 
 
+@pytest.mark.long
 def test_json_has_one_row_for_each_quantity(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("backtest", "--calibrate", EXAMPLE, EXAMPLE, "--draws", "2", "--output", "json") == 0
     rows = json.loads(capsys.readouterr().out)
@@ -26,6 +27,7 @@ def test_json_has_one_row_for_each_quantity(capsys: pytest.CaptureFixture[str]) 
     assert {row["recording"] for row in rows} == {"saturated-one-worker"}
 
 
+@pytest.mark.long
 def test_markdown_output_is_a_table(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("backtest", "--calibrate", EXAMPLE, EXAMPLE, "--draws", "2", "--output", "markdown") == 0
     assert capsys.readouterr().out.startswith("| recording | quantity | predicted |")
@@ -38,6 +40,7 @@ def test_text_output_is_a_table_and_a_summary(capsys: pytest.CaptureFixture[str]
     assert lines[-1].startswith("3 figures")
 
 
+@pytest.mark.long
 def test_recording_without_load_exits_with_4(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     shutil.copy(Path(EXAMPLE) / "metrics.om.gz", tmp_path)
     assert run("backtest", "--calibrate", EXAMPLE, str(tmp_path)) == 4

@@ -75,6 +75,7 @@ def wrong_types(lines: list[bytes]) -> bytes:
         (wrong_types, "lines skipped"),
     ],
 )
+@pytest.mark.long
 def test_damaged_file_is_analysed_with_a_note(
     broken: Callable[[list[bytes]], bytes], said: str, lines: list[bytes], tmp_path: Path
 ) -> None:
@@ -107,6 +108,7 @@ def clock_set_back(lines: list[bytes]) -> bytes:
 
 
 @pytest.mark.parametrize("broken", [not_a_number, repeated, clock_set_back])
+@pytest.mark.long
 def test_harmless_damage_keeps_the_findings(
     broken: Callable[[list[bytes]], bytes], lines: list[bytes], intact_codes: list[str], tmp_path: Path
 ) -> None:

@@ -10,7 +10,7 @@ from tests.cli.limited_memory import report_in_limited_memory
 
 
 @pytest.mark.parametrize("case", ["3 GB", "3 GB of setup", "millions of values", "down since 1970"])
-@pytest.mark.long_except("down since 1970", "3 GB")
+@pytest.mark.long
 def test_report_is_made_and_a_skipped_file_is_noted(shared, tmp_path, case):
     recording = shared / "recordings" / "grid-1.7.0-c4-q100"
     shutil.copytree(recording, tmp_path, dirs_exist_ok=True, copy_function=shutil.copyfile)

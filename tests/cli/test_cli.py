@@ -26,6 +26,7 @@ def command(args: Sequence[str]) -> list[str]:
     return [sys.executable, "-c", "from advisor.cli import main; main()", *args]
 
 
+@pytest.mark.long
 def test_analyze_prints_the_report(capsys: pytest.CaptureFixture[str], golden: Golden) -> None:
     assert run("analyze", "--recording", str(EXAMPLE)) == 0
     printed = capsys.readouterr()
@@ -33,11 +34,13 @@ def test_analyze_prints_the_report(capsys: pytest.CaptureFixture[str], golden: G
     assert printed.err == ""
 
 
+@pytest.mark.long
 def test_verbose_adds_origins(capsys: pytest.CaptureFixture[str], golden: Golden) -> None:
     assert run("analyze", "--recording", str(EXAMPLE), "--verbose") == 0
     golden.check("report/saturated-one-worker-verbose.txt", capsys.readouterr().out)
 
 
+@pytest.mark.long
 def test_json_output_is_one_report_document(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("analyze", "--recording", str(EXAMPLE), "--output", "json") == 0
     document = json.loads(capsys.readouterr().out)
@@ -45,6 +48,7 @@ def test_json_output_is_one_report_document(capsys: pytest.CaptureFixture[str]) 
     assert document["findings"][0]["code"] == "workers-saturated"
 
 
+@pytest.mark.long
 def test_set_option_changes_the_advice(capsys: pytest.CaptureFixture[str]) -> None:
     cautious = ("--cautious", "--set", "policy.largest_step=3")
     assert run("analyze", "--recording", str(EXAMPLE), "--output", "json", *cautious) == 0
@@ -82,6 +86,7 @@ def test_recording_without_operator_exits_with_4(tmp_path: Path, capsys: pytest.
     assert capsys.readouterr().err == Mentions("hint: ... /metrics")
 
 
+@pytest.mark.long
 def test_truncated_file_is_analysed_with_a_note(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     shutil.copytree(EXAMPLE, tmp_path / "cut")
     metrics = tmp_path / "cut" / "metrics.om.gz"
@@ -126,6 +131,7 @@ def test_version_names_program_and_version(capsys: pytest.CaptureFixture[str]) -
     assert capsys.readouterr().out == f"kuberay-advisor, version {advisor.__version__}\n"
 
 
+@pytest.mark.long
 def test_an_interrupt_ends_with_130(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     def interrupted(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
@@ -153,12 +159,14 @@ def on_a_terminal(args: Sequence[str], **environment: str) -> str:
 
 
 @pytest.mark.parametrize(("environment", "coloured"), [({}, True), ({"NO_COLOR": "1"}, False)])
+@pytest.mark.long
 def test_terminals_get_colour_unless_refused(*, environment: dict[str, str], coloured: bool) -> None:
     printed = on_a_terminal(["analyze", "--recording", str(EXAMPLE), UNSIMULATED_FLAG], **environment)
     assert "workers-saturated" in printed
     assert ("\x1b[1;31m" in printed) == coloured
 
 
+@pytest.mark.long
 def test_explain_is_rendered_on_a_terminal() -> None:
     printed = on_a_terminal(["explain", "hot-key"])
     assert "hot-key" in printed

@@ -25,6 +25,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[str, str]:
     return str(before), str(after)
 
 
+@pytest.mark.long
 def test_recordings_are_compared(capsys: pytest.CaptureFixture[str], golden: Golden) -> None:
     assert run("compare", str(EXAMPLE), str(AFTER)) == 0
     printed = capsys.readouterr()
@@ -44,6 +45,7 @@ def test_html_output_matches_golden(
     golden.check_page("comparison/worked-example.html", capsys.readouterr().out)
 
 
+@pytest.mark.long
 def test_inputs_may_be_of_different_kinds(
     written: tuple[str, str], capsys: pytest.CaptureFixture[str], golden: Golden
 ) -> None:
@@ -57,6 +59,7 @@ def test_a_metrics_file_alone_is_enough(capsys: pytest.CaptureFixture[str]) -> N
     assert " ".join(printed.split()) == Mentions("better ... operator delay ... before ... 5 s to 10 s after")
 
 
+@pytest.mark.long
 def test_a_facts_file_is_an_input(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     facts = tmp_path / "before.yaml"
     facts.write_text(FACTS, encoding="utf-8")
@@ -123,6 +126,7 @@ def test_a_report_without_findings_is_refused(tmp_path: Path, capsys: pytest.Cap
 @pytest.mark.parametrize(
     ("args", "code"), [((), 2), ((str(EXAMPLE),), 2), ((str(EXAMPLE), "/no/such/folder"), 3)], ids=str
 )
+@pytest.mark.long
 def test_wrong_use_and_missing_input_have_their_exit_codes(args: tuple[str, ...], code: int) -> None:
     assert run("compare", *args) == code
 

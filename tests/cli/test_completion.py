@@ -67,10 +67,12 @@ def suggest(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
     return call
 
 
+@pytest.mark.long
 def test_subcommands_are_completed(folder: Path) -> None:
     assert complete(folder, "co") == ["compare", "completion"]
 
 
+@pytest.mark.long
 def test_options_and_their_values_are_completed(folder: Path, suggest: Suggest) -> None:
     assert complete(folder, "analyze", "--fa") == ["--facts", "--fail-on"]
     assert suggest("analyze", "--output", "") == ["plain,text", "plain,json", "plain,markdown", "plain,html"]
@@ -87,6 +89,7 @@ def test_metric_names_are_completed(suggest: Suggest) -> None:
     ]
 
 
+@pytest.mark.long
 def test_file_options_fall_back_to_file_completion(folder: Path, suggest: Suggest) -> None:
     assert complete(folder, "analyze", "--facts", "") == ["compopt -o default", ""]
     assert suggest("analyze", "--recording", "/tmp/x") == ["file,/tmp/x"]

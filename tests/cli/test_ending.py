@@ -66,7 +66,7 @@ def start_blocked(folder: Path, server: socket.socket, *args: str) -> Iterator[s
     ],
     ids=["prometheus", "sidecar", "all", "record"],
 )
-@pytest.mark.long_except("record-2-130", "prometheus-15-143", "sidecar-15-143", "all-2-130")
+@pytest.mark.long
 def test_signal_exits_with_its_code_and_leaves_no_files(
     args: tuple[str, ...], number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
@@ -106,6 +106,7 @@ def test_first_signal_may_take_a_lock_that_the_main_thread_holds() -> None:
     assert taken == [True]
 
 
+@pytest.mark.long
 def test_interrupt_before_first_scrape_exits_3_and_leaves_no_folder(
     silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
@@ -144,6 +145,7 @@ needs_full = pytest.mark.skipif(not Path(FULL).exists(), reason="no /dev/full he
         f"analyze --recording '{EXAMPLE}' {UNSIMULATED_FLAG} --output json",
     ],
 )
+@pytest.mark.long
 def test_full_disk_on_stdout_exits_3_without_traceback(args: str) -> None:
     done = shell(f"advisor {args} > {FULL}")
     assert done.returncode == 3
@@ -152,11 +154,13 @@ def test_full_disk_on_stdout_exits_3_without_traceback(args: str) -> None:
 
 @needs_full
 @pytest.mark.parametrize(("args", "code"), [("nonsense", 2), ("analyze --facts nowhere", 3), ("--version", 0)])
+@pytest.mark.long_except("nonsense-2")
 def test_full_disk_on_stderr_keeps_the_exit_code(args: str, code: int) -> None:
     assert shell(f"advisor {args} 2> {FULL}").returncode == code
 
 
 @pytest.mark.parametrize("args", ["explain", f"analyze --recording '{EXAMPLE}' {UNSIMULATED_FLAG} --output json"])
+@pytest.mark.long
 def test_closed_pipe_is_silent_and_does_not_exit_1(args: str) -> None:
     """Exit code 1 is that of --fail-on."""
     done = shell(f"advisor {args} | true; exit ${{PIPESTATUS[0]}}")
@@ -164,6 +168,7 @@ def test_closed_pipe_is_silent_and_does_not_exit_1(args: str) -> None:
     assert done.returncode in (0, 141)
 
 
+@pytest.mark.long
 def test_internal_error_exits_70_with_traceback(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -177,6 +182,7 @@ def test_internal_error_exits_70_with_traceback(
     assert re.match(f"error: .*kuberay-advisor {__version__}", errors.splitlines()[-1])
 
 
+@pytest.mark.long
 def test_cleanup_error_during_interrupt_is_still_an_interrupt(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -193,6 +199,7 @@ def test_cleanup_error_during_interrupt_is_still_an_interrupt(
     assert capsys.readouterr().err.splitlines()[-1] == "interrupted"
 
 
+@pytest.mark.long
 def test_unexpected_os_error_is_an_internal_error(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

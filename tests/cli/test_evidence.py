@@ -71,6 +71,7 @@ def test_request_path_in_log_line_selects_the_profile(
     assert document["profile"]["name"] == profile
 
 
+@pytest.mark.long
 def test_log_option_adds_a_log_to_a_metrics_file(capsys: pytest.CaptureFixture[str]) -> None:
     log = EXAMPLE.parent / "operator.log.gz"
     metrics = ("--recording", str(EXAMPLE), UNSIMULATED_FLAG)
@@ -78,6 +79,7 @@ def test_log_option_adds_a_log_to_a_metrics_file(capsys: pytest.CaptureFixture[s
     assert report(capsys, *metrics, "--log", str(log))["source"]["log_lines"] > 0
 
 
+@pytest.mark.long
 def test_scrape_is_read_from_stdin(scrape: str) -> None:
     command = (sys.executable, "-c", "from advisor.cli import main; main()", "analyze", "--recording", "-")
     with Path(scrape).open("rb") as metrics:
@@ -85,6 +87,7 @@ def test_scrape_is_read_from_stdin(scrape: str) -> None:
     assert "averages" in done.stdout
 
 
+@pytest.mark.long
 def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.CaptureFixture[str]) -> None:
     Path(facts).write_text(
         "controllers: {raycluster: {max_concurrent_reconciles: 8, api_calls_per_reconcile: 7}}\n"
@@ -105,6 +108,7 @@ def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.Cap
 
 
 @pytest.mark.parametrize("option", ["--recording", "--log", "--facts"])
+@pytest.mark.long_except("--recording")
 def test_each_option_reads_every_form_like_a_plain_file(option, scrape, log, facts, capsys):
     for path in (scrape, log, facts):
         assert report(capsys, option, path) == report(capsys, path)
@@ -174,6 +178,7 @@ def test_error_does_not_name_the_copy_of_a_pipe(monkeypatch, capsys):
         ({}, False, False),
     ],
 )
+@pytest.mark.long_except("setup0-False-True")
 def test_log_of_an_earlier_time_is_used_only_if_it_was_read_live(setup, is_given, is_used, tmp_path):
     (tmp_path / EXAMPLE.name).write_bytes(EXAMPLE.read_bytes())
     (tmp_path / "setup.json").write_text(json.dumps(setup))

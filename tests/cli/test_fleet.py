@@ -220,6 +220,7 @@ def hanging_fleet(folder: Path) -> Path:
     return path
 
 
+@pytest.mark.long
 def test_interrupted_run_resumes_with_the_rest(tmp_path: Path) -> None:
     file, out = hanging_fleet(tmp_path), tmp_path / "out"
     command = [sys.executable, "-c", _PROGRAM, str(file), str(out)]
@@ -244,6 +245,7 @@ def test_interrupted_run_resumes_with_the_rest(tmp_path: Path) -> None:
     assert (out / "calm.json").stat().st_mtime_ns == report
 
 
+@pytest.mark.long
 def test_terminal_shows_progress_until_ctrl_c(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     file, out = hanging_fleet(tmp_path), tmp_path / "out"

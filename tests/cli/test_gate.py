@@ -30,6 +30,7 @@ def run(allowed: Path, *rest: str) -> Result:
     ("bounds", "is_allowed"),
     [("most: 30", True), ("most: 20", False), ("least: 20, most: 30", True), ("least: 25", False)],
 )
+@pytest.mark.long
 def test_exit_code_follows_the_allowed_range(tmp_path: Path, bounds: str, *, is_allowed: bool) -> None:
     result = run(write(tmp_path, f"{{demand.ready_seconds_mean: {{{bounds}}}}}"), str(EXAMPLE))
     (checked,) = msgspec.json.decode(result.output, type=tuple[CheckedFigure, ...])
@@ -37,6 +38,7 @@ def test_exit_code_follows_the_allowed_range(tmp_path: Path, bounds: str, *, is_
     assert result.return_value == (0 if is_allowed else 1)
 
 
+@pytest.mark.long
 def test_drain_time_is_checked_against_its_range(tmp_path: Path) -> None:
     """The recording's last cluster is ready 26.8 s after the first was created."""
     assert run(write(tmp_path, "{demand.drain_seconds: {least: 26.7, most: 26.9}}"), str(EXAMPLE)).return_value == 0

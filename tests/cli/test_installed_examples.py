@@ -18,6 +18,7 @@ def _empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.long
 def test_example_of_the_readme_works_in_any_folder(capsys: pytest.CaptureFixture[str]) -> None:
     (command,) = re.findall(r"^\$ kuberay-advisor (.+)", (ROOT / "README.md").read_text(encoding="utf-8"), re.MULTILINE)
     assert run(*shlex.split(f"{command} {UNSIMULATED_FLAG} --output json")) == 0

@@ -65,6 +65,7 @@ def has_metrics(report):
     return "controllers.raycluster.max_concurrent_reconciles" in report["figures"]
 
 
+@pytest.mark.long
 def test_complete_observation_has_no_notes_and_lists_nothing_twice(cluster):
     assert cluster.read_notes() == {}
     lists = Counter((request.path, str(request.query)) for request in cluster.api.requests if "limit" in request.query)
@@ -144,6 +145,7 @@ def wait_for_scrapes(cluster, pod=POD):
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_restarted_container_is_followed(cluster, tmp_path):
     api = cluster.api
     api.say(KEY, *make_log_line(api.now(), "before"))
@@ -157,6 +159,7 @@ def test_restarted_container_is_followed(cluster, tmp_path):
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_replaced_operator_is_followed_with_its_new_settings(cluster, tmp_path):
     api = cluster.api
     with cluster.recording() as read:
@@ -186,6 +189,7 @@ def test_rotated_log_is_noted_with_its_length(cluster):
 
 
 @pytest.mark.parametrize("is_running", [True, False])
+@pytest.mark.long
 def test_whole_log_of_a_young_container_gets_no_note(cluster, is_running):
     started = {"running": {"startedAt": format_time(cluster.api.now() - 42)}}
     put_short_log(cluster, started if is_running else {"waiting": {"reason": "CrashLoopBackOff"}})
@@ -193,6 +197,7 @@ def test_whole_log_of_a_young_container_gets_no_note(cluster, is_running):
 
 
 @pytest.mark.parametrize("fault", ["hangs", "fails", "is forbidden"])
+@pytest.mark.long_except("is forbidden")
 def test_port_forward_replaces_the_proxy(cluster, fault, monkeypatch):
     if fault == "hangs":
         monkeypatch.setattr(FIRST_PROXY_TIMEOUT, 1.0)
@@ -218,6 +223,7 @@ def test_refused_port_forward_is_named_with_its_rule(cluster, monkeypatch):
 
 
 @pytest.mark.parametrize("answers", [[read_idle_metrics()], []], ids=["one scrape", "no metrics in the answer"])
+@pytest.mark.long
 def test_too_few_scrapes_leave_log_and_objects(cluster, answers):
     remaining = iter(answers)
     cluster.api.proxied[get_metrics_path()] = lambda: next(remaining, b"<html>\n")
@@ -252,6 +258,7 @@ def test_slow_events_and_log_are_noted(cluster, monkeypatch):
         ("/log", 500, LOG, "500"),
     ],
 )
+@pytest.mark.long_except("/log-500-the log of the Pod kuberay/kuberay-operator-0-500")
 def test_failed_part_is_one_note(cluster, part, status, where, text):
     cluster.api.refuse = lambda request: status if request.path.endswith(part) else None
     report = cluster.analyze("--kubernetes")
@@ -312,6 +319,7 @@ def test_first_line_of_a_pod_has_its_warning_events(cluster):
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_later_warning_event_is_recorded(cluster):
     put_pending_pod(cluster.api)
     with cluster.recording() as read:
@@ -349,6 +357,7 @@ EVERY_NAMESPACE = {"team-a", "team-b", "kuberay"}
         (CONFIG, {"team-a"}),
     ],
 )
+@pytest.mark.long_except("container3-expected3")
 def test_only_watched_namespaces_are_recorded(cluster, container, expected):
     data = {"TEAM": "team-a", "config.yaml": "watchNamespace: team-a"}
     cluster.api.put(raw("ConfigMap", "settings", namespace="kuberay") | {"data": data})
@@ -396,6 +405,7 @@ def read_first_answer(process):
     return process.stderr.readline()
 
 
+@pytest.mark.long
 def test_first_answer_does_not_call_an_operator_healthy(cluster):
     with cluster.start("analyze") as process:
         assert "No cause found yet" in read_first_answer(process)
@@ -418,6 +428,7 @@ def test_printed_commands_select_the_observed_cluster(cluster):
         assert command.startswith("kubectl --kubeconfig=")
 
 
+@pytest.mark.long
 def test_for_option_continues_the_observation_after_a_certain_cause(cluster):
     crash_operator(cluster.api)
     with cluster.start("analyze", "--for", "5m", "--output", "json") as process:
@@ -427,6 +438,7 @@ def test_for_option_continues_the_observation_after_a_certain_cause(cluster):
     assert "ended early" in get_notes(json.loads(process.output))["observation"]
 
 
+@pytest.mark.long
 def test_observation_ends_once_late_events_make_the_cause_certain(cluster):
     put_pending_pod(cluster.api)
     put_warning(cluster.api, "head", "FailedMount", 'secret "tls" not found')

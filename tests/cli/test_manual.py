@@ -16,6 +16,7 @@ Capture = pytest.CaptureFixture[str]
 VALIDATION_PAGES = manual._NOT_INSTALLED
 
 
+@pytest.mark.long
 def test_every_page_is_there_outside_a_checkout(
     capsys: Capture, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -27,6 +28,7 @@ def test_every_page_is_there_outside_a_checkout(
         assert capsys.readouterr().out == page.read_text(encoding="utf-8")
 
 
+@pytest.mark.long
 def test_every_page_is_found_by_the_name_of_its_file(capsys: Capture) -> None:
     for page in find_pages().values():
         if page.stem == "README":
@@ -66,6 +68,7 @@ def test_old_page_name_shows_its_new_place(name, capsys):
 
 
 @pytest.mark.parametrize(("old", "new"), manual._OLD_SECTIONS.items())
+@pytest.mark.long
 def test_old_section_shows_its_new_place(old, new, capsys):
     assert run("docs", new) == 0
     expected = capsys.readouterr().out
@@ -107,6 +110,7 @@ def test_an_unknown_name_gets_a_hint(words: tuple[str, ...], hint: str, capsys: 
     assert f"hint: {hint}" in capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_sections_that_help_and_errors_name_exist() -> None:
     source = "".join(path.read_text(encoding="utf-8") for path in Path(advisor.__file__).parent.rglob("*.py"))
     named = set(re.findall(r"`kuberay-advisor (docs [a-z -]+)`", source))

@@ -35,6 +35,7 @@ def run(*args: str) -> int:
 
 
 @pytest.mark.parametrize("form", ["text", *FORMS])
+@pytest.mark.long_except("markdown")
 def test_a_report_goes_to_a_file(form: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("--recording", str(STANDBY), "--output", form) == 0
     printed = capsys.readouterr().out
@@ -95,6 +96,7 @@ def test_named_pipe_is_written_not_replaced(tmp_path: Path) -> None:
     ("recording", "severity", "code"),
     [(EXAMPLE, "critical", 1), (EXAMPLE, "warning", 1), (STANDBY, "critical", 0), (STANDBY, "warning", 1)],
 )
+@pytest.mark.long
 def test_fail_on_exits_with_1_at_that_severity(
     recording: Path, severity: str, code: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -106,6 +108,7 @@ def test_fail_on_info_is_refused() -> None:
     assert run("--recording", str(EXAMPLE), "--fail-on", "info") == 2
 
 
+@pytest.mark.long
 def test_text_file_has_pipe_width(tmp_path: Path) -> None:
     assert run("--recording", str(EXAMPLE), "--verbose", "--out", str(tmp_path / "a.txt")) == 0
     report = report_on(EXAMPLE)
@@ -122,11 +125,13 @@ with output.delayed_progress("reading metrics") as tell:
 """
 
 
+@pytest.mark.long
 def test_quick_run_shows_no_progress() -> None:
     with on_a_terminal(PROGRESS.format(patience=HANG_SECONDS, seconds=0.0)) as (_, terminal):
         assert read_terminal(terminal) == ""
 
 
+@pytest.mark.long
 def test_slow_run_shows_progress() -> None:
     with on_a_terminal(PROGRESS.format(patience=0.0, seconds=HANG_SECONDS)) as (_, terminal):
         printed = b""
@@ -156,6 +161,7 @@ main(["analyze", "--recording", "{EXAMPLE}"])
 """
 
 
+@pytest.mark.long
 def test_an_interrupt_on_a_terminal_leaves_one_line() -> None:
     with on_a_terminal(INTERRUPTED) as (process, terminal):
         printed = b""

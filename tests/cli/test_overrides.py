@@ -22,6 +22,7 @@ def test_args_option_supplies_qps_and_burst(capsys: pytest.CaptureFixture[str]) 
     assert (settings["version"], settings["version_inferred"]) == ("1.7.0", False)
 
 
+@pytest.mark.long
 def test_overrides_take_precedence_over_the_recording(capsys: pytest.CaptureFixture[str]) -> None:
     stated = ("--args", "--qps=37")
     assert run("analyze", "--recording", str(SAMPLES.parent), "--output", "json", UNSIMULATED_FLAG, *stated) == 0
@@ -30,6 +31,7 @@ def test_overrides_take_precedence_over_the_recording(capsys: pytest.CaptureFixt
 
 
 @pytest.mark.parametrize("version", ["9.1.0", "10.0", "nightly"])
+@pytest.mark.long
 def test_a_release_newer_than_all_known_is_treated_as_the_newest(
     version: str, data: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -99,6 +99,7 @@ class TestReports:
         "form", [("--verbose",), ("--output", "json"), ("--output", "markdown"), ("--output", "html")]
     )
     @pytest.mark.parametrize("kind", ["recording", "facts"])
+    @pytest.mark.long_except("facts-form3")
     def test_no_format_mentions_kuberay(
         self, form: tuple[str, ...], kind: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
@@ -107,6 +108,7 @@ class TestReports:
         assert KUBERAY_TERMS.findall(capsys.readouterr().out) == []
 
     @pytest.mark.parametrize("profile", ["generic", "kueue"])
+    @pytest.mark.long
     def test_chosen_profile_overrides_recognition(self, profile: str, capsys: pytest.CaptureFixture[str]) -> None:
         found = report(capsys, "--recording", str(KUBERAY), "--profile", profile)
         assert found["profile"]["name"] == profile
@@ -115,6 +117,7 @@ class TestReports:
         assert not any(prediction["simulated"] for prediction in found["predictions"])
         assert {patch["kind"] for patch in found["advice"]["patches"]} == {"words"}
 
+    @pytest.mark.long
     def test_kuberay_is_recognised(self, capsys: pytest.CaptureFixture[str]) -> None:
         found = report(capsys, "--recording", str(KUBERAY), "--profile", "auto")
         assert found["profile"] == {
@@ -175,6 +178,7 @@ class TestReports:
 
 
 class TestOtherCommands:
+    @pytest.mark.long
     def test_whatif_of_other_operator_exits_with_4(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         assert run("whatif", "--recording", str(EXAMPLE)) == 4
         assert capsys.readouterr().err == Mentions("only KubeRay's ... simulated")
@@ -183,6 +187,7 @@ class TestOtherCommands:
         assert run("whatif", "--facts", write_facts(tmp_path), "--profile", "flux") == 4
         assert "Flux operator" in capsys.readouterr().err
 
+    @pytest.mark.long
     def test_comparison_of_other_operators_has_no_kuberay_terms(
         self, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
@@ -210,6 +215,7 @@ class TestOtherCommands:
         }
         assert report(capsys, "--recording", str(tmp_path / "seen"))["profile"]["name"] == "generic"
 
+    @pytest.mark.long
     def test_fleet_file_selects_profiles(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         (tmp_path / "own.yaml").write_text("name: own\ntitle: Own\nsummary: Ours.\n", encoding="utf-8")
         fleet = tmp_path / "fleet.yaml"

@@ -48,6 +48,7 @@ def test_recording_from_store_gives_the_same_report(
         assert _without_origins(of_recording[key]) == _without_origins(of_store[key])
 
 
+@pytest.mark.long
 def test_patch_summary_command_repeats_the_analysis_without_the_address(
     data: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -73,6 +74,7 @@ def _without_origins(what: object) -> object:
     return what
 
 
+@pytest.mark.long
 def test_pseudonyms_hide_names_of_the_store(data: Path, tmp_path: Path) -> None:
     recording, out = data / "recordings" / NAME, tmp_path / "out"
     with served(find_or_leave_out("system"), recording) as address:
@@ -124,6 +126,7 @@ def test_unreachable_store_exits_with_3(capsys: pytest.CaptureFixture[str]) -> N
     assert "refused" in message
 
 
+@pytest.mark.long
 def test_all_operators_of_a_store_are_analysed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     fleet, tool, out = Fleet(6), find_or_leave_out("system"), tmp_path / "out"
     create_tsdb(tool, fleet.texts(), tmp_path / "tsdb")

@@ -120,6 +120,7 @@ class TestAnalyzeScrape:
 
 
 class TestInterrupts:
+    @pytest.mark.long
     def test_first_ctrl_c_ends_scraping_and_analyses(self) -> None:
         with serving(answer(UP)) as server:
             process = start(["analyze", "--scrape", server.url, "--for", "10m", "--interval", "0.1s"])
@@ -131,6 +132,7 @@ class TestInterrupts:
         assert "ended early after" in out
         assert "Traceback" not in err
 
+    @pytest.mark.long
     def test_second_ctrl_c_interrupts(self) -> None:
         with serving(hang) as server:
             process = start(
@@ -156,6 +158,7 @@ class TestInterrupts:
         assert gzip.decompress((out / "metrics.om.gz").read_bytes()).endswith(b"# EOF\n")
         assert run("analyze", "--recording", str(out)) == 0
 
+    @pytest.mark.long
     def test_a_killed_recording_can_be_analysed(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         out = tmp_path / "out"
         with serving(answer(UP)) as server:
@@ -170,6 +173,7 @@ class TestInterrupts:
         assert "compressed data" in source["notes"][0]["message"]
 
     @pytest.mark.process_coverage
+    @pytest.mark.long
     def test_terminal_shows_scrape_progress(self) -> None:
         parent, child = pty.openpty()
         with serving(answer(UP)) as server:

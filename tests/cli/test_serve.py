@@ -54,6 +54,7 @@ def test_serve_shows_an_operator_and_keeps_its_history(tmp_path: Path) -> None:
         assert row["report"] is not None
 
 
+@pytest.mark.long
 def test_signal_that_reaches_another_thread_ends_the_service(tmp_path):
     signal_on_input = (
         "import signal, sys, threading; "
@@ -67,6 +68,7 @@ def test_signal_that_reaches_another_thread_ends_the_service(tmp_path):
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_service_outlasts_an_unreachable_operator_and_reloads_only_valid_settings(tmp_path: Path) -> None:
     config, log = tmp_path / "config.toml", tmp_path / "log"
     source = f'sidecar = {{ url = "http://127.0.0.1:{free_port()}" }}\n'
@@ -105,6 +107,7 @@ def test_invalid_settings_prevent_the_start(tmp_path: Path, args: tuple[str, ...
     assert text in capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_address_of_another_machine_prevents_the_start(tmp_path: Path) -> None:
     command = [*PROGRAM, "--store-path", str(tmp_path / "h.db"), "--listen-host", "192.0.2.1"]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=HANG_SECONDS)

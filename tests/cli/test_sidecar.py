@@ -121,6 +121,7 @@ class TestOptions:
 
 
 class TestAnalyze:
+    @pytest.mark.long
     def test_analyze_reads_a_sidecar(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(serve_files(files())) as server:
             assert run("analyze", "--sidecar", server.url, "--output", "json", "--header", "X-A: b") == 0

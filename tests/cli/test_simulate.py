@@ -43,6 +43,7 @@ def get(port: int, path: str) -> str:
 
 
 class TestRecord:
+    @pytest.mark.long
     def test_simulated_recording_can_be_analysed(
         self, workload: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
@@ -126,6 +127,7 @@ class TestServe:
         assert capsys.readouterr().err.splitlines() == [Mentions("too slow ... 9 s")]
 
     @pytest.mark.usefixtures("patient_scrapes")
+    @pytest.mark.long
     def test_live_simulation_is_diagnosed_by_scraping(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:
         # The backlog must last until a slow machine has scraped it.
         workload.write_text(WORKLOAD.replace("count: 60", "count: 300"), encoding="utf-8")
@@ -144,6 +146,7 @@ class TestServe:
         assert all(json.loads(line)["level"] for line in lines)
         assert json.loads(objects[0])["kind"] in ("Pod", "RayCluster")
 
+    @pytest.mark.long
     def test_pace_speeds_up_and_sigterm_ends_serving(self, workload: Path) -> None:
         with serving(str(workload), "--serve", "127.0.0.1:0", "--pace", "100") as (process, port):
             until(lambda: int(re.search(r'result="requeue_after"\} (\d+)', get(port, "/metrics"))[1]) > 150, 60.0)

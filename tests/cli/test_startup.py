@@ -27,6 +27,7 @@ def list_imports(*args: str) -> set[str]:
 
 
 @pytest.mark.parametrize("option", ["--help", "--version"])
+@pytest.mark.long
 def test_bare_program_imports_no_analysis(option: str) -> None:
     modules = list_imports(option)
     assert "advisor.cli.commands" in modules
@@ -39,6 +40,7 @@ def test_garbage_collection_is_on_after_the_imports() -> None:
     assert gc.isenabled()
 
 
+@pytest.mark.long
 def test_facts_analysis_imports_no_other_sources_or_formats(tmp_path: Path) -> None:
     facts = tmp_path / "a.facts.yaml"
     facts.write_text("controllers: {raycluster: {max_concurrent_reconciles: 1, utilisation: 1}}\n", encoding="utf-8")

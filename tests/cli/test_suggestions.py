@@ -31,6 +31,7 @@ from tests.support import run
     ],
     ids=lambda value: " ".join(value) if isinstance(value, tuple) else "",
 )
+@pytest.mark.long_except("analyze --facts x --set thresholds.wait_target=1-")
 def test_typo_gets_a_suggestion_on_stderr(
     args: tuple[str, ...],
     said: str,

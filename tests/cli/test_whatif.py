@@ -63,6 +63,7 @@ def estimate(cell: dict[str, Any], quantity: str) -> float:
     return found
 
 
+@pytest.mark.long
 def test_two_recordings_calibrate_the_grid(printed: Printed) -> None:
     found = printed("--recording", ONE, "--recording", SIXTEEN, *FEW)
     schema = json.loads((ROOT / "advisor" / "schemas" / "whatif-v1.schema.json").read_text(encoding="utf-8"))
@@ -81,6 +82,7 @@ def test_two_recordings_calibrate_the_grid(printed: Printed) -> None:
     assert found["cells"][1]["no_gain"] == ["qps"]
 
 
+@pytest.mark.long
 def test_far_more_workers_are_a_guess(printed: Printed) -> None:
     found = printed("--recording", ONE, "--concurrency", "2,64", "--qps", "100", "--draws", "0")
     assert [cell["is_beyond"] for cell in found["cells"]] == [False, False, True]
@@ -98,6 +100,7 @@ def test_a_workload_needs_no_recording(printed: Printed) -> None:
     assert any("workload file" in note for note in found["notes"])
 
 
+@pytest.mark.long
 def test_workload_runs_on_a_recorded_operator(printed: Printed) -> None:
     found = printed("--workload", BURST, "--recording", ONE, *FEW)
     assert (found["load"]["name"], found["load"]["created"]) == ("burst.yaml", 100)
@@ -111,6 +114,7 @@ def test_workload_runs_on_a_recorded_operator(printed: Printed) -> None:
 
 
 @pytest.mark.parametrize(("facts", "created"), [(BATCH, 10), (RATES, 191)])
+@pytest.mark.long
 def test_facts_supply_a_load(facts: str, created: int, printed: Printed, tmp_path: Path) -> None:
     path = tmp_path / "some.facts.yaml"
     path.write_text(facts, encoding="utf-8")
@@ -157,6 +161,7 @@ def test_samples_alone_supply_a_load(printed: Printed) -> None:
     assert "makespan_seconds" not in measured
 
 
+@pytest.mark.long
 def test_recording_with_no_created_objects_exits_with_4(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     folder = shutil.copytree(ONE, tmp_path / "watched")
     changes = gzip.decompress((folder / "objects.jsonl.gz").read_bytes()).splitlines(keepends=True)
@@ -181,6 +186,7 @@ def test_samples_without_load_name_what_is_missing(path: str, message: str, caps
 
 
 @pytest.mark.usefixtures("patient_scrapes")
+@pytest.mark.long
 def test_scraped_operator_supplies_load_and_settings(printed: Printed, tmp_path: Path) -> None:
     load = tmp_path / "burst.yaml"
     load.write_text("clusters: {rc: {count: 400, workers: 4, over_seconds: 1}}\n", encoding="utf-8")
@@ -203,6 +209,7 @@ def test_a_result_goes_to_a_file(form: str, tmp_path: Path, capsys: pytest.Captu
     assert (tmp_path / "result").read_text(encoding="utf-8") == shown
 
 
+@pytest.mark.long
 def test_the_same_seed_gives_the_same_bytes(capsys: pytest.CaptureFixture[str]) -> None:
     args = ("whatif", "--workload", BURST, "--concurrency", "1", "--qps", "off", "--draws", "3", "--output", "json")
     shown = []
@@ -298,6 +305,7 @@ def test_single_value_gives_one_forecast_and_no_choice(capsys: pytest.CaptureFix
     assert "choose" not in printed.lower()
 
 
+@pytest.mark.long
 def test_choice_among_other_values_says_that_it_is_not_the_recommendation(printed: Printed) -> None:
     found = printed("--recording", ONE, "--concurrency", "16", "--qps", "100", "--draws", "0", "--wait-target", "6")
     assert found["cells"][found["smallest"]]["concurrency"] != found["advised"]["values"]["concurrency"]

@@ -43,6 +43,7 @@ def report(path: Path, capsys: pytest.CaptureFixture[str]) -> str:
 
 
 @FORMS
+@pytest.mark.long
 def test_recording_gives_the_same_report(
     form: Callable[[str], bytes], small: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -4,6 +4,8 @@ import os
 import subprocess
 import tomllib
 
+import pytest
+
 from advisor.diagnosis.thresholds import Thresholds
 from fakes.paths import ROOT
 from tests.dashboards.scripted import script
@@ -12,6 +14,7 @@ from tests.support import leave_out
 BUILDER = ROOT / ".venv-dashboards" / "bin" / "python"
 
 
+@pytest.mark.long
 def test_the_dashboards_are_not_stale() -> None:
     if not BUILDER.exists():
         leave_out(os.environ, f"no {BUILDER}; make dashboards-check installs the builder")

@@ -48,6 +48,7 @@ def figures(found: list[dict[str, Any]]) -> dict[frozenset[tuple[str, str]], flo
 
 
 @pytest.mark.parametrize("query", HISTOGRAM_QUERIES, ids=str)
+@pytest.mark.long
 def test_panel_works_with_classic_native_or_both_histograms(address: str, query: Query) -> None:
     classic, native, both = (results(address, query, form) for form in FORMS)
     assert classic

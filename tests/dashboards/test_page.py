@@ -56,6 +56,7 @@ def test_each_picture_shows_every_panel(name: str) -> None:
             assert any(str(title).startswith(panel.title) for title in titles), panel.title
 
 
+@pytest.mark.long
 def test_picture_has_the_recommendation_and_the_incident_of_the_program(shared: Path) -> None:
     """If this fails after a change of the advice, run `make dashboards-pictures`."""
     report = script("pictures").analyse_recording("operator-overview", shared / "recordings")

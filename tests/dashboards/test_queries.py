@@ -100,10 +100,12 @@ def recording_queries(
 
 
 @pytest.mark.parametrize("name", [*WITH_SIDECAR, *OPERATOR_ALONE])
+@pytest.mark.long
 def test_no_query_fails(recording_queries: RecordingQueries, name: str) -> None:
     assert {query: answer.complaint for query, answer in recording_queries.of(name).items() if answer.complaint} == {}
 
 
+@pytest.mark.long
 def test_each_query_has_data_on_some_recording(recording_queries: RecordingQueries) -> None:
     seen = {
         query
@@ -132,6 +134,7 @@ def test_standby_shows_leader_status_but_no_utilisation_or_cpu(recording_queries
     assert found["operator-overview: CPU [0]"].curves == 0
 
 
+@pytest.mark.long
 def test_panels_show_the_injected_faults(recording_queries: RecordingQueries) -> None:
     saturated = recording_queries.of("saturated-classic-queue")
     assert 0.95 <= saturated["operator-overview: Utilisation of the workers [0]"].highest <= 1.15

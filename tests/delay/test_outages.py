@@ -58,6 +58,7 @@ def list_incidents(behave, seconds, changes=()):
 
 @pytest.mark.parametrize("behave", [be_silent, stand_by])
 @pytest.mark.parametrize("names", ["", "ab"])
+@pytest.mark.long
 def test_incident_lasts_while_no_leader_runs_although_nobody_waits(behave, names):
     changes = [replace(change, name=name) for change in (job(100, "ADDED"), job(200, "DELETED")) for name in names]
     assert list_incidents(behave, 1800, changes) == [(100, 1900)]

@@ -1,5 +1,6 @@
 """The limits from which a policy's refusals are an outage. Each refused wait began at 100 s."""
 
+import pytest
 from msgspec.structs import replace
 
 from advisor.delay.families import Families
@@ -121,6 +122,7 @@ def test_object_is_left_behind_once_its_retry_after_the_outage_is_over(served_at
 
 
 @cases(("other_count", "is_remembered"), {"4096 in all": (4094, True), "one more": (4095, False)})
+@pytest.mark.long
 def test_template_that_was_noted_longest_ago_is_forgotten_beyond_4096(other_count, is_remembered):
     names = [f"group-{number}" for number in range(other_count)]
     others = [*(pod(60, name, group=name) for name in names), cluster(60, "ADDED", **sized(**dict.fromkeys(names, 1)))]

@@ -60,7 +60,7 @@ def get_shift(seed, running_count):
 @pytest.mark.parametrize("has_log", [True, False])
 @pytest.mark.parametrize("running_count", [0, 600])
 @pytest.mark.parametrize("seed", range(6))
-@pytest.mark.long_except("0-0-True", "0-0-False", "0-600-True", "0-600-False")
+@pytest.mark.long
 def test_wrong_step_makes_no_request_late_and_is_shown_as_unexplained(seed, running_count, has_log):
     """Incidents and the alerts that page are made of late requests."""
     for step in STEPS:

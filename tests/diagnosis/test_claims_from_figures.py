@@ -60,6 +60,7 @@ def write_samples(
 
 
 @pytest.mark.parametrize("controller", ["raycluster", "rayjob", "widget"])
+@pytest.mark.long_except("rayjob")
 def test_hung_reconcile_is_no_shortage_of_workers(analyse, controller):
     report = analyse("metrics.om", write_samples(controller, hangs=True))
     assert "hangs" in report["verdict"]

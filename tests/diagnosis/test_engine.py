@@ -207,6 +207,7 @@ def test_an_unknown_code_names_the_known_ones() -> None:
 
 
 @pytest.mark.parametrize("kind", [Thresholds, Policy])
+@pytest.mark.long
 def test_every_setting_is_used(kind: type[msgspec.Struct]) -> None:
     folder = ROOT / "advisor"
     owners = ("thresholds.py", "policy.py")

@@ -43,6 +43,7 @@ def test_report_has_the_times_and_figures_of_the_record(analyse):
     assert (first.owner, first.severity, first.incident_since) == (Owner.PLATFORM, Severity.CRITICAL, recorded.since)
 
 
+@pytest.mark.long
 def test_fixed_incident_stays_as_it_is_and_leads_with_its_own_finding(analyse):
     alone = analyse()
     (own,) = alone.incidents

@@ -12,6 +12,8 @@ import pytest
 import advisor
 from fakes.paths import ROOT
 
+pytestmark = pytest.mark.long
+
 FINDING = """
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.findings import workers_saturated

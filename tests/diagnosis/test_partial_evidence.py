@@ -56,6 +56,7 @@ def grade_report(report: Report, kind: Kind) -> str:
 
 @pytest.mark.parametrize("name", KINDS)
 @pytest.mark.untraced
+@pytest.mark.long
 def test_one_missing_figure_never_gives_a_wrong_verdict(name: str) -> None:
     kind, tally = KINDS[name], Counter[str]()
     for seed in range(8):
@@ -97,6 +98,7 @@ def test_reduced_cases_and_recordings_pass_the_shared_checks(all_shared: Path, t
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.long
 def test_answering_the_questions_leads_to_the_right_finding(shared: Path) -> None:
     tool = runpy.run_path(str(shared / "tools" / "partial.py"))
     tally, rounds = Counter[str](), []

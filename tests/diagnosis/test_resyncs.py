@@ -49,6 +49,7 @@ def analyse_facts(operator, left_out=(), **changed):
 
 
 @pytest.mark.parametrize("operator", ["kuberay", "widget-operator"])
+@pytest.mark.long
 def test_two_missing_figures_never_turn_a_resync_into_more_workers(operator):
     for left_out in combinations(list(WAVE)[1:], 2):
         report = analyse_facts(operator, left_out)
@@ -120,6 +121,7 @@ def test_other_waves_are_no_resync(given):
 
 @pytest.mark.parametrize("queue", ["classic", "priority"])
 @pytest.mark.parametrize("reconcile_seconds", [0.02, 0.15], ids=["between two scrapes", "across a scrape"])
+@pytest.mark.long
 def test_restart_is_a_resync_from_metrics_every_30_seconds(tmp_path, queue, reconcile_seconds):
     workload = {
         "duration_seconds": 450,

@@ -8,6 +8,8 @@ from pathlib import Path
 from types import FrameType
 from typing import Final
 
+import pytest
+
 import advisor
 from advisor.service.state.history import SampleHistory, StoreSink
 from advisor.service.state.notices import Notifier, NotifyRules
@@ -35,6 +37,7 @@ def test_every_package_is_listed_once() -> None:
     assert sorted(named) == sorted(packages | {"errors"})
 
 
+@pytest.mark.long
 def test_listed_functions_are_called_in_order() -> None:
     steps, called = STEP.findall(PAGE.split("## From a file")[0]), dict[tuple[str, str], None]()
 

@@ -39,6 +39,7 @@ def runs(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
 
 @pytest.mark.parametrize("name", SECTIONS)
+@pytest.mark.long_except("README: Who waits for the operator, and why?")
 def test_commands_print_what_is_shown(runs: dict[str, Future[str]], name: str) -> None:
     page, text = SECTIONS[name]
     updated = runs[name].result()
@@ -56,6 +57,7 @@ def test_update_shows_the_new_output_and_keeps_omissions(tmp_path: Path, shown: 
 
 
 @pytest.mark.parametrize("block", ["$ echo 1\n2", "$ seq 2\n1", "$ seq 2\n...\n2\n...\n1", "$ false", "$ true &\nup"])
+@pytest.mark.long
 def test_failing_command_or_wrong_output_fails_the_section(tmp_path: Path, block: str) -> None:
     with pytest.raises(AssertionError):
         run_section(f"```console\n{block}\n```\n", tmp_path)

@@ -46,10 +46,12 @@ def generator() -> ModuleType:
         return importlib.import_module("scripts.generate_docs")
 
 
+@pytest.mark.long
 def test_generated_pages_are_not_stale(generator: ModuleType, capsys: pytest.CaptureFixture[str]) -> None:
     assert generator.main(["--check"]) == 0, capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_check_fails_on_missing_or_stale_pages_without_writing(
     generator: ModuleType, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -98,6 +100,7 @@ def test_the_readme_shows_demo_and_test() -> None:
 
 
 @pytest.mark.parametrize("folder", ["advisor", "dashboards", "helm", "rules", "scripts"])
+@pytest.mark.long_except("scripts")
 def test_pages_named_in_other_files_exist(folder: str) -> None:
     for path in (ROOT / folder).rglob("*"):
         if path.suffix in {".py", ".yaml", ".json", ".txt", ".tpl"}:

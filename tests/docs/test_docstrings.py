@@ -64,6 +64,7 @@ def qualify_private(name: str, module: str) -> str:
 
 
 @pytest.mark.parametrize("package", DECIDING_PACKAGES)
+@pytest.mark.long
 def test_each_constant_and_option_that_a_docstring_names_exists(package: str, constants: set[str]) -> None:
     paths = sorted((PACKAGE / package).rglob("*.py"))
     assert paths

@@ -47,6 +47,7 @@ def test_explain_shows_owner_and_fix_of_a_reason(capsys: pytest.CaptureFixture[s
 
 
 @pytest.mark.parametrize("section", _LABELS)
+@pytest.mark.long
 def test_each_label_is_found_in_its_section(section: str) -> None:
     name = section.split()[0]
     pages = {name: find_pages()[name]}

@@ -86,6 +86,7 @@ def test_each_table_of_the_history_is_documented():
     assert set(re.findall(r"`(\w+)`", " ".join(cells))) == tables
 
 
+@pytest.mark.long
 def test_real_recording_fits_the_schemas():
     recording = ROOT / "tests" / "data" / "recordings" / "webhook-outage"
     jsonschema.validate(json.loads((recording / "setup.json").read_bytes()), read_schema("setup"))

@@ -83,6 +83,7 @@ def test_every_recorded_series_is_catalogued(data: Path) -> None:
     assert [name for name in names if find_metric(name) is None] == []
 
 
+@pytest.mark.long
 def test_the_list_of_recorded_series_is_current(shared: Path, data: Path) -> None:
     names: set[str] = set()
     for path in recordings(shared):

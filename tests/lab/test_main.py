@@ -58,6 +58,7 @@ def test_unknown_scenario_fails_before_any_run(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize("name", ["classic", "priority", "1.8.0"])
+@pytest.mark.long
 def test_build_option_accepts_release_or_queue_name(lab: Lab, name: str) -> None:
     done = lab("up", "--build", name)
     assert done.exit_code == 1
@@ -79,6 +80,7 @@ def test_report_without_runs_fails_and_keeps_the_page(lab: Lab) -> None:
     assert document.read_bytes() == before
 
 
+@pytest.mark.long
 def test_build_without_go_fails_in_one_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setenv("PYTHONPATH", str(ROOT))

@@ -1,5 +1,7 @@
 import shutil
 
+import pytest
+
 from lab.older_releases import RELEASES, SCENARIOS, format_results, try_scenario
 from lab.operator import _list_newer_flags
 from lab.scenario import OperatorSettings, load_scenario
@@ -20,6 +22,7 @@ def test_release_gets_only_its_own_flags():
     assert flags == [[], ["--enable-metrics=true"], ["--enable-metrics=true", "--qps=100", "--burst=200"]]
 
 
+@pytest.mark.long
 def test_advised_upgrade_is_run_and_must_help(data, tmp_path):
     recorded = []
 

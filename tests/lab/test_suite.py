@@ -138,6 +138,7 @@ class TestLoop:
         (fault,) = loop.faults
         assert fault.endswith(f"not fall; {loop.text}")
 
+    @pytest.mark.long
     def test_loop_is_built_from_two_runs(self, runs: list[Run]) -> None:
         before, after = (next(run for run in runs if run.scenario == name) for name in (SATURATED, ADVISED))
         loop = Loop.of(before, after)
@@ -174,6 +175,7 @@ class TestClosedLoop:
 
 
 class TestReports:
+    @pytest.mark.long
     def test_runs_are_read_from_their_folders(self, runs: list[Run], out: Path) -> None:
         assert [str(run.folder.relative_to(out)) for run in runs] == [
             f"run-1/{SATURATED}",
@@ -199,6 +201,7 @@ class TestReports:
         path.write_text(json.dumps(key), encoding="utf-8")
         return tables(runs, {path.parent.name: path.parent})
 
+    @pytest.mark.long
     def test_tables_are_well_formed(self, text: str) -> None:
         found = []
         for block in text.split("\n\n"):
@@ -216,6 +219,7 @@ class TestReports:
         ]
         assert text.endswith("\n")
 
+    @pytest.mark.long
     def test_tables_show_date_versions_verdicts_and_loop(self, text: str) -> None:
         lines = text.splitlines()
         assert lines[0] == "Runs of 2026-11-29: 5."

@@ -40,6 +40,7 @@ def loaded():
     return advisor.load_source(advisor.RecordingSource(EXAMPLE))
 
 
+@pytest.mark.long
 def test_load_source_accepts_overrides_as_told():
     load_source = old("analysis.load_source")
     with pytest.deprecated_call(match="told of load_source is overrides"):
@@ -47,6 +48,7 @@ def test_load_source_accepts_overrides_as_told():
     assert advisor.make_report(loaded, advisor.Options()).settings.version == "1.6.1"
 
 
+@pytest.mark.long
 def test_what_if_runs_with_old_keywords(loaded):
     snapshot = decode_snapshot(old("analysis.basis.write_basis")(basis=take_snapshot("a", loaded)))
     scenario = old("analysis.basis.situation_of")(basis=snapshot)

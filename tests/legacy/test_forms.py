@@ -35,6 +35,7 @@ def results():
         ("whatif", "whatif.rendering"),
     ],
 )
+@pytest.mark.long
 def test_printed_and_plain_text_have_the_same_words(results, kind, module):
     console = Console(file=StringIO(), width=200)
     old(f"{module}.print_{kind}")(results[kind], console)
@@ -57,10 +58,12 @@ def test_printed_and_plain_text_have_the_same_words(results, kind, module):
         ("whatif", "whatif.rendering.render_whatif_json", "{"),
     ],
 )
+@pytest.mark.long
 def test_old_render_function_returns_its_format(results, kind, name, start):
     assert old(name)(results[kind]).startswith(start)
 
 
+@pytest.mark.long
 def test_parts_of_pages_are_those_of_the_whole_page(results):
     report, comparison = results["report"], results["comparison"]
     assert next(old("report.html_report.report_sections")(report)).content in advisor.render(report, "html")

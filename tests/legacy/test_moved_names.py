@@ -67,6 +67,7 @@ def test_function_or_class_with_old_calls_can_be_pickled(place):
     assert pickle.loads(pickle.dumps(found)) is found
 
 
+@pytest.mark.long
 def test_product_uses_no_old_name():
     program = """
 import gc, importlib, pkgutil, sys, advisor

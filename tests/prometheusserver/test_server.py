@@ -81,6 +81,7 @@ def temporary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.parametrize("name", RECORDINGS)
+@pytest.mark.long
 def test_every_sample_of_a_recording_is_stored(prometheus_of: PrometheusOf, data: Path, name: str) -> None:
     lines = read_lines(data / "recordings" / name)
     stored = query_samples(prometheus_of(data / "recordings" / name), *get_time_range(lines))
@@ -101,6 +102,7 @@ def test_families_of_unknown_type_are_stored(prometheus_tool: Tool, tmp_path: Pa
         assert query_samples(address, 10, 13) == parse_samples(text.splitlines())
 
 
+@pytest.mark.long
 def test_plain_gzip_list_and_stream_give_the_same_data(prometheus_tool: Tool, data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / "standby-replica"
     plain = tmp_path / "metrics.om"
@@ -132,6 +134,7 @@ def test_target_labels_are_added_to_streamed_text(prometheus_tool: Tool, tmp_pat
         assert query_samples(address, 5, 6) == parse_samples("".join(with_target(text, added)).splitlines())
 
 
+@pytest.mark.long
 def test_samples_of_any_date_are_kept(prometheus_tool: Tool, tmp_path: Path) -> None:
     times = [631152000.0, 1795980809.0, 2556144000.0]
     parts = [[f'a{{x="1"}} {number} {time}\n', "# EOF\n"] for number, time in enumerate(times)]
@@ -175,6 +178,7 @@ def test_process_and_folder_are_removed_on_exception(prometheus_tool: Tool, data
     assert list(temporary.iterdir()) == []
 
 
+@pytest.mark.long
 def test_server_dies_when_the_test_process_is_killed(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
     program = (
         "import sys, time; from pathlib import Path; sys.path.insert(0, sys.argv[1]);"

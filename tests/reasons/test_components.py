@@ -45,6 +45,7 @@ def test_message_has_its_kind_and_words():
 
 
 @pytest.mark.parametrize("component", COMPONENTS, ids=lambda component: component.name)
+@pytest.mark.long
 def test_every_pattern_has_a_source_and_a_message(component):
     patterns = [pattern for own in component.patterns.values() for pattern in own]
     assert all(component.patterns)
@@ -111,6 +112,7 @@ for found in (live.reasons[0], cause, pasted):
 """
 
 
+@pytest.mark.long
 def test_new_component_needs_one_file_and_its_line_in_the_registry(tmp_path):
     (tmp_path / "budgets.py").write_text(TRIAL_COMPONENT)
     done = subprocess.run([sys.executable, "-c", TRIAL, tmp_path, ROOT], capture_output=True, text=True, check=True)

@@ -23,6 +23,7 @@ def list_drivers(live):
 class TestLostPods:
     @pytest.mark.parametrize("role", ["head", "g-worker"])
     @pytest.mark.parametrize("every", [1, 30])
+    @pytest.mark.long_except("30-g-worker")
     def test_rejected_pods_are_a_loop_of_their_team(self, role, every):
         (reason,) = replace_pods(REJECTED, every=every, first=120, role=role).reasons
         (loop,) = reason.loops
@@ -59,6 +60,7 @@ class TestLostPods:
         assert list_drivers(live) == []
 
     @given(st.integers(0))
+    @pytest.mark.long
     def test_autoscaling_and_spot_losses_are_no_loop(self, seed):
         random, live, age = Random(seed), Cluster(sized(), age=900), 890
         drained = {"conditions": [condition("DisruptionTarget", "True", 1, "EvictionByEvictionAPI")]}

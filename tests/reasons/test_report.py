@@ -92,6 +92,7 @@ def test_reason_that_is_over_is_listed_but_does_not_lead(report_with):
     assert report.reasons[0].next_step not in plain_report(report, width=120)
 
 
+@pytest.mark.long
 def test_killed_operator_is_critical_and_gets_more_memory_only(report_with):
     report = report_with(lambda: [operator_pod(running(18), ended(20, 137, "OOMKilled"), 14, ready=True)], BURST)
     first = report.findings[0]
@@ -99,12 +100,14 @@ def test_killed_operator_is_critical_and_gets_more_memory_only(report_with):
     assert [name for name, knob in report.advice.knobs() if knob.direction != "keep"] == ["memory_bytes"]
 
 
+@pytest.mark.long
 def test_crashing_operator_overrules_an_earlier_load(report_with):
     report = report_with(lambda: [operator_pod(BACKOFF, ended(20), 4)], BURST)
     assert codes(report)[:2] == ["operator-fails", "workers-saturated"]
     assert not report.advice.changes_settings
 
 
+@pytest.mark.long
 def test_load_that_is_over_has_its_end(report_with):
     report = report_with(list, BURST)
     assert (codes(report)[0], report.state.is_ongoing) == ("workers-saturated", False)
@@ -112,6 +115,7 @@ def test_load_that_is_over_has_its_end(report_with):
     assert report.findings[0].until < report.source.window.end
 
 
+@pytest.mark.long
 def test_one_broken_cluster_leads_but_a_larger_earlier_load_keeps_its_advice(report_with):
     report = report_with(wrong_images, BURST)
     assert codes(report)[:2] == ["bottleneck-elsewhere", "workers-saturated"]
@@ -119,12 +123,14 @@ def test_one_broken_cluster_leads_but_a_larger_earlier_load_keeps_its_advice(rep
     assert (report.advice.concurrency.direction, report.is_certain) == ("raise", False)
 
 
+@pytest.mark.long
 def test_outage_of_more_clusters_than_waited_earlier_comes_before_the_advice_for_that_load(report_with):
     report = report_with(lambda: wrong_images(120), BURST)
     assert (report.reasons[0].object_count, describe_action(report).changes_settings) == (120, False)
     assert report.advice.concurrency.direction == "raise"
 
 
+@pytest.mark.long
 def test_present_backlog_of_many_clusters_comes_before_one_broken_cluster(report_with):
     report = report_with(wrong_images, BURST, until=20)
     assert codes(report)[:2] == ["workers-saturated", "bottleneck-elsewhere"]

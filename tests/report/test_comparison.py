@@ -132,6 +132,7 @@ def test_markdown_escapes_input_text(worked: Comparison) -> None:
     assert "operator 1.7\\|\\<b> # no, load period" in text
 
 
+@pytest.mark.long
 def test_json_matches_schema_and_round_trips(worked: Comparison, refused: Comparison) -> None:
     schema = json.loads(SCHEMA.read_text(encoding="utf-8"))
     for comparison in (worked, refused):

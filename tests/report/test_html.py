@@ -33,6 +33,7 @@ def test_example_matches_golden(example: Report, golden: Golden) -> None:
 
 
 @pytest.mark.parametrize("name", ["standby-replica", "hot-key-big-scale-up"])
+@pytest.mark.long
 def test_other_recordings_match_golden(name: str, data: Path, golden: Golden) -> None:
     report = report_on(data / "recordings" / name)
     golden.check_page(f"report/{name}.html", render_html(report))
@@ -68,6 +69,7 @@ def test_content_security_policy_allows_only_own_style(example: Report) -> None:
     assert "@import" not in style
 
 
+@pytest.mark.long
 def test_html_has_landmarks_table_heads_and_chart_descriptions(document: Document) -> None:
     for tag in ("header", "nav", "main", "footer", "h1"):
         assert len(document.all(tag)) == 1

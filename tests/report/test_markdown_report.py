@@ -117,7 +117,7 @@ def test_only_twenty_costliest_episodes_are_listed(example: Report) -> None:
 
 
 @pytest.mark.parametrize("name", ["slow-dashboard", "verbose-log", "retry-bucket-classic-queue"])
-@pytest.mark.long_except("verbose-log")
+@pytest.mark.long
 def test_report_fits_a_github_comment(name: str, shared: Path) -> None:
     """GitHub allows 65,536 characters."""
     report = report_on(shared / "recordings" / name)

@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
+import pytest
+
 from advisor.analysis import Options, load_facts, make_report
 from advisor.report.rendering.json_report import render_json
 from advisor.sources.files.facts import read_facts
@@ -25,6 +27,7 @@ def texts(value: Any) -> Iterator[str]:
         yield from texts(item)
 
 
+@pytest.mark.long
 def test_advice_for_other_operators_has_no_kuberay_terms(shared: Path) -> None:
     seen = 0
     for path in sorted((shared / "cases").glob("*.facts.yaml")):

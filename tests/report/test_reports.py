@@ -69,6 +69,7 @@ def test_notes_on_the_input_are_shown(example: Report) -> None:
 
 
 @pytest.mark.parametrize("name", SHIPPED)
+@pytest.mark.long
 def test_json_fits_its_schema(name: str, data: Path) -> None:
     report = report_on(data / "recordings" / name)
     schema = json.loads((ROOT / "advisor" / "schemas" / "report-v1.schema.json").read_text(encoding="utf-8"))

@@ -53,6 +53,7 @@ def test_settings_for_an_earlier_load_are_not_the_next_step():
 
 
 @pytest.mark.parametrize(("managers", "named"), [(["exporter"] * 3 + ["kubectl"], "exporter"), (["a", "b", "c"], "")])
+@pytest.mark.long
 def test_headline_names_the_writer_of_most_changes(shared, tmp_path, managers, named):
     folder = shutil.copytree(shared / "recordings" / "hot-key-annotation-writer", tmp_path / "recording")
     objects = folder / "objects.jsonl.gz"
@@ -87,6 +88,7 @@ def test_objects_that_hold_up_the_others_come_before_the_setting_that_protects()
         ("bcdef", 60, "RayJob a/b, RayJob a/c, RayJob a/d and 57 more"),
     ],
 )
+@pytest.mark.long
 def test_more_late_requests_are_counted_only_if_an_object_is_not_named(names, request_count, text):
     objects = tuple(f"RayJob a/{name}" for name in names)
     incident = replace(example().incidents[0], objects=objects, request_count=request_count)

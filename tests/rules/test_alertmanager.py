@@ -52,6 +52,7 @@ def test_severity_selects_the_receiver(client) -> None:
     assert routed == {name: [{"name": receivers[rule.severity.value]}] for name, rule in ALERTS.items()}
 
 
+@pytest.mark.long
 def test_alerts_are_muted_by_their_causes_only(client) -> None:
     """Each pair of alerts fires in its own cluster."""
     alerts = [alert(name, "+".join(pair)) for pair in combinations(sorted(ALERTS), 2) for name in pair]
@@ -71,6 +72,7 @@ def test_repeat_interval_is_below_alertmanager_retention() -> None:
 
 
 @pytest.mark.parametrize("page", ["example", "pagerduty", "maintenance"])
+@pytest.mark.long_except("pagerduty")
 def test_alert_that_cleared_in_a_silence_pages_again_when_it_returns(page: str, tmp_path) -> None:
     """A minute of the route takes 0.2 s here. Another alert counts the time, by a page for each ten minutes."""
     config = CONFIG if page == "example" else yaml.safe_load(read_task_files(page)["alertmanager.yaml"])

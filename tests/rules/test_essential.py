@@ -14,6 +14,8 @@ from scripts.rules.rendering import Settings, plain
 from scripts.rules.replaying import parse_groups
 from tests.prometheusserver.tools import find_or_leave_out
 
+pytestmark = pytest.mark.long
+
 MINUTES: Final = 60
 BEGIN: Final = 10
 Level = Callable[[int], float]

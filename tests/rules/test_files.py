@@ -29,6 +29,7 @@ def test_files_are_not_stale(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--check"]) == 0, capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_check_names_stale_files_without_writing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--check", "--out", str(tmp_path)]) == 1
     assert list(tmp_path.iterdir()) == []
@@ -40,6 +41,7 @@ def test_check_names_stale_files_without_writing(tmp_path: Path, capsys: pytest.
 
 
 @pytest.mark.parametrize("scale", ["1", "60", "7"])
+@pytest.mark.long
 def test_promtool_accepts_rules_at_any_scale_and_job(tmp_path: Path, scale: str) -> None:
     promtool = find_or_leave_out("system").promtool
     assert main(["--out", str(tmp_path), "--scale", scale, "--job", "a|b", "--runbooks", "https://docs.test/x"]) == 0
@@ -52,6 +54,7 @@ def test_promtool_accepts_rules_at_any_scale_and_job(tmp_path: Path, scale: str)
     assert "https://docs.test/x/alerts.md#kuberayhotkey" in text
 
 
+@pytest.mark.long
 def test_classic_histograms_option_avoids_native_functions(tmp_path: Path) -> None:
     """VictoriaMetrics rejects a whole file for one function that it lacks."""
     assert main(["--out", str(tmp_path), "--classic-histograms"]) == 0
@@ -96,6 +99,7 @@ def test_each_alert_has_its_own_runbook_and_none_recommends_a_setting() -> None:
     assert "kuberay_advisor_recommended" in describe(ALERTS["KubeRayWorkersSaturated"])
 
 
+@pytest.mark.long
 def test_objective_options_reach_the_rules(tmp_path: Path) -> None:
     options = ["--objective-delay", "2m", "--objective-per-pod", "0.25", "--objective-ratio", "0.99"]
     assert main(["--out", str(tmp_path), "--interval", "30s", "--no-keep-firing", *options]) == 0

@@ -69,6 +69,7 @@ def recorded() -> Mapping[str, str]:
 
 
 @pytest.mark.parametrize("name", [name for name, expr in recorded().items() if "histogram_" in expr])
+@pytest.mark.long
 def test_recorded_figures_are_the_same_in_every_form(address: str, name: str) -> None:
     found = instant(address, recorded()[name], START + 60 * (BAD + 20))
     figures = {

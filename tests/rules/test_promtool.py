@@ -74,6 +74,7 @@ def test_each_alert_has_a_case() -> None:
     assert set(CASES) | TESTED_SEPARATELY == set(ALERTS)
 
 
+@pytest.mark.long
 def test_alerts_fire_in_time_and_resolve(tool: Tool, tmp_path: Path) -> None:
     series, tests = [], []
     for name, case in CASES.items():
@@ -100,6 +101,7 @@ def test_alerts_fire_in_time_and_resolve(tool: Tool, tmp_path: Path) -> None:
     run(tool, tmp_path, [*RECORDS, *ALERTS], [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
 
 
+@pytest.mark.long
 def test_alerts_are_silent_without_their_series(tool: Tool, tmp_path: Path) -> None:
     series, tests = [], []
     for name, case in CASES.items():

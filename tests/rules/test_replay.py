@@ -55,6 +55,7 @@ def tool() -> Tool:
 
 @pytest.mark.parametrize("name", recordings())
 @pytest.mark.untraced
+@pytest.mark.long
 def test_recording_fires_the_alert_of_its_expected_finding(name: str, tool: Tool, shared: Path) -> None:
     folder = shared_recordings(shared)[name]
     found = firings(tool, folder, RECORDED_SCALE, sidecar=has_sidecar(folder))

@@ -40,8 +40,8 @@ def ask_what_if(world, values):
 
 
 @pytest.mark.untraced
-@pytest.mark.long_except("throttled-one-worker")
 @pytest.mark.parametrize("recording", RECORDINGS, ids=lambda path: path.name)
+@pytest.mark.long
 def test_every_channel_has_the_same_workers_and_forecast(recording, tmp_path, capsys):
     loaded = load_source(RecordingSource(recording))
     report, leading = analyse_input(loaded, Options())

@@ -162,6 +162,7 @@ def assert_masked(outputs):
 
 @FEW
 @given(SEEDS)
+@pytest.mark.long
 def test_why_shows_no_secret(seed):
     random = Random(seed)
     for make in (make_text, make_long_text):
@@ -176,6 +177,7 @@ def test_why_shows_no_secret(seed):
 
 @FEW
 @given(SEEDS)
+@pytest.mark.long
 def test_report_on_a_paste_shows_no_secret(seed):
     random, outputs = Random(seed), []
     with TemporaryDirectory() as folder:
@@ -213,6 +215,7 @@ def write_earlier_recording(folder, texts, log_name):
 
 @FEW
 @given(SEEDS, st.sampled_from(["operator.log", "log.jsonl"]))
+@pytest.mark.long
 def test_earlier_recording_shows_no_secret(seed, log_name):
     random, world = Random(seed), World(now=NOW)
     with TemporaryDirectory() as folder:
@@ -223,6 +226,7 @@ def test_earlier_recording_shows_no_secret(seed, log_name):
 
 @FEW
 @given(SEEDS)
+@pytest.mark.long
 def test_earlier_history_shows_no_secret(seed):
     text, world = make_text(Random(seed)), World(now=NOW)
     with TemporaryDirectory() as folder:
@@ -272,6 +276,7 @@ def test_error_of_a_server_shows_no_secret(seed):
     assert_masked([str(refusal.value)])
 
 
+@pytest.mark.long
 def test_sidecar_exports_no_secret(tmp_path):
     random, api, log = Random(0), ApiServer(), tmp_path / "operator.log"
     texts = [f"{ERROR} {plant(form, random).text}" for form in FORMS]

@@ -100,7 +100,7 @@ def test_memory_limit_leaves_samples_and_requests():
 
 @pytest.mark.process_coverage
 @pytest.mark.parametrize("is_still_owed", [True, False])
-@pytest.mark.long_except("True")
+@pytest.mark.long
 def test_time_without_cpu_is_reported_and_only_charged_if_the_step_is_still_owed(tmp_path, is_still_owed):
     api = ApiServer()
     with operator() as metrics, served(api) as server:

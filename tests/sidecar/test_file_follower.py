@@ -220,6 +220,7 @@ class TestRotation:
             backup.unlink()
         assert follower.poll() == [b"2", b"4"]
 
+    @pytest.mark.long
     def test_known_file_names_stay_bounded_over_many_rotations(self, log: RotatingLog) -> None:
         follower = make_follower(log)
         follower.poll()

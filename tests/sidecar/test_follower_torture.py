@@ -26,6 +26,7 @@ LINE_BYTES = 400
         pytest.param(1 << 24, 0.05, ["--compress"], id="renamed files are compressed"),
     ],
 )
+@pytest.mark.long
 def test_each_line_is_read_once(tmp_path: Path, most_bytes: int, pause_seconds: float, options: list[str]) -> None:
     path = tmp_path / "operator.log"
     follower = FileFollower(path, from_start=False, most_bytes=most_bytes)

@@ -67,6 +67,7 @@ def test_silent_watches_that_missed_nothing_are_read_once_each_time_the_wait_dou
         ("jobs", lambda api: api.put(raw("Job", "job"))),
     ],
 )
+@pytest.mark.long
 def test_watch_that_missed_a_change_is_stale_until_it_delivers(api, watched, plural, change):
     operator, check = watched
     api.stalled.add(plural)

@@ -1,3 +1,4 @@
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -59,12 +60,14 @@ class TestCondensed:
         assert condense_records(lines) == lines
 
     @given(logs())
+    @pytest.mark.long
     def test_condensed_log_gives_the_same_totals(self, records: list[LogRecord]) -> None:
         assert totals(condense_records(records)) == totals(records)
 
 
 class TestRecordRing:
     @given(logs(), st.integers(1, 7))
+    @pytest.mark.long
     def test_ring_gives_the_same_totals_for_any_batching(self, records: list[LogRecord], pieces: int) -> None:
         ring = RecordRing()
         for at in range(0, len(records), pieces):

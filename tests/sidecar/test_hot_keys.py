@@ -136,6 +136,7 @@ class TestTakesLong:
 
 
 class TestHysteresis:
+    @pytest.mark.long
     def test_short_pause_keeps_a_key_hot(self) -> None:
         keys = Log()
         seen = []

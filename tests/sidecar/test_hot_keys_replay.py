@@ -100,6 +100,7 @@ def is_hot(expected: dict[str, Any]) -> bool:
     return "hot-key" in (expected.get("primary"), *expected.get("also_accept", ()))
 
 
+@pytest.mark.long
 def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
     found = 0
     for folder, expected in recordings(shared):
@@ -120,6 +121,7 @@ def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
     assert found >= 2
 
 
+@pytest.mark.long
 def test_no_key_is_hot_in_other_recordings(shared: Path, sample: slice) -> None:
     wrong = {
         f"{folder.name}: {hot_key.controller} {hot_key.key}"

@@ -313,6 +313,7 @@ def test_recorded_blocked_clusters_are_reported_after_30_seconds(shared: Path) -
     assert not any(any(view.lag_seconds.values()) for _, view in views)
 
 
+@pytest.mark.long
 def test_other_recordings_have_no_blocked_key(shared: Path, sample: slice) -> None:
     folders = [
         folder

@@ -89,6 +89,7 @@ def test_file_without_a_token_admits_nobody_and_fails_the_check(tmp_path: Path, 
     assert check_login(tmp_path / "token").outcome == "failed"
 
 
+@pytest.mark.long
 def test_command_and_service_read_a_sidecar_only_with_its_token(token_file: Path, tmp_path: Path, capfd) -> None:
     options = ("--no-watch", f"--login-token-file={token_file}")
     with operator() as metrics, sidecar("--operator-metrics", metrics, *options) as (url, _):

@@ -4,6 +4,7 @@ from collections import Counter
 from operator import attrgetter
 from typing import NamedTuple
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -33,6 +34,7 @@ def test_loop_is_exposed_while_it_lasts():
     assert list_loop_samples(sidecar, sidecar.now + 70) == []
 
 
+@pytest.mark.long
 def test_loop_displaces_only_its_own_history_and_stays_in_the_recording():
     sidecar, judge = LoopingSidecar(), Judge()
     sidecar.data.resize(0.05)

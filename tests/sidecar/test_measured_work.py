@@ -97,6 +97,7 @@ def analyse(held: HeldData, *assignments: str) -> Report:
         ("idle_workers=0.2", {"hot": 0.6}, 0.5),
     ],
 )
+@pytest.mark.long
 def test_looser_threshold_finds_a_key_in_the_log_and_is_noted_for_a_watcher(
     assignment: str, seconds_by_key: dict[str, float], per_second: float
 ) -> None:
@@ -123,7 +124,7 @@ def test_looser_threshold_finds_a_key_in_the_log_and_is_noted_for_a_watcher(
 
 
 @pytest.mark.parametrize(("seed", "job_count"), list(enumerate((30, 30, 0, 100, 300, 300))))
-@pytest.mark.long_except("0-30", "1-30", "2-0", "3-100")
+@pytest.mark.long
 def test_small_ring_whole_log_and_watcher_agree(seed: int, job_count: int) -> None:
     has_hot_key = seed % 2 == 0
     lines = draw_log(Random(seed), job_count, has_hot_key=has_hot_key)
@@ -146,6 +147,7 @@ def test_small_ring_whole_log_and_watcher_agree(seed: int, job_count: int) -> No
     assert shares[0] == pytest.approx(shares[1], abs=0.001)
 
 
+@pytest.mark.long
 def test_ten_thousand_keys_keep_their_sum_in_few_rows() -> None:
     meter = WorkMeter(bounds=WATCHER_BOUNDS)
     for number in range(10_000):

@@ -236,6 +236,7 @@ def merge_inputs(folder: Path) -> Iterator[tuple[float, int, object]]:
 
 
 class TestRecording:
+    @pytest.mark.long
     def test_replayed_example_matches_the_operator_reconcile_count(self) -> None:
         observer, batch, until = make_observer(), list[LogRecord](), 0.0
         last = 0.0
@@ -275,6 +276,7 @@ def test_owned_pod_enqueues_its_cluster() -> None:
 @pytest.mark.parametrize(
     ("name", "key"), [("hot-key-annotation-writer", "team-b/rc-001"), ("hot-key-big-scale-up", "team-a/rc-000")]
 )
+@pytest.mark.long
 def test_recorded_hot_key_is_named_within_15_seconds(shared: Path, name: str, key: str) -> None:
     folder = shared / "recordings" / name
     begin = json.loads((folder / "expected.json").read_text())["measured"]["load_start"]

@@ -190,6 +190,7 @@ def say(api: ApiServer, pod: str) -> None:
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_watcher_follows_metrics_log_and_settings_through_a_change_of_leader(tmp_path: Path) -> None:
     api = ApiServer()
     api.log_begins_late = True

@@ -85,6 +85,7 @@ def stop_process(process: "subprocess.Popen[str]", number: signal.Signals = sign
 
 class TestLifecycle:
     @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+    @pytest.mark.long
     def test_signal_ends_the_process_with_0(self, number: signal.Signals) -> None:
         with (
             serving(answer(b"workqueue_depth 1\n")) as target,
@@ -94,6 +95,7 @@ class TestLifecycle:
         assert (code, stderr) == (0, "")
 
     @pytest.mark.process_coverage
+    @pytest.mark.long
     def test_process_ends_while_a_scrape_hangs(self) -> None:
         with serving(hang) as target, sidecar("--operator-metrics", target.url, end_seconds=0.2) as (process, _):
             until(lambda: target.requests)
@@ -116,6 +118,7 @@ class TestLifecycle:
         expected = rf"\S+Z WARNING \S+ scraping http://127\.0\.0\.1:{port}/metrics: Connection refused\n"
         assert re.fullmatch(expected, stderr)
 
+    @pytest.mark.long
     def test_missing_log_file_makes_the_sidecar_unready(self, tmp_path: Path) -> None:
         log = tmp_path / "operator.log"
         with (
@@ -149,6 +152,7 @@ class TestLifecycle:
             life.stop.set()
             assert all(supervisor.join(HANG_SECONDS) for supervisor in supervisors)
 
+    @pytest.mark.long
     def test_address_in_use_exits_with_3(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as taken:
             command = [*PROGRAM, "--no-watch", "--listen", f"127.0.0.1:{taken.getsockname()[1]}"]
@@ -157,6 +161,7 @@ class TestLifecycle:
         assert "Address already in use" in done.stderr
         assert done.stderr == Mentions("hint: ... --listen ADDRESS")
 
+    @pytest.mark.long
     def test_non_daemon_thread_does_not_block_exit(self) -> None:
         program = (
             "import sys, threading, time\n"

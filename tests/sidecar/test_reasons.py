@@ -166,6 +166,7 @@ def wait_for_scrapes(address, outcome):
     until(lambda: (value(address, "kuberay_advisor_sidecar_scrapes_total", outcome=outcome) or 0) >= 2)
 
 
+@pytest.mark.long
 def test_warning_event_becomes_series_and_reason_until_pod_is_ready(tmp_path):
     api, message = ApiServer(), 'MountVolume.SetUp failed for volume "data" : secret "data" not found'
     api.put(raw("RayCluster", "one", generation=1, creationTimestamp=stamp(900)))
@@ -185,6 +186,7 @@ def test_warning_event_becomes_series_and_reason_until_pod_is_ready(tmp_path):
         until(lambda: list_blocked(address) == {})
 
 
+@pytest.mark.long
 def test_events_of_every_page_are_counted(tmp_path):
     api = ApiServer()
     api.page_objects = 1
@@ -197,6 +199,7 @@ def test_events_of_every_page_are_counted(tmp_path):
         until(lambda: list_blocked(address) == {("RayCluster", "quota-exceeded"): 3})
 
 
+@pytest.mark.long
 def test_workloads_are_watched_in_older_api_version(tmp_path, capfd):
     api = ApiServer()
     api.refuse = lambda request: 404 if "v1beta2" in request.path else None
@@ -221,6 +224,7 @@ def put_crashing_operator(api):
     api.put(pod | {"status": {"phase": "Running", "containerStatuses": [container]}})
 
 
+@pytest.mark.long
 def test_crash_loop_is_analysed_without_any_scrape(tmp_path):
     api, error = ApiServer(), 'no matches for kind "RayJob" in version "ray.io/v1"'
     put_crashing_operator(api)
@@ -237,6 +241,7 @@ def test_crash_loop_is_analysed_without_any_scrape(tmp_path):
     assert (setup.namespace, setup.deployment) == ("kuberay", "my-operator")
 
 
+@pytest.mark.long
 def test_crash_is_counted_without_previous_log_or_watches(tmp_path):
     api = ApiServer()
     put_crashing_operator(api)

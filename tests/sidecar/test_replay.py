@@ -140,10 +140,12 @@ class TestRecordings:
         assert with_log == {*REFERENCE, *OTHERS}
 
     @pytest.mark.parametrize("name", REFERENCE + OTHERS)
+    @pytest.mark.long
     def test_reconcile_count_matches_the_operator(self, shared: Path, name: str) -> None:
         check_counts(replayed(shared_recordings(shared)[name]))
 
     @pytest.mark.parametrize("name", REFERENCE + OTHERS)
+    @pytest.mark.long
     def test_depth_by_priority_matches_the_operator(self, shared: Path, name: str) -> None:
         check_depths(replayed(shared_recordings(shared)[name]), has_queue=name.removesuffix("-1.8.0") not in QUEUELESS)
 

@@ -154,6 +154,7 @@ def read(address: str, since: float = 0.0) -> RecentRequests | None:
     return read_requests(parse_sidecar_url(address), ScrapeAccess(), since)
 
 
+@pytest.mark.long
 def test_sidecar_exports_and_serves_the_start_of_a_cluster(tmp_path: Path) -> None:
     api, labels = ApiServer(), {"kind": "raycluster"}
     with operator() as metrics, served(api) as server:
@@ -179,6 +180,7 @@ def test_sidecar_exports_and_serves_the_start_of_a_cluster(tmp_path: Path) -> No
     assert statuses == [400, 400]
 
 
+@pytest.mark.long
 def test_earlier_releases_get_no_repair_among_their_requests_and_series(tmp_path: Path) -> None:
     api = ApiServer()
     api.put(raw("RayCluster", "one", generation=1) | {"status": {"state": "ready"}})
@@ -194,6 +196,7 @@ def test_earlier_releases_get_no_repair_among_their_requests_and_series(tmp_path
             assert json.loads(get(int(address.rpartition(":")[2]), "/requests")[-1])["requests"] == []
 
 
+@pytest.mark.long
 def test_sidecar_without_watches_has_neither_series_nor_requests() -> None:
     with operator() as metrics, sidecar("--operator-metrics", metrics, "--no-watch") as (address, _):
         until(lambda: samples(address))

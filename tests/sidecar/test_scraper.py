@@ -119,6 +119,7 @@ class TestScraper:
         listener, _ = run_scraper(answer(b"workqueue_depth 1\n"), 3)
         assert listener.events == ["scrape"] * 3
 
+    @pytest.mark.long
     def test_many_object_series_are_read_less_often(self) -> None:
         objects = b"".join(
             b'kuberay_cluster_info{name="rc-%d",owner_kind="None"} 1\n' % number for number in range(15_000)

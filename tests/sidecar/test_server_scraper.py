@@ -39,6 +39,7 @@ def test_overlong_labels_are_cut_and_stay_apart():
     assert [len(dict(sample.labels)["name"]) for sample in samples] == [MAX_LABEL_CHARACTERS] * 2
 
 
+@pytest.mark.long
 def test_32_megabytes_come_compressed(tmp_path):
     text, api = read_server_scrapes("slow-webhook")[-1], ApiServer()
     line = b'etcd_request_duration_seconds_bucket{group="%d.example.com",operation="get",resource="widgets",le="1"} 7\n'
@@ -65,6 +66,7 @@ def test_reads_are_more_frequent_while_a_request_waits(waits, pause):
 
 @pytest.mark.process_coverage
 @pytest.mark.parametrize(("is_allowed", "words"), [(True, "server's metrics are read"), (False, "403")])
+@pytest.mark.long
 def test_recording_has_the_webhooks_if_they_may_be_read_and_no_check_fails(is_allowed, words, tmp_path):
     api = ApiServer()
     if is_allowed:
@@ -83,6 +85,7 @@ def test_recording_has_the_webhooks_if_they_may_be_read_and_no_check_fails(is_al
 
 @pytest.mark.process_coverage
 @pytest.mark.parametrize(("is_allowed", "words"), [(True, "configurations are read"), (False, "403")])
+@pytest.mark.long
 def test_watcher_passes_on_the_webhook_configurations_if_it_may_list_them(is_allowed, words, tmp_path):
     api = ApiServer()
     install_webhook(api)

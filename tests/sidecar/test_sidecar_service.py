@@ -25,6 +25,7 @@ from tests.served import get
 
 
 class TestBesideAnOperator:
+    @pytest.mark.long
     def test_recording_has_image_pulls_from_events(self, tmp_path: Path) -> None:
         api = ApiServer()
         put_pulled_pod(api, 100.0)
@@ -41,6 +42,7 @@ class TestBesideAnOperator:
                 until(lambda: list_sandboxes() == [102.0])
 
     @pytest.mark.process_coverage
+    @pytest.mark.long
     def test_log_objects_and_scrapes_give_metrics_and_a_recording(self, tmp_path: Path) -> None:
         api, log = ApiServer(), tmp_path / "operator.log"
         log.write_text(line("Reconciling Ingress", "old"))
@@ -100,6 +102,7 @@ class TestBesideAnOperator:
         assert "kuberay_advisor_workqueue_queue_duration_seconds_sum" not in found
         assert "kuberay_advisor_api_request_seconds_total" not in found
 
+    @pytest.mark.long
     def test_end_of_stdin_log_leaves_the_sidecar_unhealthy_but_alive(self) -> None:
         reading, writing = os.pipe()
         with operator() as metrics:
@@ -120,6 +123,7 @@ class TestBesideAnOperator:
 
     @pytest.mark.parametrize("pod", ["team-a/operator-0", "team-a/app.kubernetes.io/name=kuberay-operator"])
     @pytest.mark.process_coverage
+    @pytest.mark.long
     def test_pod_log_is_read_by_name_or_labels(self, tmp_path: Path, pod: str) -> None:
         api = ApiServer()
         labels = {"app.kubernetes.io/name": "kuberay-operator"}
@@ -137,6 +141,7 @@ class TestBesideAnOperator:
                 assert process.wait(HANG_SECONDS) == 0
 
     @pytest.mark.parametrize("options", [(), ("--no-watch", "--log-pod", "team-a/operator-0")])
+    @pytest.mark.long
     def test_missing_kubeconfig_exits_with_3(self, tmp_path: Path, options: tuple[str, ...]) -> None:
         command = [*PROGRAM, "--listen", f"127.0.0.1:{free_port()}", *options]
         environment = {**os.environ, "HOME": str(tmp_path), "KUBECONFIG": str(tmp_path / "none")}
@@ -147,6 +152,7 @@ class TestBesideAnOperator:
         assert "none" in done.stderr
         assert "Traceback" not in done.stderr
 
+    @pytest.mark.long
     def test_unreachable_api_server_does_not_stop_scraping(self, tmp_path: Path) -> None:
         kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", f"http://127.0.0.1:{free_port()}")
         with operator() as metrics:
@@ -160,6 +166,7 @@ class TestBesideAnOperator:
                 assert process.wait(HANG_SECONDS) == 0
 
 
+@pytest.mark.long
 def test_check_names_unreadable_inputs_until_operator_appears(tmp_path):
     api = ApiServer()
     api.refuse = lambda request: 404 if request.path.endswith("/rayjobs") else None

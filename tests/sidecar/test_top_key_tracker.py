@@ -102,6 +102,7 @@ class TestPlaces:
             tracker.add(reconcile("a/odd", 20.0 + number, 0.001, failed=failed, pods=pods))
         assert ("raycluster", "a/odd") in index_by_key(tracker.view(60.0))
 
+    @pytest.mark.long
     def test_equal_keys_do_not_churn_places(self) -> None:
         tracker = TopKeyTracker()
         series = set()
@@ -119,6 +120,7 @@ class TestPlaces:
             tracker.view(600.0 + 60.0 * minute)
         assert set(index_by_key(tracker.view(4200.0))) == {("raycluster", "a/now")}
 
+    @pytest.mark.long
     def test_a_heavy_key_is_found_among_very_many(self) -> None:
         tracker = TopKeyTracker()
         for number in range(10_000):
@@ -173,6 +175,7 @@ def test_totals_are_conserved_and_never_fall(
                 assert had_ns / 1e9 <= view.error_seconds[identity[0]] + 1e-6
 
 
+@pytest.mark.long
 def test_memory_does_not_grow_with_the_keys() -> None:
     tracker = TopKeyTracker()
     source = random.Random(7)

@@ -73,6 +73,7 @@ def test_totals_agree_and_no_count_falls(intervals: list[list[tuple[str, str | N
     assert logged.total() + unlogged.results.total() == own.total()
 
 
+@pytest.mark.long
 def test_totals_agree_with_a_real_operator_whose_jobs_come_and_go(shared: Path) -> None:
     folder = shared / "field" / "shift" / "ordinary-sidecar"
     gauges = dict(scrapes(RecordingSource(folder).series(Selection(GAUGE_NAMES, {}))))

@@ -180,6 +180,7 @@ def recordings(draw: st.DrawFn) -> list[Series]:
 
 class TestProperties:
     @given(recordings())
+    @pytest.mark.long
     def test_episodes_cover_all_in_order_without_gaps(self, found: list[Series]) -> None:
         result = episodes(*found)
         scrapes = observations(found).scrapes

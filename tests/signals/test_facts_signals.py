@@ -596,6 +596,7 @@ def parts(kind: type[msgspec.Struct]) -> st.SearchStrategy[dict[str, object]]:
         },
     )
 )
+@pytest.mark.long
 def test_any_facts_give_a_report(given_facts: dict[str, object]) -> None:
     report = make_report(load_facts(msgspec.convert(given_facts, Facts)), Options())
     assert report.findings
@@ -604,6 +605,7 @@ def test_any_facts_give_a_report(given_facts: dict[str, object]) -> None:
 
 
 @pytest.mark.parametrize("zero", _CONTROLLER_FIGURES)
+@pytest.mark.long_except("active_workers_mean")
 def test_figure_rounded_to_zero_gives_a_report(zero: str) -> None:
     for other in _CONTROLLER_FIGURES:
         facts = Facts(controllers={"raycluster": ControllerFacts(**{other: 0.01, zero: 0.0})})

@@ -1,5 +1,6 @@
 import math
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -21,6 +22,7 @@ def test_no_overlap_is_missed(intervals: list[tuple[float, float]], ends: tuple[
     assert touching <= set(found)
 
 
+@pytest.mark.long
 def test_lookup_returns_few_candidates_among_many_intervals() -> None:
     intervals = [(float(start), start + 3.0) for start in range(100_000)] + [(5.0, math.inf)]
     assert len(IntervalIndex(intervals).rows_near(Window(70_000.0, 70_010.0))) < 30

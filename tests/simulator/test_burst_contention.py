@@ -73,6 +73,7 @@ def test_queue_is_the_wait_shared_by_operator_and_scheduler(seed: int) -> None:
 
 @pytest.mark.parametrize(("request_queue", "binding_queue"), [(0.0, 0.0), (0.05, 0.0), (0.0, 0.05), (0.0005, 0.0005)])
 @pytest.mark.parametrize("seed", range(5))
+@pytest.mark.long_except("1-0.0-0.0")
 def test_arrivals_without_a_shared_wait_show_no_queue(request_queue: float, binding_queue: float, seed: int) -> None:
     """The cases are chance, a webhook, a slow scheduler, and a tiny difference that many Pods make significant."""
     assert find_in_arrivals(request_queue, binding_queue, pods=5000, early=500, seed=seed) is None

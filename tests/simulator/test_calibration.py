@@ -19,6 +19,7 @@ def two_points() -> Calibration:
     return calibrate([point(MANY), point(ONE)], random.Random)
 
 
+@pytest.mark.long
 def test_two_points_recover_the_true_parameters(two_points: Calibration) -> None:
     world = two_points.world
     assert world.request_seconds["POST"] == pytest.approx(TRUTH.request_seconds["POST"], rel=0.1)
@@ -27,6 +28,7 @@ def test_two_points_recover_the_true_parameters(two_points: Calibration) -> None
     assert world.reconcile_seconds == pytest.approx(TRUTH.reconcile_seconds, abs=0.003)
 
 
+@pytest.mark.long
 def test_every_parameter_has_bounds_and_an_origin(two_points: Calibration) -> None:
     assert (two_points.fewest_workers, two_points.most_workers, two_points.notes) == (1, 16, ())
     for parameter in two_points.parameters:
@@ -87,5 +89,6 @@ def test_empty_list_of_points_is_rejected() -> None:
         calibrate([], random.Random)
 
 
+@pytest.mark.long
 def test_calibration_is_deterministic(two_points: Calibration) -> None:
     assert calibrate([point(MANY), point(ONE)], random.Random) == two_points

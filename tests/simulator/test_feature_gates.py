@@ -212,6 +212,7 @@ def test_restart_creates_no_duplicates() -> None:
     assert requests(again, "POST", "NetworkPolicy") > requests(once, "POST", "NetworkPolicy")
 
 
+@pytest.mark.long
 def test_recording_shows_gated_controllers_and_post_409_is_no_conflict(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> None:

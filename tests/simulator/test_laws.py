@@ -93,6 +93,7 @@ def worlds() -> st.SearchStrategy[WorldParameters]:
 
 
 @given(workloads(), operators(), worlds(), st.integers(0, 3))
+@pytest.mark.long
 def test_conservation_laws_hold_throughout_any_run(
     workload: Workload, operator: OperatorSettings, world: WorldParameters, seed: int
 ) -> None:
@@ -105,6 +106,7 @@ def test_conservation_laws_hold_throughout_any_run(
 
 @settings(max_examples=25)
 @given(workloads(), operators(), worlds(), st.integers(0, 3))
+@pytest.mark.long
 def test_same_seed_gives_same_result_whole_or_in_steps(
     workload: Workload, operator: OperatorSettings, world: WorldParameters, seed: int
 ) -> None:

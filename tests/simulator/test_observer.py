@@ -486,6 +486,7 @@ class TestObjects:
         events = [json.loads(line)["event"] for line in watcher.objects.lines]
         assert events == ["EXISTING", "EXISTING", "ADDED", "DELETED", "DELETED", "DELETED"]
 
+    @pytest.mark.long
     def test_generated_names_and_ids_are_unique(self) -> None:
         numbers = range(50_000)
         assert len({suffix(number) for number in numbers}) == len(numbers)

@@ -64,6 +64,7 @@ def figure(name: str, facts: dict[str, Any]) -> float:
 
 
 class TestCases:
+    @pytest.mark.long
     def test_simulator_reproduces_figures_of_the_cases(self, shared: Path) -> None:
         wrong, number = [], 0
         for case_id, case in cases(shared):
@@ -75,6 +76,7 @@ class TestCases:
         assert wrong == []
         assert number >= 6
 
+    @pytest.mark.long
     def test_burst_drain_time_matches_the_cases(self, shared: Path) -> None:
         drain_cases = {case_id: case for case_id, case in cases(shared) if "drain_seconds" in case.get("demand", {})}
         assert drain_cases.keys() >= DRAIN_NOT_REPRODUCIBLE.keys()
@@ -131,6 +133,7 @@ class TestKratix:
     OBJECTS = 100
     ROWS = ((1, 20.0, 30, 11, 179.0), (1, 200.0, 400, 11, 125.0), (20, 20.0, 30, 18, 100.0), (20, 200.0, 400, 18, 40.0))
 
+    @pytest.mark.long
     def test_one_bucket_does_not_explain_the_table(self, capsys: pytest.CaptureFixture[str]) -> None:
         """A fit to the one-worker rows overestimates the rate-limited 20-worker row.
 

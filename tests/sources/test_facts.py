@@ -271,6 +271,7 @@ def test_any_bytes_give_facts_or_an_input_error(tmp_path: Path, content: bytes) 
 
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture], deadline=None)
 @given(st.dictionaries(KEYS, VALUES, max_size=4))
+@pytest.mark.long
 def test_any_mapping_gives_facts_or_an_input_error(tmp_path: Path, content: dict[object, object]) -> None:
     try:
         assert isinstance(read(tmp_path, yaml.safe_dump(content, allow_unicode=True)), Facts)

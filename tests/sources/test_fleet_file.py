@@ -212,6 +212,7 @@ def test_missing_fleet_file_is_named(tmp_path: Path) -> None:
         read_fleet(tmp_path / "none.yaml")
 
 
+@pytest.mark.long
 def test_thousand_operators_are_read(tmp_path: Path) -> None:
     lines = "".join(f"- {{name: op-{index}, recording: r/{index}}}\n" for index in range(1000))
     assert len(read(tmp_path, f"operators:\n{lines}")) == 1000

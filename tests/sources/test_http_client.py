@@ -222,6 +222,7 @@ class TestResponses:
             assert sum(name.startswith("Warning") for name in response.headers) == 1000
             assert b"".join(read_body(response)) == BODY
 
+    @pytest.mark.long
     def test_endless_headers_are_refused(self, client, start):
         def behave(handler):
             handler.wfile.write(b"HTTP/1.1 200 OK\r\n")

@@ -52,6 +52,7 @@ def test_throttling_lines_are_counted_per_hour(tmp_path: Path) -> None:
     assert client.limiter_wait_seconds_max == 62.0
 
 
+@pytest.mark.long
 def test_full_log_gives_controller_facts(data: Path, tmp_path: Path) -> None:
     path = tmp_path / "operator.log"
     path.write_bytes(gzip.decompress((data / "recordings" / "verbose-log" / "operator.stdout.log.gz").read_bytes()))

@@ -60,6 +60,7 @@ def serve():
 
 
 @pytest.mark.parametrize("seed", range(SEED, SEED + ROUNDS))
+@pytest.mark.long_except("2")
 def test_damaged_cluster_gives_an_answer_or_an_input_error(seed, serve, tmp_path, capsys):
     random = Random(seed)
     folder = random.choice(FOLDERS)

@@ -17,6 +17,7 @@ ROUNDS = int(os.environ.get("MUTATED_ROUNDS", "150"))
 
 @pytest.mark.timeout(0)
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_damaged_files_raise_only_input_errors(shared: Path) -> None:
     """A failure prints its seed; set MUTATED_SEED to repeat it."""
     skip_unless_linux()

@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 import advisor
 
 FORM = """
@@ -33,6 +35,7 @@ Waited for 17.2s due to client-side throttling, not priority and fairness
 """
 
 
+@pytest.mark.long
 def test_evidence_of_a_new_form_is_merged_with_other_files(tmp_path):
     forms = shutil.copytree(Path(advisor.__file__).parent, tmp_path / "advisor") / "sources" / "forms"
     (forms / "trial.py").write_text(FORM)

@@ -195,6 +195,7 @@ class TestSelection:
         assert get_values(store, "up") == [(1795980721.545, 1.0), (1795980723.545, 0.0)]
         assert notes == []
 
+    @pytest.mark.long
     def test_more_timestamps_than_the_cache_holds_are_read(self, tmp_path: Path) -> None:
         count = 100_000
         store, notes = read(tmp_path, "".join(f"up 1 {number}\n" for number in range(count)) + "# EOF\n")
@@ -307,6 +308,7 @@ def with_prometheus_client(lines: Iterable[bytes]) -> dict[str, dict[Labels, lis
 
 
 @pytest.mark.parametrize("recording", ["saturated-one-worker", "standby-replica"])
+@pytest.mark.long
 def test_a_real_recording_is_read_as_prometheus_client_reads_it(shared: Path, recording: str) -> None:
     path = shared / "recordings" / recording / "metrics.om.gz"
     wanted = with_prometheus_client(LineReader(path))

@@ -310,6 +310,7 @@ class TestTheShortWay:
         assert list(parser.records([line("fake"), fake])) == [record()]
         assert parser.unreadable == 1
 
+    @pytest.mark.long
     def test_many_distinct_messages_are_all_read(self) -> None:
         lines = [line(f"message {number}") for number in range(10_000)]
         assert parse(*lines, *lines) == [record()] * 20_000
@@ -329,6 +330,7 @@ class TestTheShortWay:
     def test_parser_cache_does_not_change_records(self, lines: list[bytes]) -> None:
         assert parse(*lines) == [parsed for text in lines for parsed in parse(text)]
 
+    @pytest.mark.long
     def test_real_log_gives_same_records_streamed_and_line_by_line(self, shared: Path) -> None:
         path = shared / "recordings" / "saturated-one-worker" / "operator.log.gz"
 

@@ -65,6 +65,7 @@ def test_text_around_a_scrape_is_skipped_and_counted(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("seed", range(20))
+@pytest.mark.long_except("5")
 def test_noise_between_lines_changes_no_figure(tmp_path: Path, seed: int) -> None:
     chance = random.Random(seed)
     noise = ("", "# a comment", "user@host:~$ ", "(END)", "  % Total    % Received", "-- more --")

@@ -240,6 +240,7 @@ class TestSetup:
 
 
 @pytest.mark.parametrize("content", [b"", b"{", b'{"primary":"HEALTHY"}', None])
+@pytest.mark.long
 def test_expected_json_does_not_affect_the_report(data: Path, tmp_path: Path, content: bytes | None) -> None:
     original = data / "recordings" / "throttled-one-worker"
     copy = tmp_path / "another name"

@@ -308,6 +308,7 @@ class TestWhole:
         ]
         assert any("succeeded: 3, failed: 0" in text for text in reporter.updates)
 
+    @pytest.mark.long
     def test_scrape_gives_the_same_figures_as_its_recording(self) -> None:
         with serving(sequence(snapshots())) as server:
             source = make_source(server, clock=FastClock(), plan=ScrapePlan(36.0, 2.0))
@@ -319,6 +320,7 @@ class TestWhole:
         name = "controllers.raycluster.reconcile_seconds_mean"
         assert live.figures[name].value == pytest.approx(recording.figures[name].value, rel=0.05)
 
+    @pytest.mark.long
     def test_standby_does_not_change_the_finding_of_the_leader(self) -> None:
         standby = b'leader_election_master_status 0\nprocess_start_time_seconds 1\nworkqueue_depth{controller="x"} 0\n'
         with ExitStack() as stack:

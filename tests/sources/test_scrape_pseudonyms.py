@@ -163,6 +163,7 @@ class TestLines:
         assert (found.subject, found.name) == (subject, "")
         assert found.detail.strip() == ""
 
+    @pytest.mark.long
     def test_real_logs_keep_their_records_when_anonymised(self, shared: Path) -> None:
         for folder in ("errors-quota-refused", "throttled-classic-queue", "expectation-blocked", "verbose-log"):
             paths = (shared / "recordings" / folder).glob("operator.*.gz")

@@ -67,6 +67,7 @@ def get_figures(report: Report) -> dict[str, float]:
     return {name: figure.value for name, figure in report.figures.items()}
 
 
+@pytest.mark.long
 def test_a_recording_gives_the_same_figures_as_the_live_scrape(tmp_path: Path) -> None:
     bodies = snapshots()
     with serving(sequence(bodies)) as first, serving(sequence(bodies)) as second:
@@ -82,6 +83,7 @@ def test_a_recording_gives_the_same_figures_as_the_live_scrape(tmp_path: Path) -
     assert recorded.source.samples == live.source.samples
 
 
+@pytest.mark.long
 def test_folder_has_metrics_log_objects_and_setup(tmp_path: Path) -> None:
     with serving(sequence(snapshots())) as server:
         recorder, outcome = record(tmp_path / "new" / "out", server)
@@ -134,7 +136,7 @@ class TestPseudonyms:
         [(False, UNSIMULATED), (True, UNSIMULATED), pytest.param(False, Options(), marks=pytest.mark.release)],
         ids=["used series", "all series", "simulated advice"],
     )
-    @pytest.mark.long_except("used series")
+    @pytest.mark.long
     def test_anonymising_removes_all_names_and_keeps_findings(
         self, tmp_path: Path, options: Options, *, all_series: bool
     ) -> None:
@@ -164,7 +166,7 @@ class TestPseudonyms:
         "name",
         ["errors-quota-refused", "hot-key-big-scale-up", "expectation-blocked", "verbose-log"],
     )
-    @pytest.mark.long_except("errors-quota-refused")
+    @pytest.mark.long
     def test_anonymising_error_heavy_logs_keeps_findings(self, shared: Path, tmp_path: Path, name: str) -> None:
         folder = shared / "recordings" / name
         log = next(path for path in (folder / "operator.stdout.log.gz", folder / "operator.log.gz") if path.exists())

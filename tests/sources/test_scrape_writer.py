@@ -87,6 +87,7 @@ def test_metric_type_is_kept_only_when_samples_fit_it(text: bytes, types: dict[s
     assert get_family_types(spool_scrapes(tmp_path, text, text)) == types
 
 
+@pytest.mark.long
 def test_real_scrapes_round_trip_as_valid_openmetrics(tmp_path: Path) -> None:
     texts = snapshots()
     families = parse_families(spool_scrapes(tmp_path, *texts))
@@ -104,6 +105,7 @@ def test_real_scrapes_round_trip_as_valid_openmetrics(tmp_path: Path) -> None:
     assert found == wanted
 
 
+@pytest.mark.long
 def test_sorting_in_parts_gives_the_same_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "a").mkdir()
     (tmp_path / "b").mkdir()

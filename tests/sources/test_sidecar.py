@@ -54,6 +54,7 @@ class TestAddress:
 
 
 class TestReading:
+    @pytest.mark.long
     def test_sidecar_gives_the_same_report_as_its_recording(self) -> None:
         with open_source(files()) as source:
             served = make_report(load_source(source), Options())
@@ -159,6 +160,7 @@ def test_no_series_gives_only_the_eof_marker() -> None:
 
 
 @pytest.mark.parametrize("name", ["log.jsonl", "log.jsonl.gz", "log (1).txt"])
+@pytest.mark.long
 def test_saved_sidecar_log_is_read_as_part_of_recording(tmp_path, name):
     log = files()["log.jsonl"]
     (tmp_path / "metrics.om").write_bytes(TINY)

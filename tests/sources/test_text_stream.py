@@ -80,6 +80,7 @@ class TestWholeFiles:
         assert (list(found), found.lines, found.rest) == wanted
         assert found.problem is None
 
+    @pytest.mark.long
     def test_highly_compressed_file_is_read_in_small_chunks(self, tmp_path: Path) -> None:
         found = reader(tmp_path, gzip.compress(b"0123456\n" * 500_000), chunk_bytes=1000)
         assert sum(1 for _ in found) == 500_000
@@ -124,6 +125,7 @@ class TestDamagedFiles:
         assert found.problem is not None
         assert found.problem.startswith(f"damaged after line {len(LINES)}: ")
 
+    @pytest.mark.long
     def test_overlong_line_does_not_fill_the_memory(self, tmp_path: Path) -> None:
         found = reader(tmp_path, gzip.compress(b"a\n" + b"b" * (1 << 26) + b"\nc\n"))
         first, overlong, last = found

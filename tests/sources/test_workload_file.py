@@ -23,6 +23,7 @@ def read(path: Path, text: str) -> WorkloadFile:
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.stem)
+@pytest.mark.long_except("kuberay-benchmark-1000-clusters")
 def test_example_workloads_are_valid(example: Path) -> None:
     workload = read_workload(example).workload
     assert workload.arrivals

@@ -34,6 +34,7 @@ def children() -> set[int]:
 
 
 @pytest.mark.usefixtures("_at_once")
+@pytest.mark.long
 def test_worker_processes_match_inline_results() -> None:
     batch = tasks()
     progress: list[tuple[int, int]] = []
@@ -57,6 +58,7 @@ def test_one_worker_or_little_work_runs_inline(
 
 
 @pytest.mark.usefixtures("_at_once")
+@pytest.mark.long
 def test_task_error_propagates_and_ends_workers() -> None:
     before = children()
     found: list[tuple[int, object]] = []
@@ -68,6 +70,7 @@ def test_task_error_propagates_and_ends_workers() -> None:
 
 
 @pytest.mark.usefixtures("_at_once")
+@pytest.mark.long
 def test_closing_ends_the_workers() -> None:
     before = children()
     running = LocalEngine(2).run(eval, [SUM] * 20)
@@ -80,6 +83,7 @@ def test_closing_ends_the_workers() -> None:
 
 
 @pytest.mark.usefixtures("_at_once")
+@pytest.mark.long
 def test_killed_worker_is_an_error_with_its_signal() -> None:
     before = children()
     running = LocalEngine(2).run(eval, [SUM, SUM, HANGS, HANGS])
@@ -107,7 +111,7 @@ except KeyboardInterrupt:
 
 
 @pytest.mark.parametrize("sent", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
-@pytest.mark.long_except("2")
+@pytest.mark.long
 def test_workers_end_when_the_parent_is_signalled(sent: signal.Signals) -> None:
     skip_unless_linux()
     with subprocess.Popen([sys.executable, "-c", _PROGRAM], stdout=subprocess.PIPE, text=True) as process:
@@ -154,6 +158,7 @@ def test_forecast_weight_grows_with_draws() -> None:
 
 
 @pytest.mark.parametrize("workers", [1, 2])
+@pytest.mark.long
 def test_failing_task_does_not_stop_others(workers: int) -> None:
     before = children()
     batch = [SUM, RAISES, DIES, SUM, HANGS, SUM]
@@ -167,6 +172,7 @@ def test_failing_task_does_not_stop_others(workers: int) -> None:
     assert children() == before
 
 
+@pytest.mark.long
 def test_closing_attempts_ends_hanging_workers() -> None:
     before = children()
     running = LocalEngine(2).attempt(eval, [SUM, HANGS, HANGS], [60.0] * 3)

@@ -11,6 +11,8 @@ from advisor.analysis.engines.local import LocalEngine
 from fakes.waiting import HANG_SECONDS, until
 from tests.analysis.engines.material import DIES, HANGS, SUM
 
+pytestmark = pytest.mark.long
+
 WRITES = "__import__('tempfile').mkstemp(suffix='.download')[1]"
 SERVICE = f"""
 import sys

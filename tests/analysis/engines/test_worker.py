@@ -12,6 +12,7 @@ WORK = pickle.dumps((len, [b"task" * 100]), pickle.HIGHEST_PROTOCOL)
 
 
 @pytest.mark.parametrize(("module", "sent"), [(ENGINE, WORK[:200]), (WHAT_IF, b'{"snapshot": {')])
+@pytest.mark.long
 def test_half_a_request_prints_nothing(module, sent, capfd):
     with start_process(module) as process:
         process.communicate(sent, HANG_SECONDS)

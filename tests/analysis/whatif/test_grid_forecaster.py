@@ -25,6 +25,7 @@ AXES = GridAxes((1, 4), (5.0, 30.0, 45.0, 400.0, OFF), (1, 4, 400))
         ),
     ],
 )
+@pytest.mark.long
 def test_results_equal_those_of_separate_runs(workload, calibration, is_reused: bool) -> None:
     tasks = grid_tasks(AXES, workload, SETTINGS, calibration, draws=3)
     found = list(map(GridForecaster(), tasks))

@@ -36,6 +36,7 @@ def test_less_than_the_recommended_values_is_slower(leading, lowered):
     assert leading.forecast(settings, has_interval=False).seconds > 1.5 * leading.published.seconds
 
 
+@pytest.mark.long
 def test_an_idle_operator_is_still_asked_about_its_kept_load(leading):
     scenario = scenario_from_snapshot(take_snapshot("one", load("standby-replica"), leading=leading))
     assert len(scenario.workload.arrivals) == 20

@@ -45,6 +45,7 @@ def load_metrics(name: str, qps: int = 100) -> LoadedInput:
         ("throttled-one-worker", 20, 220, 0.4),
     ],
 )
+@pytest.mark.long_except("grid-c16-q100-50-450-0.4")
 def test_cluster_count_and_size_are_estimated_from_samples(name: str, clusters: int, pods: int, within: float) -> None:
     """Pod counts are estimated from busy time, so some tolerances are wide.
 
@@ -65,6 +66,7 @@ def test_scaled_cluster_is_rebuilt_as_one_large_scale_up() -> None:
     assert found.loaded.window.seconds == pytest.approx(20.0, abs=0.5)
 
 
+@pytest.mark.long
 def test_write_time_comes_from_busy_time_without_histograms() -> None:
     full = load_metrics("grid-c1-q100")
     signals = full.observed.signals
@@ -88,6 +90,7 @@ def test_write_time_comes_from_busy_time_without_histograms() -> None:
     assert measured.write_seconds == pytest.approx(0.053, abs=0.001)
 
 
+@pytest.mark.long
 def test_longer_queue_wait_gives_a_shorter_arrival_span() -> None:
     spans = []
     for wait in (None, 5.0, 1e6):
@@ -110,11 +113,13 @@ def test_share_of_429_comes_from_rates_by_code() -> None:
     assert fit_point(make_facts(client=client)).measured.throttled_ratio == 0.25
 
 
+@pytest.mark.long
 def test_configured_concurrency_replaces_unknown_workers() -> None:
     controller = msgspec.structs.replace(BUSY, max_concurrent_reconciles=None, configured_concurrency=3)
     assert fit_point(make_facts(controller)).settings.concurrency == 3
 
 
+@pytest.mark.long
 def test_qps_is_assumed_only_for_releases_without_the_flag() -> None:
     facts = make_facts(client=ClientFacts(request_seconds_mean=0.05, limiter_wait_seconds_mean=0.01))
     assert fit_point(msgspec.structs.replace(facts, operator=OperatorFacts(version="1.3.0"))).settings.qps == 20.0

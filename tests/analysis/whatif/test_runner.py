@@ -274,6 +274,7 @@ class TestTask:
         assert isinstance(around, ResultMessage)
         assert (len(around.result.cells), around.result.cells_wanted) == (1, 2)
 
+    @pytest.mark.long
     def test_empty_grid_is_reported_as_failure(self) -> None:
         messages: list[WorkerMessage] = []
         run(task(around=GridAxes((), ())), messages.append)
@@ -282,11 +283,13 @@ class TestTask:
 
 
 class TestProcess:
+    @pytest.mark.long
     def test_process_sends_same_messages_as_inline_run(self) -> None:
         here: list[WorkerMessage] = []
         run(task(), here.append)
         assert list(WorkerProcess(task()).read_messages()) == here
 
+    @pytest.mark.long
     def test_ending_a_process_stops_messages_and_leaves_no_child(self) -> None:
         process = WorkerProcess(task(draws=1000))
         messages = process.read_messages()
@@ -297,6 +300,7 @@ class TestProcess:
         assert child not in children()
 
     @pytest.mark.process_coverage
+    @pytest.mark.long
     def test_process_ends_when_its_parent_is_killed(self, tmp_path: Path) -> None:
         program = (
             "import sys; sys.path[:] = sys.argv[2:]\n"
@@ -313,6 +317,7 @@ class TestProcess:
         until(lambda: "whatif.process" not in command(child))
 
 
+@pytest.mark.long
 def test_stopping_ends_real_processes() -> None:
     whatifs = WhatIfRunner(RULES, replace(TINY, draws=1000))
     whatifs.start()

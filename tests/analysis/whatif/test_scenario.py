@@ -38,6 +38,7 @@ def without_objects() -> LoadedInput:
 
 
 @pytest.mark.parametrize("load", [load_recording, without_objects])
+@pytest.mark.long
 def test_decoded_snapshot_gives_the_same_scenario(load: Callable[[], LoadedInput]) -> None:
     loaded = load()
     basis = decode_snapshot(encode_snapshot(take_snapshot("x", loaded, make_report(loaded, Options()))))
@@ -66,6 +67,7 @@ def test_snapshot_of_facts_gives_the_same_scenario() -> None:
     assert scenario_from_snapshot(basis) == scenario_from_inputs([("x", loaded)], None, lambda _: None)
 
 
+@pytest.mark.long
 def test_taking_a_snapshot_does_not_change_the_report() -> None:
     loaded = load_recording()
     before = make_report(loaded, Options())
@@ -85,12 +87,14 @@ def test_malformed_snapshot_is_rejected(document: bytes) -> None:
         decode_snapshot(document)
 
 
+@pytest.mark.long
 def test_snapshot_of_newer_format_is_rejected() -> None:
     document = msgspec.json.decode(encode_snapshot(take_snapshot("x", load_recording())))
     with pytest.raises(InputError, match="of another version"):
         decode_snapshot(msgspec.json.encode(document | {"form": 2}))
 
 
+@pytest.mark.long
 def test_analysis_and_whatif_give_the_same_forecast() -> None:
     loaded = load_recording()
     report = make_report(loaded, Options())
@@ -118,6 +122,7 @@ def choose_among(scenario, axes, wait_target_seconds=5.0, **given):
     return None if result.smallest is None else result.cells[result.smallest]
 
 
+@pytest.mark.long
 def test_choice_among_stated_values_may_exceed_the_reports_step_but_not_the_limits() -> None:
     loaded = load_recording()
     scenario = scenario_from_inputs([("x", loaded)], None, lambda _: None)
@@ -128,6 +133,7 @@ def test_choice_among_stated_values_may_exceed_the_reports_step_but_not_the_limi
     assert choose_among(scenario, GridAxes((4, 8), (100.0,)), policy=Policy(max_workers=4.0)).concurrency == 4
 
 
+@pytest.mark.long
 def test_settings_measured_to_miss_the_target_are_not_chosen() -> None:
     scenario = scenario_from_inputs([("x", load_recording())], None, lambda _: None)
     now = scenario.settings

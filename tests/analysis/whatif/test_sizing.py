@@ -47,6 +47,7 @@ def test_slow_pace_keeps_the_defaults() -> None:
     assert not found.patches
 
 
+@pytest.mark.long
 def test_small_api_server_bounds_makespan_and_concurrency() -> None:
     """Each Pod takes three writes."""
     slow = replace(LOAD, request_seconds=0.2)
@@ -64,6 +65,7 @@ def test_invalid_number_is_rejected_with_option_name(option: str, value: str) ->
     assert option in refused.output
 
 
+@pytest.mark.long
 def test_command_prints_the_result_and_rejects_huge_loads() -> None:
     arguments = ["size", "--clusters", "100", "--workers", "3", "--pod-start", "1s", "--api-writes-per-second", "500"]
     result = CliRunner().invoke(cli, [*arguments, "--output", "json"])
@@ -73,6 +75,7 @@ def test_command_prints_the_result_and_rejects_huge_loads() -> None:
 
 
 @pytest.mark.parametrize(("clusters", "published_seconds"), [(100, 84.5), (1000, 268.9)])
+@pytest.mark.long
 def test_kuberay_benchmark_is_reproduced_within_15_percent(clusters: int, published_seconds: float) -> None:
     file = read_workload(ROOT / "advisor" / "examples" / "workloads" / f"kuberay-benchmark-{clusters}-clusters.yaml")
     found = simulate(file.workload, file.settings, file.world, Random(file.seed)).makespan_seconds
@@ -108,6 +111,7 @@ def test_other_pods_count_like_those_of_ray() -> None:
     assert mixed == own
 
 
+@pytest.mark.long
 def test_polls_decide_the_workers_for_rayjobs() -> None:
     """50 polls of 0.1 s in every 3.1 s keep 1.6 workers busy."""
     found = size_operator(JOBS)
@@ -139,6 +143,7 @@ def test_polls_need_cpu_without_any_request() -> None:
     assert cpu.low <= 0.028 <= cpu.high
 
 
+@pytest.mark.long
 def test_many_pods_a_second_need_more_qps_and_fall_behind_at_the_defaults() -> None:
     found = size_operator(PlannedLoad(100, 20, 4.0, pod_start_seconds=5.0, kind="RayJob"))
     assert found.advised.qps > 84 / 0.7
@@ -146,6 +151,7 @@ def test_many_pods_a_second_need_more_qps_and_fall_behind_at_the_defaults() -> N
     assert found.advised.ready_seconds_mean < 10.0
 
 
+@pytest.mark.long
 def test_command_takes_a_rate_of_rayjobs() -> None:
     result = CliRunner().invoke(cli, "size --running-jobs 50 --per-day 2000 --workers 8 --output json")
     assert msgspec.json.decode(result.output, type=Sizing) == size_operator(JOBS)
@@ -175,6 +181,7 @@ def run_command(arguments: list[str], result_type):
     return msgspec.json.decode(CliRunner().invoke(cli, [*arguments, "--output=json"]).stdout, type=result_type)
 
 
+@pytest.mark.long
 def test_size_whatif_and_analyze_agree_on_a_real_burst_at_the_charts_defaults() -> None:
     recording = ROOT / "tests" / "data" / "forecasts" / "defaults-80x3"
     report = report_on(recording)
@@ -194,6 +201,7 @@ def test_size_whatif_and_analyze_agree_on_a_real_burst_at_the_charts_defaults() 
     ("option", "kind", "request_ms"),
     [("--clusters", "RayCluster", 25), ("--clusters", "RayCluster", 250), ("--jobs", "RayJob", 25)],
 )
+@pytest.mark.long
 def test_size_gives_the_preparation_of_a_quiet_operator_with_the_same_costs(option, kind, request_ms) -> None:
     seconds = request_ms / 1000.0
     costs = Costs(kind=kind, pod_seconds=seconds, write_seconds=seconds, pod_start_seconds=5.0, assumed=())
@@ -203,6 +211,7 @@ def test_size_gives_the_preparation_of_a_quiet_operator_with_the_same_costs(opti
     assert 1 / 1.5 < sized.defaults.delay_seconds_mean / quiet.readiness.present.delay_seconds < 1.5
 
 
+@pytest.mark.long
 def test_patch_sets_the_values_that_were_simulated() -> None:
     found = size_operator(replace(LOAD, clusters=60, workers=40))
     (values,) = (yaml.safe_load(patch.text) for patch in found.patches if patch.is_preferred)
@@ -213,6 +222,7 @@ def test_patch_sets_the_values_that_were_simulated() -> None:
     }
 
 
+@pytest.mark.long
 def test_text_for_a_batch_of_jobs_has_the_delay_and_the_patch() -> None:
     text = CliRunner().invoke(cli, "size --jobs 40 --workers 3 --dashboard-ms 10").output
     assert "operator delay" in text

@@ -13,6 +13,8 @@ from fakes.reports import UNSIMULATED
 from tests.reasons.looping_clusters import REJECTED, replace_pods
 from tests.support import SHARED
 
+pytestmark = pytest.mark.long
+
 
 def test_loop_that_delays_nobody_is_its_teams_problem_with_its_shares():
     loaded = load_source(RecordingSource(SHARED / "field" / "lasting" / "workers-replaced-without-end"))

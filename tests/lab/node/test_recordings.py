@@ -14,6 +14,7 @@ CASES = load_cases()
 
 
 @pytest.mark.parametrize("name", [name for name, case in CASES.items() if case.has_report])
+@pytest.mark.long_except("pip-fails")
 def test_recording_gets_expected_verdict(name, capsys):
     assert run("analyze", "--recording", str(RECORDINGS / name), "--output", "json") == 0
     text = capsys.readouterr().out

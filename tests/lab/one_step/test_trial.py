@@ -138,6 +138,7 @@ def test_delay_omits_the_start_of_pods_and_includes_unfinished_requests():
     assert delays == {"a/new": 3, "a/scaled": 5, "a/stuck": 60}
 
 
+@pytest.mark.long
 def test_moved_evidence_has_the_same_delays(shared, tmp_path):
     run = shared_recordings(shared)["saturated-one-worker"]
     copy = copy_evidence(run, "everything", tmp_path / "copy", 1.7e9)

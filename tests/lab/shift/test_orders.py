@@ -14,6 +14,8 @@ from fakes.service.watching import NAME, ONE_WORKER, Platform, open_platform
 from lab.shift.channels import Said
 from lab.shift.orders import list_contradictions, list_orders, parse_orders, read_orders
 
+pytestmark = pytest.mark.long
+
 CHANNELS = {"overview", "incident", "report", "notice", "mcp", "api"}
 _ROLLOUTS = [(0.0, ONE_WORKER), (1000.0, replace(ONE_WORKER, concurrency=10)), (2000.0, ONE_WORKER)]
 
@@ -48,7 +50,6 @@ def _watch(platform: Platform, client: httpx.Client, world: World, minutes: int)
 
 @pytest.mark.untraced
 @pytest.mark.parametrize("seed", range(4))
-@pytest.mark.long_except("3")
 def test_advice_that_is_followed_during_an_incident_is_not_repeated(seed: int) -> None:
     """A stream overwhelms one worker. Soon after the advised rollout, a drawn fault keeps the incident going."""
     dice = random.Random(seed)

@@ -28,6 +28,7 @@ def test_output_matches_golden_and_remove_restores_input(
 
 
 @pytest.mark.parametrize("name", SHARED)
+@pytest.mark.long_except("logging-limited")
 def test_chart_output_is_injected_idempotently_and_reversibly(
     name: str, all_shared: Path, golden: Golden, tmp_path: Path
 ) -> None:
@@ -50,6 +51,7 @@ def test_chart_output_is_injected_idempotently_and_reversibly(
     assert back.read_bytes() == source.read_bytes()
 
 
+@pytest.mark.long
 def test_pipe_preserves_crlf_and_bom_and_explains_on_stderr(command: Command, data: Path) -> None:
     given = b"\xef\xbb\xbf" + (data / "inject" / "configured.yaml").read_bytes().replace(b"\n", b"\r\n")
     injected = command("inject", given=given)

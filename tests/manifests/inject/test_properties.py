@@ -2,12 +2,15 @@ from dataclasses import replace
 from typing import Any, Final
 
 import hypothesis
+import pytest
 import yaml
 from hypothesis import given
 
 from advisor.manifests.inject.injection import inject, remove
 from advisor.manifests.inject.options import ANNOTATION, SIDECAR_NAME, Options
 from tests.manifests.inject.manifests import streams
+
+pytestmark = pytest.mark.long
 
 OPTIONS: Final = Options(image="advisor:1")
 NATIVE: Final = Options(image="mirror/advisor:2", native=True, port=9000, login_secret="s/k", arguments=("--keys=5",))

@@ -117,6 +117,7 @@ def helm(executable: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> s
 
 
 class TestHelm:
+    @pytest.mark.long
     def test_changed_value_keeps_the_same_sidecar(self, helm: str, chart: Path) -> None:
         def rendered(replicas: int) -> dict[str, Any]:
             command = [
@@ -134,6 +135,7 @@ class TestHelm:
         assert ANNOTATION in before["spec"]["template"]["metadata"]["annotations"]
 
     @pytest.mark.process_coverage
+    @pytest.mark.long
     def test_changes_and_warnings_become_yaml_comments(self, helm: str, chart: Path) -> None:
         """Helm 4 discards a post-renderer's standard error."""
         template = chart / "templates" / "all.yaml"
@@ -147,6 +149,7 @@ class TestHelm:
         assert any("kuberay-operator" in line for line in comments if line.startswith("# Deployment "))
         assert any(line.startswith("# warning: ") and "network" in line for line in comments)
 
+    @pytest.mark.long
     def test_chart_without_operator_fails_with_the_reason(self, helm: str, chart: Path) -> None:
         (chart / "templates" / "all.yaml").write_text("kind: Service\nmetadata: {name: x}\n", encoding="utf-8")
         command = [helm, "template", "x", str(chart), "--post-renderer", "kuberay-advisor-inject"]

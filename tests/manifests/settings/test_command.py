@@ -44,6 +44,7 @@ def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, cap
     assert "concurrency" in capsys.readouterr().out
 
 
+@pytest.mark.long
 def test_without_advice_or_with_the_setting_in_place_nothing_is_written(values: Path, shared: Path, capsys) -> None:
     values.write_bytes(AFTER)
     inode = values.stat().st_ino
@@ -54,6 +55,7 @@ def test_without_advice_or_with_the_setting_in_place_nothing_is_written(values: 
     assert (values.stat().st_ino, values.read_bytes()) == (inode, AFTER)
 
 
+@pytest.mark.long
 def test_one_refused_setting_prevents_all_writes(values: Path, data: Path, capsys) -> None:
     values.write_text(text := "kubeClient: {qps: 20, burst: $BURST}\n")
     assert analyze(UNSIMULATED_FLAG, recording=data / "recordings" / "throttled-one-worker") == 2
@@ -70,6 +72,7 @@ def test_one_refused_setting_prevents_all_writes(values: Path, data: Path, capsy
         (("--write-patch", "gone", "--recording", "not-read"), 3, "neither a file nor"),
     ],
 )
+@pytest.mark.long
 def test_invalid_options_leave_the_file_unchanged(
     values: Path, more: tuple[str, ...], code: int, message: str, capsys
 ) -> None:
@@ -79,7 +82,7 @@ def test_invalid_options_leave_the_file_unchanged(
 
 
 @pytest.mark.parametrize("name", ["github-actions.yaml", "gitlab-ci.yaml"])
-@pytest.mark.long_except("github-actions.yaml")
+@pytest.mark.long
 def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: Path) -> None:
     """The Git host is a bare repository that records its push options, and a fake ``gh``."""
     job = yaml.safe_load((JOBS / name).read_text())
@@ -114,6 +117,7 @@ def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: P
 
 
 @pytest.mark.parametrize(("limit", "is_raised"), [("200m", True), ("4", False)])
+@pytest.mark.long
 def test_advice_starts_from_the_cpu_limit_in_the_file(values: Path, limit: str, capsys, *, is_raised: bool) -> None:
     values.write_text(f"reconcileConcurrency: 1\nresources:\n  limits:\n    cpu: {limit}\n")
     assert analyze("--output", "json", "--out", "report.json") == 0

@@ -184,6 +184,7 @@ def test_openshift_ai_keeps_a_limit_but_a_flag_only_with_its_annotation():
     assert "ownerReferences" in notes
 
 
+@pytest.mark.long
 def test_report_on_openshift_ai_names_the_annotation_before_the_patch(tmp_path, capsys):
     recording = shutil.copytree(ROOT / "advisor/examples/saturated-one-worker", tmp_path / "recording")
     setup = json.loads((recording / "setup.json").read_text())

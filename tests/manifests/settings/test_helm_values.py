@@ -35,6 +35,7 @@ ARGO = "kind: Application\nspec:\n  source:\n    chart: kuberay-operator\n    he
 
 
 @pytest.mark.parametrize(("before", "after"), EDITS)
+@pytest.mark.long
 def test_only_the_setting_changes_and_helm_reads_it(before: str, after: str, tmp_path: Path) -> None:
     assert patch(before, qps=300) == after == patch(after, qps=300)
     chart, values = tmp_path / "chart", tmp_path / "values.yaml"

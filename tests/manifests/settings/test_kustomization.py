@@ -131,6 +131,7 @@ def after(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("case", CASES)
+@pytest.mark.long
 def test_kustomize_output_differs_only_in_the_settings(
     case: str, before: dict[str, str], after: dict[str, str]
 ) -> None:
@@ -162,6 +163,7 @@ def test_new_patch_tests_container_name_and_appends_flag() -> None:
 
 
 @pytest.mark.parametrize("args", [("--qps=5",), ("--qps=5", "")])
+@pytest.mark.long
 def test_observed_arguments_replace_those_of_a_remote_base(args: tuple[str, ...], tmp_path: Path) -> None:
     remote = "git.example.invalid/kuberay/config"
     text = patch({TOP: f"resources: [{remote}]\n"}, ("/manager", *args), **ALL)[TOP]
@@ -199,6 +201,7 @@ def test_unsafe_or_ineffective_change_is_refused(files: dict[str, str], message:
         ("kuberay-operator", "", "outer-kuberay-operator"),
     ],
 )
+@pytest.mark.long
 def test_patch_of_unseen_base_uses_found_names(name, renaming, running_name, tmp_path):
     files = {TOP: f"resources: [../kuberay]\n{renaming}"}
     operator = deployment(container={"name": "manager", "args": ["--qps=5"]})
@@ -210,6 +213,7 @@ def test_patch_of_unseen_base_uses_found_names(name, renaming, running_name, tmp
 
 
 @pytest.mark.parametrize("args", [[], ["--burst=6", ""]])
+@pytest.mark.long
 def test_patch_of_unseen_base_builds_if_flags_are_in_the_command(args, tmp_path):
     command = ["/manager", "--qps=5"]
     operator = deployment(container={"name": "manager", "command": command} | ({"args": args} if args else {}))

@@ -32,6 +32,7 @@ def test_only_numbers_change_in_chart_output(all_shared: Path) -> None:
 
 @settings(derandomize=True, suppress_health_check=list(HealthCheck))
 @given(streams())
+@pytest.mark.long
 def test_only_settings_change_in_any_yaml_style(before: str) -> None:
     after = patch(before, **ALL)
     assert split_settings(after) == (FLAGS, "2500m", split_settings(before)[2])

@@ -47,6 +47,7 @@ def test_object_is_named_as_in_kubectl(words, namespace, why):
 
 
 @pytest.mark.parametrize("name", ["job without status", "deadline", "other controller", "complete"])
+@pytest.mark.long_except("deadline")
 def test_each_form_shows_the_same_state(name, namespace, why):
     namespace.put(*CASES[name][1:])
     answer = json.loads(why("train", "--output", "json"))
@@ -141,6 +142,7 @@ def test_asked_kind_must_be_readable(name, namespace, why):
     assert "no CRDs" in why(name, code=3)
 
 
+@pytest.mark.long
 def test_command_does_not_import_the_analysis(namespace):
     namespace.put(*BROKEN)
     script = (

@@ -77,6 +77,7 @@ WITHOUT_EVENTS = {"killed by its liveness probe": "container-crashes"}
 
 
 @pytest.mark.parametrize("name", ALL)
+@pytest.mark.long_except("head never ready")
 def test_paste_of_the_objects_agrees_with_why(name, explain):
     cause = explain(name).cause
     objects = list(ALL[name])

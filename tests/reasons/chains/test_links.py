@@ -10,6 +10,7 @@ from tests.reasons.chains.objects import (
 
 
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.long_except("workers refused")
 def test_marked_link_is_the_same_by_name_and_in_the_namespace(name, namespace):
     expected, *objects = CASES[name]
     chain = namespace.explain(*objects)
@@ -36,6 +37,7 @@ def test_marked_link_is_the_same_by_name_and_in_the_namespace(name, namespace):
         ("submitter image wrong", "pods", "blocked submitter"),
     ],
 )
+@pytest.mark.long_except("job runs-pods-ready")
 def test_forbidden_kind_is_a_note_and_proves_no_absence(name, forbidden, expected, namespace):
     assert summarise(namespace.forbid(forbidden).explain(*CASES[name][1:])) == expected
     (note,) = namespace.read().notes

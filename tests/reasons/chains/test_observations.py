@@ -179,6 +179,7 @@ def test_missing_pull_secret_is_harmless_only_while_the_image_is_pulled(namespac
 
 
 @pytest.mark.parametrize(("count", "length"), [(30, 30_000), (200, 50_000), (1, 900_000)])
+@pytest.mark.long_except("200-50000")
 def test_survived_error_is_not_quoted_instead_of_the_end_of_a_long_log(namespace, count, length):
     long_lines = [(32, "x " * (length // 2))] * count
     write_log(namespace, HEAD, (40, "OSError: early"), *long_lines, (31, "KeyError: 'last'"), is_previous=True)

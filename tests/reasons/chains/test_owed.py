@@ -49,6 +49,7 @@ DUE = {
 
 
 @pytest.mark.parametrize("words", DUE)
+@pytest.mark.long_except("deleted 1 surplus Pod")
 def test_due_step_is_one_link_of_the_operator(words, namespace):
     chain = namespace.explain(*DUE[words])
     assert (chain.state, chain.cause.link, chain.cause.since) == ("blocked", "operator", ago(70))

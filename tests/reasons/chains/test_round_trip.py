@@ -31,6 +31,7 @@ def serve_responses(api, responses):
 
 
 @pytest.mark.parametrize("name", [name for name in CASES if name != "healthy-autoscaled"])
+@pytest.mark.long_except("no-redis")
 def test_why_names_the_link_of_the_case(name, namespace, capsys):
     folder, case = RECORDINGS / name / FOLDER, CASES[name]
     live = json.loads((folder / "why.json").read_bytes())
@@ -44,6 +45,7 @@ def test_why_names_the_link_of_the_case(name, namespace, capsys):
 
 
 @pytest.mark.parametrize("name", BROKEN)
+@pytest.mark.long_except("unschedulable")
 def test_pasted_output_gives_reason_of_live_analysis(name, capsys):
     live = read_json(capsys, "analyze", "--recording", RECORDINGS / name)
     pasted = read_json(capsys, "analyze", *list_pastes(RECORDINGS / name / FOLDER))
@@ -53,6 +55,7 @@ def test_pasted_output_gives_reason_of_live_analysis(name, capsys):
 
 
 @pytest.mark.parametrize("name", [name for name, case in CASES.items() if case.expected and case.is_lean])
+@pytest.mark.long_except("serve-import-misspelt")
 def test_pasted_output_of_a_lean_case_gives_its_reason(name, capsys):
     pasted = read_json(capsys, "analyze", *list_pastes(RECORDINGS / name / FOLDER))
     assert check_pasted_report(CASES[name], pasted) == []

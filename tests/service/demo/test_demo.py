@@ -121,6 +121,7 @@ def test_demo_serves_its_first_report_and_can_be_stopped_during_the_replay(tmp_p
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
     with run_demo(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: "loading" in log.read_text())
@@ -130,6 +131,7 @@ def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
     assert list_files(tmp_path / "home") == []
 
 
+@pytest.mark.long
 def test_requested_port_in_use_exits_3(tmp_path: Path) -> None:
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))

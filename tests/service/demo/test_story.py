@@ -311,12 +311,14 @@ def short_story() -> Story:
 
 
 class TestCheck:
+    @pytest.mark.long
     def test_expected_findings_exit_0(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("advisor.service.demo.story.Story", short_story)
         result = CliRunner().invoke(cli, ["demo", "--check"], standalone_mode=False)
         assert result.return_value == 0
         assert result.output.splitlines()[1].split() == ["idle", "healthy", "healthy", "21", "s", "right"]
 
+    @pytest.mark.long
     def test_unexpected_finding_exits_1(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("advisor.service.demo.story.Story", wrong_story)
         result = CliRunner().invoke(cli, ["demo", "--check"], standalone_mode=False)

@@ -21,6 +21,8 @@ from tests.prometheusserver.fixtures import system_prometheus_of
 from tests.service.mcp.clients import RECORDINGS, SATURATED, run_service
 from tests.support import UNSIMULATED_FLAG, run
 
+pytestmark = pytest.mark.long
+
 __all__ = ["system_prometheus_of"]
 
 SKILL = ROOT / "integrations" / "skills" / "kuberay-advisor" / "SKILL.md"
@@ -58,7 +60,6 @@ def test_the_skill_has_the_front_matter_of_the_specification():
     assert len(front["compatibility"]) <= 500
 
 
-@pytest.mark.long
 def test_every_command_of_the_skill_runs(tmp_path, system_prometheus_of, run_inline, monkeypatch):
     blocks = re.findall(r"^```\w*\n(.*?)^```", SKILL.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
     saturated = "Finding: workers-saturated"

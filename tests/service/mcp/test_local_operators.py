@@ -62,6 +62,7 @@ def test_the_source_is_read_again_after_a_failure_on_request_and_when_old():
     assert reads == [0.0, 1.0, 3.0, 3.0 + KEEP_SECONDS]
 
 
+@pytest.mark.long
 def test_a_change_between_two_calls_is_compared():
     inputs = map(load, (SATURATED, RECORDINGS / "after-ten-workers"))
     call = partial(call_tool, LocalOperators(lambda: {"one": inputs.__next__}, Options(), wait_seconds=None))
@@ -71,6 +72,7 @@ def test_a_change_between_two_calls_is_compared():
     assert "concurrency: 1 -> 10" in text
 
 
+@pytest.mark.long
 def test_a_prometheus_is_compared_before_and_after_a_time(system_prometheus_of, capsys):
     folders = sorted((SATURATED, RECORDINGS / "grid-c16-q100"), key=lambda folder: load(folder).info.window.start)
     first, second = (load(folder).info.window for folder in folders)
@@ -82,6 +84,7 @@ def test_a_prometheus_is_compared_before_and_after_a_time(system_prometheus_of, 
     assert "changed_at must be between" in capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_a_large_fleet_is_listed_in_part_and_says_so(tmp_path, capsys):
     (tmp_path / "facts.yaml").write_text("controllers: {raycluster: {queue_wait_seconds_mean: 40}}")
     fleet = tmp_path / "fleet.yaml"

@@ -1,5 +1,7 @@
 """Answers from the history of a service."""
 
+import pytest
+
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.finding import Severity
 from advisor.service.web import mcp_endpoint
@@ -10,6 +12,7 @@ from tests.service.web.setting_changes import BEGIN, Watched, advised, before
 from tests.service.web.whatif_requests import ManualClock, WhatIfWorld, make_fake_runner
 
 
+@pytest.mark.long
 def test_the_worst_of_many_operators_comes_first():
     world = World()
     assert "no operator" in call(world, "diagnose")

@@ -73,6 +73,7 @@ def test_every_tool_is_read_only_and_answers(agent):
         assert expected in agent.call(tool.name, **arguments)
 
 
+@pytest.mark.long
 def test_resources_are_the_findings_and_the_catalogue(agent):
     uris = {resource.name: resource.uri for resource in agent.request("list_resources").resources}
     assert set(uris) == {"metrics", *FindingCode}
@@ -80,6 +81,7 @@ def test_resources_are_the_findings_and_the_catalogue(agent):
     assert "`workqueue_depth` (gauge)" in agent.request("read_resource", uris["metrics"]).contents[0].text
 
 
+@pytest.mark.long_except("http with handshake")
 def test_arguments_open_no_file_and_no_address(agent, tmp_path):
     facts = tmp_path / "facts.yaml"
     facts.write_text("operator: {name: private}")
@@ -105,6 +107,7 @@ def test_arguments_open_no_file_and_no_address(agent, tmp_path):
         ("POST", {"X-User": "Zoë".encode()}, 200),
     ],
 )
+@pytest.mark.long
 def test_the_endpoint_has_the_login_of_the_api(url, method, headers, status):
     body = {"jsonrpc": "2.0", "id": 1, "method": "tools/list"}
     response = httpx2.request(
@@ -153,7 +156,7 @@ def test_a_broken_store_is_an_error_and_the_server_continues(token_file):
 
 
 @pytest.mark.parametrize(("number", "code"), [(None, 0), (signal.SIGTERM, 143), (signal.SIGINT, 130)])
-@pytest.mark.long_except("None-0")
+@pytest.mark.long
 def test_the_server_ends_during_an_observation(number, code):
     messages = (
         '{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18","capabilities":{},'
@@ -185,6 +188,7 @@ def test_missing_mcp_extra_is_named_by_command_and_service(monkeypatch, capsys):
     assert "pip install '.[mcp]'" in response.json["detail"]
 
 
+@pytest.mark.long
 def test_help_service_and_single_calls_do_not_import_the_sdk():
     code = (
         "import sys, advisor.service.server, advisor.cli.serving.mcp, advisor.service.mcp.tools\n"

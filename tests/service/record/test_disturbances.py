@@ -23,7 +23,7 @@ def test_workers_for_a_backlog_stay_recommended_after_a_rollout_of_other_values_
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3, 4, 6, 7, 1001, 1004, 1130, 1147])
-@pytest.mark.long_except("1", "3")
+@pytest.mark.long
 def test_disturbed_run_says_the_same(seed):
     outcome = run(plan := draw_plan(seed))
     assert [name for name, holds in list_checks(plan, outcome) if not holds] == [], describe(plan, outcome)

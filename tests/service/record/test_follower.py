@@ -14,6 +14,7 @@ from tests.service.record.followed_requests import BEGIN, OBJECTIVE, Followed, m
 
 
 @pytest.mark.parametrize("seed", range(6))
+@pytest.mark.long_except("5")
 def test_any_pace_of_reading_gives_the_incidents_and_share_of_one_analysis(seed):
     random, requests = Random(seed), []
     outages = [Window(start, start + random.uniform(20, 700)) for start in random.sample(range(100, 2500), 3)]
@@ -39,6 +40,7 @@ def without_evidence(request):
 
 
 @pytest.mark.parametrize("change", [lambda request: request, at_first_sight, without_evidence])
+@pytest.mark.long
 def test_incident_and_its_requests_outlast_a_restart_of_the_watcher(change):
     requests = make_requests(100, 700)
     followed = Followed().read(requests, 0, 240).read(requests, 405, 900, started=400, change=change)
@@ -49,6 +51,7 @@ def test_incident_and_its_requests_outlast_a_restart_of_the_watcher(change):
 
 
 @pytest.mark.parametrize("change", [at_first_sight, without_evidence])
+@pytest.mark.long
 def test_requests_outlast_a_rolling_update_of_the_watcher(change):
     requests = make_requests(100, 700)
     followed = Followed().read(requests, 0, 420).read(requests, 435, 900, started=400, change=change)
@@ -73,6 +76,7 @@ def test_few_stuck_requests_do_not_become_an_incident_when_their_neighbours_are_
     assert Followed().read([*usual, *make_requests(400, 9000, 2)], 0, 3600, 120).incidents == []
 
 
+@pytest.mark.long
 def test_long_incident_counts_all_its_requests_and_names_the_longest():
     requests = [one for time in range(0, 4000, 20) for one in make_requests(time, time + 20 + time / 100, 6, str(time))]
     record = Followed().read(requests, 0, 4500, 300).record
@@ -116,6 +120,7 @@ def test_chart_of_an_incident_outlives_the_fine_intervals_and_goes_with_the_inci
 
 
 @pytest.mark.parametrize("table", ["incidents", "incident_details", "delays", "requests", "followers"])
+@pytest.mark.long_except("delays")
 def test_damaged_rows_are_counted_and_the_record_goes_on(table):
     requests = make_requests(100, 400)
     followed = Followed().read(requests, 0, 240)

@@ -40,6 +40,7 @@ ESCALATION = ((BUSY, {}), (RETRIES, WEBHOOK), (FAILS, {"waiting_seconds": 9.0}),
 
 
 @pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.long
 def test_each_further_action_is_announced_once_between_a_begin_and_an_end_of_one_code(restarts):
     watched = unfold(*ESCALATION, is_over=True, restarts=restarts)
     assert list_sent(watched) == [("new", BUSY), ("worse", RETRIES), ("worse", FAILS), ("resolved", BUSY)]
@@ -72,6 +73,7 @@ def test_another_failure_with_the_same_code_is_a_further_action_but_its_back_off
         (SLOW, expect(BacklogTrend.DRAINS, 2), False),
     ],
 )
+@pytest.mark.long_except("api-server-slow-outlook3-True")
 def test_backlog_after_a_fault_is_announced_only_if_somebody_has_to_act(cause, outlook, is_announced):
     assert (("worse", cause) in list_sent(unfold((FAILS, {}), (cause, {}), outlook=outlook))) is is_announced
 
@@ -94,6 +96,7 @@ def slow(part, step="ask its owner", **values):
         ((slow("webhook a"), slow("", "look for a webhook", is_rollout=True)), 1),
     ],
 )
+@pytest.mark.long_except("steps0-2")
 def test_api_server_that_is_slow_again_is_announced_if_another_part_is_to_blame(steps, count):
     assert [code for _, code in list_sent(unfold(*steps))].count(SLOW) == count
 

@@ -56,6 +56,7 @@ def recommendation(shared):
     return replace(report_on(shared / "recordings/saturated-one-worker").recommendation, revision=1)
 
 
+@pytest.mark.long
 def test_notices_of_incident_and_recommendation_name_both(recommendation):
     report = make_report(incident(), unchecked_calls=(BEGUN,), level_rejections=(REJECTED,))
     watched = Watched()

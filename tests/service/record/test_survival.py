@@ -66,6 +66,7 @@ def process(tmp_path):
         yield started
 
 
+@pytest.mark.long
 def test_crash_before_or_after_any_write_changes_neither_incident_nor_notices(tmp_path, receiver):
     for moment in itertools.count():
         process, moments = Process(tmp_path, BEGIN), itertools.count(moment, -1)

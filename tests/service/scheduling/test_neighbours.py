@@ -16,6 +16,8 @@ from tests.prometheusserver.neighbours import copy_as_neighbours
 from tests.service.scheduling.inline_plans import MemoryHistory, run_inline
 from tests.sources.prometheus.histories import numbers, read_recording_window, read_text, write_history
 
+pytestmark = pytest.mark.long
+
 __all__ = ["system_prometheus_of"]
 
 

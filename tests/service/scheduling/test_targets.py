@@ -48,6 +48,7 @@ def _patient_background_scrapes(monkeypatch):
     monkeypatch.setattr("advisor.service.scheduling.background_scraper._MIN_SCRAPE_SECONDS", HANG_SECONDS)
 
 
+@pytest.mark.long
 def test_each_analysis_stores_a_whatif_snapshot_or_the_reason() -> None:
     noted = SnapshotRecorder()
     with serving(serve_files(files(AFTER))) as server:
@@ -69,6 +70,7 @@ def test_each_analysis_stores_a_whatif_snapshot_or_the_reason() -> None:
     assert "no load" in noted.bases[-1][2]
 
 
+@pytest.mark.long
 def test_sidecar_is_analysed_with_configured_name_and_args() -> None:
     with serving(serve_files(files(AFTER))) as server:
         config = configured({"name": "eu", "sidecar": {"url": root(server)}, "args": ["--qps=55"], "version": "1.7.0"})
@@ -166,6 +168,7 @@ def test_failed_scrapes_are_counted_and_shown_in_health() -> None:
     assert scrape.state.failures_total == 3
 
 
+@pytest.mark.long
 def test_separate_process_gives_same_report_and_errors() -> None:
     with serving(serve_files(files(AFTER))) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
@@ -177,6 +180,7 @@ def test_separate_process_gives_same_report_and_errors() -> None:
         run_in_process(task, HANG_SECONDS, GOING)
 
 
+@pytest.mark.long
 def test_process_over_its_time_limit_is_ended() -> None:
     with serving(hang) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
@@ -184,6 +188,7 @@ def test_process_over_its_time_limit_is_ended() -> None:
             run_in_process(AnalysisTask(spec, time.time(), OPTIONS), 0.5, GOING)
 
 
+@pytest.mark.long
 def test_stop_does_not_wait_for_the_process() -> None:
     stop = threading.Event()
     with serving(hang) as server:
@@ -215,6 +220,7 @@ class RecordingSink:
         self.failures.append((operator, failure.error))
 
 
+@pytest.mark.long
 def test_hanging_process_does_not_block_another_operator(monkeypatch) -> None:
     monkeypatch.setattr("advisor.service.scheduling.targets._GRACE_SECONDS", HANG_SECONDS)
     with serving(serve_files(files(AFTER))) as well, serving(hang) as stuck:

@@ -15,6 +15,8 @@ from benchmarks.regret.closed_loop.stories import Story, make_stream
 from fakes.reports import UNSIMULATED
 from fakes.service.watching import NAME, make_sweep, open_behind, set_workers
 
+pytestmark = pytest.mark.long
+
 TWO_SEATS = Webhook(seats=2, seconds=1.2, timeout_seconds=3.0)
 
 
@@ -23,7 +25,6 @@ def list_verdicts(notices):
 
 
 @pytest.mark.parametrize("is_failing_open", [True, False])
-@pytest.mark.long_except("True")
 def test_step_back_within_two_minutes_is_judged_by_its_own_pods_and_stands(is_failing_open):
     webhook = replace(TWO_SEATS, is_failing_open=is_failing_open)
     story = Story(webhook=webhook, workload=make_stream(clusters_per_minute=24), can_list_webhooks=False)
@@ -44,7 +45,6 @@ def test_step_back_within_two_minutes_is_judged_by_its_own_pods_and_stands(is_fa
         assert not served.report.advice.changes_settings
 
 
-@pytest.mark.long
 def test_calls_that_hang_at_any_load_take_no_workers_back():
     webhook = Webhook(seats=64, seconds=1.0, timeout_seconds=3.0, hang_ratio=0.12)
     story = Story(webhook=webhook, workload=make_stream(clusters_per_minute=30), has_watcher=False)
@@ -56,7 +56,6 @@ def test_calls_that_hang_at_any_load_take_no_workers_back():
         assert State.STEPPING_BACK not in {reading.state for reading in served.readings}
 
 
-@pytest.mark.long
 def test_same_burst_twice_at_one_webhook_gets_one_value():
     with open_behind(AdmissionQueue(Webhook(seats=6, seconds=0.8, timeout_seconds=30.0))) as platform:
         platform.watcher.options = override(UNSIMULATED, ("policy.max_write_seconds=2",))

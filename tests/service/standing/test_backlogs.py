@@ -35,7 +35,7 @@ def list_outcomes(platform):
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
-@pytest.mark.long_except("False")
+@pytest.mark.long
 def test_step_that_is_too_small_is_followed_by_the_next_and_names_those_who_starve(has_sidecar):
     webhook = AdmissionQueue(Webhook(seats=64, seconds=2.0, timeout_seconds=10.0))
     with open_behind(webhook, has_sidecar=has_sidecar) as platform:
@@ -60,6 +60,7 @@ def test_step_that_is_too_small_is_followed_by_the_next_and_names_those_who_star
         assert (last.advice.changes_settings, last.met_capacity) == (False, None)
 
 
+@pytest.mark.long
 def test_ten_workers_that_fall_behind_get_a_second_step_within_three_minutes():
     webhook = AdmissionQueue(Webhook(seats=64, seconds=3.0, timeout_seconds=10.0))
     with open_behind(webhook) as platform:
@@ -69,6 +70,7 @@ def test_ten_workers_that_fall_behind_get_a_second_step_within_three_minutes():
         assert 16 <= platform.run(2).needed["concurrency"] <= 32
 
 
+@pytest.mark.long
 def test_backlog_that_ten_workers_serve_in_under_half_a_minute_still_shows_the_capacity():
     webhook = AdmissionQueue(Webhook(seats=5, seconds=1.0, timeout_seconds=10.0))
     with open_behind(webhook, has_sidecar=True) as platform:
@@ -82,7 +84,7 @@ def test_backlog_that_ten_workers_serve_in_under_half_a_minute_still_shows_the_c
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
 @pytest.mark.parametrize("first_workers", [1, 10])
-@pytest.mark.long_except("1-False", "10-False")
+@pytest.mark.long
 def test_timeouts_halve_the_workers_and_end_at_the_capacity(has_sidecar, first_workers):
     webhook = AdmissionQueue(Webhook(seats=2, seconds=1.2, timeout_seconds=3.0))
     with open_behind(webhook, workers=first_workers, has_sidecar=has_sidecar) as platform:
@@ -111,6 +113,7 @@ def make_random_stream(seed, until, per_minute):
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
+@pytest.mark.long
 def test_timeouts_at_the_peaks_of_a_stream_halve_the_workers_and_end_at_the_capacity(has_sidecar):
     webhook = AdmissionQueue(Webhook(seats=2, seconds=1.2, timeout_seconds=3.0))
     with open_behind(webhook, workers=10, has_sidecar=has_sidecar) as platform:
@@ -128,6 +131,7 @@ def test_timeouts_at_the_peaks_of_a_stream_halve_the_workers_and_end_at_the_capa
 
 
 @pytest.mark.parametrize(("seconds", "steps_back"), [(0.9, True), (5.0, False)], ids=["overloaded", "hangs"])
+@pytest.mark.long
 def test_webhook_at_which_most_pods_time_out_leads_back_only_if_some_get_through(seconds, steps_back):
     webhook = AdmissionQueue(Webhook(seats=2, seconds=seconds, timeout_seconds=2.0))
     with open_behind(webhook, workers=16) as platform:
@@ -152,6 +156,7 @@ class DroppingWebhook:
         return self._queue.admit(now_ns, request)
 
 
+@pytest.mark.long
 def test_timeouts_that_come_at_any_load_are_no_reason_for_fewer_workers():
     webhook = DroppingWebhook(SEED)
     with open_behind(webhook, workers=10) as platform:
@@ -170,7 +175,7 @@ def test_timeouts_that_come_at_any_load_are_no_reason_for_fewer_workers():
         pytest.param(lambda seconds: 1.0 + seconds / 200.0, False, id="rising with much room"),
     ],
 )
-@pytest.mark.long_except("rising")
+@pytest.mark.long
 def test_rising_work_that_nearly_fills_the_workers_gets_values_before_it_is_late(busy_workers, is_advised):
     webhook = AdmissionQueue(Webhook(seats=64, seconds=2.5, timeout_seconds=10.0))
     with open_behind(webhook, workers=10, has_sidecar=True) as platform:

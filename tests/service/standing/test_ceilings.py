@@ -18,7 +18,7 @@ from benchmarks.regret.closed_loop.stories import BEGIN_SECONDS, Story, make_str
 from tests.advice.trials import make_inputs
 from tests.service.standing import disturbances
 
-pytestmark = pytest.mark.untraced
+pytestmark = [pytest.mark.long, pytest.mark.untraced]
 SERVED = {"concurrency": 10, "cpu_cores": 1.0}
 STREAM = Story(
     webhook=Webhook(seats=64, seconds=1.0, timeout_seconds=10.0),
@@ -40,7 +40,6 @@ def serve(story, server=run.ApiServer):
         pytest.param(disturbances.make_slow_server(since=210), 540, id="after a slow spell"),
     ],
 )
-@pytest.mark.long_except("alone")
 def test_lost_values_are_asked_for_from_the_first_notice_until_all_are_back(server, reset_at):
     with serve(STREAM, server) as served:
         served.run_until(reset_at)
@@ -61,7 +60,6 @@ def test_lost_values_are_asked_for_from_the_first_notice_until_all_are_back(serv
         assert (served.readings[-1].values, served.report.recommendation.cut) == ({}, None)
 
 
-@pytest.mark.long
 def test_cut_that_serves_the_same_load_in_time_is_the_new_baseline():
     with serve(STREAM) as served:
         served.run_until(330)
@@ -76,7 +74,6 @@ def test_cut_that_serves_the_same_load_in_time_is_the_new_baseline():
 @pytest.mark.parametrize(
     ("count", "seed", "other_calls_per_second"), [(1, 1, 3.0), *((3, seed, 0.2) for seed in range(8))]
 )
-@pytest.mark.long_except("1-1-3.0", "3-0-0.2")
 def test_neither_other_servers_nor_other_clients_lift_the_bound_of_a_webhook(count, seed, other_calls_per_second):
     """The webhook answers six workers in time."""
     webhook = Webhook(seats=2, seconds=0.9, timeout_seconds=3.0, is_failing_open=True)
@@ -117,7 +114,6 @@ def count_allowed_workers(story, server, until):
     return find_worker_ceiling(inputs).value
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", range(8))
 def test_disturbance_that_has_ended_leaves_no_trace(seed):
     story, disturbed, until = draw_disturbances(seed)

@@ -45,6 +45,7 @@ def simulations(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
+@pytest.mark.long
 def test_preparation_is_quiet_outlasts_a_restart_and_ends_when_it_is_applied(has_sidecar: bool) -> None:
     with open_platform(has_sidecar=has_sidecar, rates=None, request_seconds={"POST": 0.05}) as platform:
         first = platform.run(6, arrivals=make_sweep(60, 5, "RayCluster"))
@@ -58,6 +59,7 @@ def test_preparation_is_quiet_outlasts_a_restart_and_ends_when_it_is_applied(has
         assert not list_recommended(platform.watcher.notices)
 
 
+@pytest.mark.long
 def test_recurring_sweep_is_sized_once_and_stands_until_it_is_applied(simulations: list[str]) -> None:
     with open_platform() as platform:
         first = platform.run(11, arrivals=make_sweep(400))
@@ -117,6 +119,7 @@ def test_harder_load_moves_it_and_is_named() -> None:
         assert "150 RayClusters" in second.why
 
 
+@pytest.mark.long
 def test_platform_that_meets_the_objective_is_told_to_change_nothing(simulations: list[str]) -> None:
     with open_platform(settings=replace(ONE_WORKER, concurrency=16)) as platform:
         standing = platform.run(10, arrivals=make_sweep(200, 15))
@@ -133,6 +136,7 @@ def test_platform_that_meets_the_objective_is_told_to_change_nothing(simulations
         assert simulations == []
 
 
+@pytest.mark.long
 def test_load_that_a_rollout_ends_is_not_taken_for_one_with_the_newly_stated_qps() -> None:
     with open_platform(settings=replace(ONE_WORKER, concurrency=8, qps=2.0, burst=4), rates=None) as platform:
         platform.watcher.options = UNSIMULATED
@@ -142,6 +146,7 @@ def test_load_that_a_rollout_ends_is_not_taken_for_one_with_the_newly_stated_qps
         assert not standing.advice.changes_settings
 
 
+@pytest.mark.long
 def test_outage_is_no_load() -> None:
     with open_platform(has_sidecar=True, rates=None) as platform:
         platform.watcher.options = UNSIMULATED
@@ -152,6 +157,7 @@ def test_outage_is_no_load() -> None:
         assert standing.days[0].met_ratio < 0.95
 
 
+@pytest.mark.long
 def test_looser_objective_withdraws_the_need_without_a_notice() -> None:
     with open_platform() as platform:
         platform.watcher.options = UNSIMULATED
@@ -185,6 +191,7 @@ def published():
         yield Published(world, platform.report, platform.watcher.notices)
 
 
+@pytest.mark.long
 def test_every_channel_gives_the_same_values(published: Published) -> None:
     client, standing = published.world.client(), published.report.recommendation
     values = {name: knob.value for name, knob in standing.advice.knobs() if knob.value is not None}
@@ -219,6 +226,7 @@ def test_every_channel_gives_the_same_values(published: Published) -> None:
     assert notice.patch == format_patches(standing.advice.patches)
 
 
+@pytest.mark.long
 def test_no_notice_has_other_values(published: Published) -> None:
     workers = f" to {published.report.advice.concurrency.value:g}"
     steps = [notice.next_step for notice in published.notices if "from 1 to" in notice.next_step]
@@ -226,6 +234,7 @@ def test_no_notice_has_other_values(published: Published) -> None:
     assert [notice.kind for notice in published.notices] == ["new", "recommendation", "resolved"]
 
 
+@pytest.mark.long
 def test_advisory_report_has_days_loads_teams_and_patch(published: Published) -> None:
     standing, text = published.report.recommendation, published.world.client().get(f"/advisory/{NAME}").text
     sweep, (day,) = standing.loads[0], standing.days
@@ -241,6 +250,7 @@ def test_advisory_report_has_days_loads_teams_and_patch(published: Published) ->
 
 
 @pytest.mark.parametrize("rules", [NotifyRules(severities=()), NotifyRules(owners=("workload",))])
+@pytest.mark.long
 def test_notice_follows_the_rules(published: Published, rules: NotifyRules) -> None:
     assert Notifier(rules).recommend(NAME, 0.0, published.report) == ()
 
@@ -253,6 +263,7 @@ def test_operator_without_a_recommendation_says_so() -> None:
     assert world.client().get("/advisory/other").status_code == 404
 
 
+@pytest.mark.long
 def test_values_of_an_overtaken_analysis_are_announced_when_they_replace_the_published_ones() -> None:
     loaded = load_source(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"))
     few_workers = msgspec.structs.replace(

@@ -14,11 +14,12 @@ from benchmarks.regret.admission import AdmissionQueue, Webhook
 from fakes.service.running_service import World
 from fakes.service.watching import NAME, ONE_WORKER, list_recommended, make_sweep, open_platform, roll_out
 
+pytestmark = pytest.mark.long
+
 QUICK = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), 0.02)
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
-@pytest.mark.long
 def test_overload_is_the_harm_of_its_change_and_the_step_back_stands(has_sidecar):
     webhook = AdmissionQueue(Webhook(seats=3, seconds=0.3, timeout_seconds=3.0))
     with open_platform(has_sidecar=has_sidecar, rates=None, request_seconds=QUICK, admit=webhook.admit) as platform:
@@ -71,7 +72,6 @@ def make_stream(since: int, until: int) -> tuple[Arrival, ...]:
         pytest.param({"concurrency": 4, "qps": 2.0, "burst": 10}, 900, id="stated, between two regular analyses"),
     ],
 )
-@pytest.mark.long_except("after the advice to go back")
 def test_rollback_of_a_bad_change_needs_no_further_rollout(bad_settings, undone_at):
     good, request_seconds = replace(ONE_WORKER, concurrency=4), dict.fromkeys(QUICK, 0.15)
     with open_platform(settings=good, rates=None, request_seconds=request_seconds) as platform:

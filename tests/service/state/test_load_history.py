@@ -32,6 +32,7 @@ def read_loads(world: World) -> LoadHistory:
     return LoadHistory(world.store, lambda: world.now)
 
 
+@pytest.mark.long
 def test_joined_queues_have_the_totals_of_all_samples(world: World) -> None:
     whole = make_priority_history(SeriesStore(world.store.series("one", Window(0.0, NOW))))
     joined = read_loads(world).priorities("one", DAY)
@@ -47,6 +48,7 @@ def test_joined_queues_have_the_totals_of_all_samples(world: World) -> None:
                 assert getattr(past.work, name) == getattr(expected.work, name)
 
 
+@pytest.mark.long
 def test_joined_keys_have_the_totals_and_the_hot_time_of_all_samples(world: World) -> None:
     whole = make_key_history(SeriesStore(world.store.series("one", Window(0.0, NOW))))
     joined = read_loads(world).keys("one", DAY)
@@ -57,6 +59,7 @@ def test_joined_keys_have_the_totals_and_the_hot_time_of_all_samples(world: Worl
 
 
 @pytest.mark.parametrize("window", ["1h", "14d"])
+@pytest.mark.long
 def test_teams_have_the_load_of_all_their_keys(world: World, window: str) -> None:
     shares = {row[0]: int(row[2][:-1]) for row in page(world, f"/queues/one?window={window}").rows if row[0] in TEAMS}
     assert (len(shares), sum(shares.values()), next(iter(shares))) == (4, 100, "search")
@@ -95,6 +98,7 @@ def test_days_without_scrapes_are_a_gap_and_old_parts_are_deleted() -> None:
     assert not world.store.load_parts.read("one", 7200, 0.0)
 
 
+@pytest.mark.long
 def test_damaged_part_is_computed_again(world: World) -> None:
     before = read_loads(world).keys("one", DAY)
     for start in world.store.load_parts.read("one", 600, 0.0):
@@ -103,6 +107,7 @@ def test_damaged_part_is_computed_again(world: World) -> None:
 
 
 @pytest.mark.parametrize("seconds", [HOUR, 6 * HOUR, 7 * DAY])
+@pytest.mark.long
 def test_overlapping_reports_of_a_prometheus_count_each_time_once(seconds: float) -> None:
     world, verdict = World(), summarise_report(report())
     values = {"reconciles_per_second": 2.0, "queue_wait_seconds_mean": 0.5, "busy_workers_mean": 0.25}

@@ -147,6 +147,7 @@ with Store.open(Path(sys.argv[1]), now=NOW) as store:
 
 
 @pytest.mark.parametrize("left_open", [False, True], ids=["closed", "left open"])
+@pytest.mark.long
 def test_read_only_file_is_readable_and_rejects_writes(tmp_path: Path, *, left_open: bool) -> None:
     folder = Path(os.path.realpath(tmp_path)) / "h"
     folder.mkdir()

@@ -64,6 +64,7 @@ def environment() -> dict[str, str]:
 
 
 @pytest.mark.parametrize("reports", [1, 20, 45])
+@pytest.mark.long
 def test_kill_loses_no_report(tmp_path: Path, reports: int) -> None:
     path = tmp_path / "history.db"
     printed: list[str] = []
@@ -87,6 +88,7 @@ def test_kill_loses_no_report(tmp_path: Path, reports: int) -> None:
         assert samples >= min(len(printed) - 1, 1)
 
 
+@pytest.mark.long
 def test_file_size_limit_raises_and_recovers(tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-c", LIMITED, str(tmp_path / "history.db")],

@@ -15,7 +15,7 @@ DOCUMENTS = [make_document(number) for number in range(REPORTS)]
 
 
 @pytest.mark.parametrize("path", ["history.db", None])
-@pytest.mark.long_except("None")
+@pytest.mark.long
 def test_readers_see_whole_reports_while_others_write(tmp_path: Path, path: str | None) -> None:
     with Store.open(None if path is None else tmp_path / path, now=NOW) as store:
         done = threading.Event()

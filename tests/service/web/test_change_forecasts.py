@@ -35,7 +35,6 @@ def follow(report):
 
 
 @pytest.mark.untraced
-@pytest.mark.long_except("room")
 @pytest.mark.parametrize(
     ("seats", "workers", "result"),
     [
@@ -44,6 +43,7 @@ def follow(report):
         pytest.param(64, 3, "is 3 instead of the advised 10", id="other values"),
     ],
 )
+@pytest.mark.long
 def test_step_for_a_backlog_is_checked_against_the_range_that_came_with_it(seats, workers, result):
     with open_behind(AdmissionQueue(Webhook(seats=seats, seconds=1.5, timeout_seconds=30.0))) as platform:
         platform.watcher.options = UNSIMULATED
@@ -76,6 +76,7 @@ def go_back(load, earlier_workers=4.0):
     ("delay_seconds", "count", "result"),
     [(7.75, 100, "as predicted"), (2.25, 100, "above the forecast"), (7.75, 400, "another load")],
 )
+@pytest.mark.long_except("7.75-400-another load")
 def test_going_back_expects_the_delay_from_before_the_cut(delay_seconds, count, result):
     report = go_back(make_load(delay_seconds, count=count))
     waiting = Watched()

@@ -55,6 +55,7 @@ def lower_and_go_back(queue: QueueKind) -> Run:
 
 
 @pytest.mark.parametrize("queue", [QueueKind.PRIORITY, pytest.param(QueueKind.CLASSIC, marks=pytest.mark.release)])
+@pytest.mark.long
 def test_bad_change_and_going_back_each_end_in_their_notice(queue: QueueKind) -> None:
     run = lower_and_go_back(queue)
     # With the classic queue, the growing backlog decides the verdict before requests are known to miss the objective.
@@ -165,6 +166,7 @@ OK, BUSY = FindingCode.HEALTHY, FindingCode.WORKERS_SATURATED
         ("memory_bytes", 2.0**30, 2.0**28, FindingCode.MEMORY_LIMITED, True),
     ],
 )
+@pytest.mark.long_except("qps--1.0-50.0-client-throttled-True")
 def test_change_leads_only_a_problem_that_it_can_cause(
     setting: str, old: float, new: float, code: FindingCode, is_cause: bool
 ) -> None:

@@ -93,6 +93,7 @@ def test_page_explains_too_few_reports() -> None:
         ("from=none", 404, "no report ... 'none'"),
     ],
 )
+@pytest.mark.long
 def test_unknown_report_or_operator_is_an_error(query: str, status: int, text: str) -> None:
     world, _, _ = store_two_reports()
     assert page(world, f"/compare?{query}", status).text.lower() == Mentions(text)
@@ -113,6 +114,7 @@ def test_operator_page_links_to_available_comparisons() -> None:
 
 
 @pytest.mark.parametrize("name", HOSTILE)
+@pytest.mark.long
 def test_hostile_name_is_escaped_in_page_and_exports(name: str) -> None:
     watched = Watched(operator=name)
     watched.sees(NOW - HOUR, before(NOW - 2 * HOUR))

@@ -92,6 +92,7 @@ class _Tags(HTMLParser):
 
 
 @pytest.mark.parametrize("name", HOSTILE)
+@pytest.mark.long_except("name3")
 def test_hostile_name_is_escaped_in_every_export(name: str) -> None:
     client = make_world(name).client()
     for path in ("/", "/data", f"/operators/{quote(name)}", f"/changes/{quote(name)}", "/compare"):

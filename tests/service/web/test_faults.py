@@ -40,6 +40,7 @@ class SettableClock(Clock):
         return time.time() + self.ahead
 
 
+@pytest.mark.long
 def test_hanging_source_does_not_block_other_operators(tmp_path: Path) -> None:
     with serving(hang) as silent, serving(answer(OPERATOR_METRICS)) as good:
         with run_service(make_config(tmp_path, silent.url, good.url)) as advisor:
@@ -53,6 +54,7 @@ def test_hanging_source_does_not_block_other_operators(tmp_path: Path) -> None:
         silent.released.set()
 
 
+@pytest.mark.long
 def test_slow_clients_do_not_block_others(tmp_path: Path) -> None:
     with run_service(make_config(tmp_path)) as advisor, ExitStack() as stack:
         host, _, port = urlsplit(advisor.address).netloc.partition(":")
@@ -63,6 +65,7 @@ def test_slow_clients_do_not_block_others(tmp_path: Path) -> None:
         assert get(advisor, "/findings")[0] == 200
 
 
+@pytest.mark.long
 def test_full_disk_is_shown_and_service_recovers(tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as good, run_service(make_config(tmp_path, good.url)) as advisor:
         until(lambda: get_newest_report_id(advisor))

@@ -84,6 +84,7 @@ def test_service_that_starts_before_its_watcher_is_collecting(tmp_path):
 
 
 @pytest.mark.parametrize("has_sidecar", [True, False])
+@pytest.mark.long
 def test_two_scrapes_give_an_assumed_preparation(has_sidecar):
     with open_platform(has_sidecar=has_sidecar) as platform:
         platform.step()
@@ -97,6 +98,7 @@ def test_two_scrapes_give_an_assumed_preparation(has_sidecar):
 
 
 @pytest.mark.parametrize("planned_burst", [None, 100])
+@pytest.mark.long
 def test_preparation_is_the_one_answer_until_it_is_applied(planned_burst):
     with open_platform(has_sidecar=True) as platform:
         platform.watcher.options = Options(policy=Policy(planned_burst=planned_burst))
@@ -125,6 +127,7 @@ def test_preparation_is_the_one_answer_until_it_is_applied(planned_burst):
         assert "kuberay_advisor_prepared{" not in serve(platform).client().get("/metrics").text
 
 
+@pytest.mark.long
 def test_chart_has_both_settings_the_objective_and_the_largest_burst():
     writes = dict.fromkeys(("POST", "PUT"), 0.16)
     with open_platform(
@@ -138,6 +141,7 @@ def test_chart_has_both_settings_the_objective_and_the_largest_burst():
     assert present < float(objective["y1"].removesuffix("%")) < prepared  # from the top
 
 
+@pytest.mark.long
 def test_late_burst_leads_with_its_gain_instead_of_a_preparation():
     with open_platform(has_sidecar=True) as platform:
         platform.run(minutes=6, arrivals=make_sweep(60.0))

@@ -59,10 +59,12 @@ def make_varied_world() -> World:
         ("-trend", "bcad"),
     ],
 )
+@pytest.mark.long_except("wait-bacd")
 def test_each_column_sorts_both_ways_with_unknown_last(sort: str, order: str) -> None:
     assert "".join(list_operators(page(make_varied_world(), f"/?sort={sort}"))) == order
 
 
+@pytest.mark.long
 def test_column_heads_show_the_order_and_keep_the_filter() -> None:
     world = make_varied_world()
     usual = get_column_sorts(page(world, "/"))

@@ -266,6 +266,7 @@ class TestApi:
 class TestHostile:
     @pytest.mark.parametrize("name", HOSTILE)
     @pytest.mark.parametrize("form", ["", "html", "markdown"])
+    @pytest.mark.long
     def test_hostile_names_are_escaped(self, name: str, form: str) -> None:
         world = World(kind=SIDECAR)
         names = [key(f"{name}/{name}", busy, controller=name) for busy in (1.0, 2.0)]
@@ -289,6 +290,7 @@ class TestHostile:
         assert page(world, link).has_row(name, "raycluster", "100%")
 
 
+@pytest.mark.long
 def test_recorded_hot_key_appears_on_the_page(shared: Path) -> None:
     world, last = World(kind=SIDECAR), 0.0
     history = SampleHistory(world.store)
@@ -355,6 +357,7 @@ class TestKept:
         assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 850
 
     @pytest.mark.usefixtures("inline_analyses")
+    @pytest.mark.long
     def test_running_service_shows_the_key_of_its_sidecar(self, tmp_path: Path) -> None:
         with sidecar(make_growing_views(1000)) as url:
             operators = [{"name": "eu/one", "sidecar": {"url": url, "interval": "1s"}}]

@@ -169,6 +169,7 @@ class TestIncidents:
         assert max(filter(None, upper["values"])) == pytest.approx(incident.longest_seconds, abs=0.01)
         assert incident.delay_seconds < incident.longest_seconds
 
+    @pytest.mark.long
     def test_stored_samples_continue_the_charts_after_the_last_report(self) -> None:
         world = make_world(ONGOING)
         series = TimelineSeries(controller="raycluster", quantity="depth_peak", unit="count", values=(3.0,))
@@ -269,6 +270,7 @@ class TestIncidents:
         page(World(), path, 404)
 
     @pytest.mark.parametrize("form", ["html", "markdown", "json"])
+    @pytest.mark.long_except("json")
     def test_export_has_the_quote_and_the_longest_waits_and_no_script(self, form: str) -> None:
         text = export_page(make_world(PAST).client(), "/incidents/1", form)
         assert "connection refused" in text
@@ -277,6 +279,7 @@ class TestIncidents:
         assert "<script" not in text
 
     @pytest.mark.parametrize("text", HOSTILE)
+    @pytest.mark.long
     def test_names_and_quotes_stay_text(self, text: str) -> None:
         world = World()
         world.analysed("one")

@@ -26,6 +26,7 @@ def _metric(advisor: Advisor, name: str) -> float:
     return max((float(sample_line.rpartition(" ")[2]) for sample_line in lines), default=-1.0)
 
 
+@pytest.mark.long
 def test_stopped_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "advisor.web.scrapes")
     port = free_port()
@@ -62,6 +63,7 @@ def test_stopped_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, ca
         (None, "Connection refused", "port"),
     ],
 )
+@pytest.mark.long
 def test_unreachable_operator_shows_cause_and_remedy(
     tmp_path: Path, behave: Behaviour | None, cause: str, what_to_do: str
 ) -> None:
@@ -86,6 +88,7 @@ def test_unreachable_operator_is_notified_as_lost(tmp_path):
 
 
 @pytest.mark.usefixtures("inline_analyses")
+@pytest.mark.long
 def test_sidecar_without_watches_or_log_gives_no_priorities_and_stale_keys(tmp_path: Path) -> None:
     reading, writing = os.pipe()
     operators = [{"name": "op0", "sidecar": {"url": "", "interval": "1s"}}]
@@ -124,6 +127,7 @@ def test_report_links_survive_renaming_the_operator(tmp_path: Path) -> None:
             until(lambda: "not watched any more" in get(advisor, "/operators/op0")[1])
 
 
+@pytest.mark.long
 def test_old_name_goes_quiet_and_keeps_its_record(tmp_path: Path) -> None:
     flags = {"listen.port": 0, "store.path": tmp_path / "history.db", "schedule.interval": "1s"}
     with serving(answer(OPERATOR_METRICS)) as server:

@@ -129,6 +129,7 @@ def test_nothing_counts_as_blocked_while_the_state_is_unknown() -> None:
         ("missing-rbac-rule", 1, 5.0, Severity.CRITICAL),
     ],
 )
+@pytest.mark.long_except("quota-61-120.0-critical")
 def test_one_severity_for_terminal_api_and_notices(case: str, count: int, seconds: float, severity: Severity) -> None:
     report = analyse(case, blocked(case, count, seconds))
     service = Service(report)

@@ -65,6 +65,7 @@ class Inline(HTMLParser):
 
 
 @pytest.mark.parametrize("path", PATHS)
+@pytest.mark.long_except("/operators/one")
 def test_pages_have_no_inline_script_or_style(path: str) -> None:
     seen = Inline(make_world().client().get(path).text)
     assert seen.found == []
@@ -107,6 +108,7 @@ def test_unlisted_asset_is_404(name: str) -> None:
 
 
 @pytest.mark.parametrize("path", [*PATHS, "/?export=html", "/?export=markdown"])
+@pytest.mark.long_except("/operators/none-yet")
 def test_only_the_pages_of_a_demo_say_so(path: str) -> None:
     world = make_world()
     assert "simulated operators" not in world.client().get(path).text

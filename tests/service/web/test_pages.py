@@ -150,6 +150,7 @@ class TestOthers:
 
 class TestHostileNames:
     @pytest.mark.parametrize("name", HOSTILE)
+    @pytest.mark.long
     def test_hostile_name_is_escaped_on_every_page(self, name: str) -> None:
         world = World(targets=[target(name, last_failure=failure(name, name))])
         number = world.analysed(name)

@@ -34,6 +34,7 @@ def post_box(world, text, **fields):
 
 
 @pytest.mark.process_coverage
+@pytest.mark.long
 def test_api_answers_as_the_command_and_stores_nothing(tmp_path, scratch):
     world, file = World(), tmp_path / "pasted text"
     file.write_text(PASTE)
@@ -45,6 +46,7 @@ def test_api_answers_as_the_command_and_stores_nothing(tmp_path, scratch):
     assert (world.store.statuses(), list(scratch.iterdir())) == ([], [])
 
 
+@pytest.mark.long
 def test_box_analyses_a_paste_that_is_larger_than_other_requests():
     answer = post_box(World(), f"{PASTE}\r\n{' ' * 100_000}")
     assert answer.status_code == 200
@@ -60,6 +62,7 @@ def test_box_searches_for_a_word_or_a_line_that_objects_match(text, query):
     assert (answer.status_code, answer.location) == (303, f"/objects?{query}namespace=team-1")
 
 
+@pytest.mark.long
 def test_text_without_evidence_is_refused_and_stays_in_the_box(scratch):
     answer = post_box(World(), "good morning\nto you")
     assert answer.status_code == 422
@@ -79,6 +82,7 @@ def test_archive_is_not_unpacked():
     assert answer.status_code == 422
 
 
+@pytest.mark.long
 def test_slow_analysis_is_killed_and_leaves_no_file_and_the_next_one_is_rate_limited(scratch):
     client = World(pastes=PasteRunner(seconds=0.0, per_minute=1)).client()
     late, refused = (client.post("/api/v1/analyze", data=PASTE) for _ in range(2))
@@ -96,6 +100,7 @@ KILLED = {
 
 
 @pytest.mark.parametrize("program", KILLED)
+@pytest.mark.long
 def test_paste_does_not_survive_a_kill(scratch, program):
     skip_unless_linux()
     command = [sys.executable, "-c", KILLED[program]]

@@ -43,6 +43,7 @@ def ingress(port: int) -> Iterator[Server]:
 
 
 @pytest.mark.parametrize("trusted", ["127.0.0.1", "10.0.0.0/8"])
+@pytest.mark.long
 def test_every_link_works_behind_an_ingress(tmp_path: Path, trusted: str) -> None:
     token = tmp_path / "token"
     token.write_text("s3cret")

@@ -8,6 +8,8 @@ from contextlib import closing
 from pathlib import Path
 from unittest.mock import patch
 
+import pytest
+
 from advisor.model.signal import Window
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import load_sent_notices
@@ -21,6 +23,7 @@ from fakes.service.running_service import NOW, World
 PAGES = ("operators", "changes", "keys", "priorities", "data")
 
 
+@pytest.mark.long
 def test_every_row_of_an_earlier_history_is_read(all_shared: Path, tmp_path: Path) -> None:
     histories = sorted(all_shared.glob("released/*/history.db"))
     assert histories
@@ -95,6 +98,7 @@ def test_upgraded_history_has_the_schema_of_a_new_one(all_shared: Path, tmp_path
         assert open_and_read_schema(path) == new, path.name
 
 
+@pytest.mark.long
 def test_overview_of_an_upgraded_history_reads_stored_parts(all_shared: Path, tmp_path: Path) -> None:
     for path in copy_histories(all_shared, tmp_path):
         with Store.open(path, now=NOW) as store:

@@ -68,6 +68,7 @@ def test_stop_leaves_no_thread(path: Path) -> None:
     ],
     ids=["unknown address", "missing file"],
 )
+@pytest.mark.long
 def test_failed_start_leaves_no_open_history_or_thread(path, flags):
     before = set(threading.enumerate())
     with pytest.raises(AdvisorError), run_service(path, **flags):

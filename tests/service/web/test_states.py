@@ -46,6 +46,7 @@ def past_burst(request):
     return watch(replace(calm, seconds=90.0), BURST, replace(calm, seconds=180.0))
 
 
+@pytest.mark.long
 def test_operator_is_ok_after_a_burst(past_burst):
     world, _ = past_burst
     verdict = world.store.latest("prod/eu").verdict
@@ -59,6 +60,7 @@ def test_operator_is_ok_after_a_burst(past_burst):
     assert world.client().get("/api/v1/operators/prod/eu").json["state"] == "ok"
 
 
+@pytest.mark.long
 def test_metrics_show_that_a_burst_is_over(past_burst):
     samples = read_metrics(past_burst[0])
     labels = ("critical", "prod/eu", "workers-saturated")
@@ -68,6 +70,7 @@ def test_metrics_show_that_a_burst_is_over(past_burst):
     assert samples["kuberay_advisor_operator_state", "critical", "prod/eu"] == 0.0
 
 
+@pytest.mark.long
 def test_agents_read_that_a_burst_is_over(past_burst):
     world, _ = past_burst
     call = partial(call_tool, StoredOperators(Service(world.store, tuple, lambda: NOW)))
@@ -75,6 +78,7 @@ def test_agents_read_that_a_burst_is_over(past_burst):
     assert "State: WAS CRITICAL" in call("diagnose", {})
 
 
+@pytest.mark.long
 def test_burst_is_notified_when_it_begins_and_ends(past_burst):
     new, resolved = past_burst[1]
     assert (new.kind, resolved.kind) == (NoticeKind.NEW, NoticeKind.RESOLVED)
@@ -84,18 +88,21 @@ def test_burst_is_notified_when_it_begins_and_ends(past_burst):
     assert new.link == resolved.link == f"https://advisor.example/incidents/1?began={int(new.incident.since)}"
 
 
+@pytest.mark.long
 def test_overview_from_metrics_has_a_range_and_a_share_of_the_time(past_burst):
     text = page(past_burst[0], "/operators/prod/eu").text
     assert all(part in text for part in ("Time without delays", "at its worst", "from metrics: at most"))
     assert "median" not in text
 
 
+@pytest.mark.long
 def test_list_has_the_burst_above_the_observed_time(past_burst):
     seen = page(past_burst[0], "/")
     bars = [found["class"] for tag, found in seen.elements if tag == "rect"]
     assert (bars.count("critical"), bars.count("ok")) == (1, 1)
 
 
+@pytest.mark.long
 def test_incident_that_a_rollout_ends_keeps_its_cause_and_its_whole_length():
     fixed = replace(CALM, settings=OperatorSettings(concurrency=8), seconds=120.0)
     world, notices = watch(CALM, replace(BURST, seconds=60.0), fixed, analysis_seconds=45.0)
@@ -105,13 +112,14 @@ def test_incident_that_a_rollout_ends_keeps_its_cause_and_its_whole_length():
     assert incident.until == pytest.approx(NOW - 120.0, abs=15.0)
 
 
+@pytest.mark.long
 def test_burst_between_two_analyses_is_notified_once_as_past():
     _, notices = watch(replace(CALM, seconds=330.0), BURST, replace(CALM, seconds=400.0), analysis_seconds=210.0)
     assert [notice.kind for notice in notices] == [NoticeKind.PAST]
 
 
 @pytest.mark.parametrize("settings", [OperatorSettings(concurrency=2), OperatorSettings(qps=50.0, burst=100)])
-@pytest.mark.long_except("settings1")
+@pytest.mark.long
 def test_rollout_is_no_warning_and_advice_that_it_does_not_follow_stands(settings):
     world, _ = watch(CALM, BURST, CALM, CALM, replace(CALM, settings=settings), CALM, analysis_seconds=10.0)
     (changed_at,) = {change.time for change in world.store.changes("prod/eu")}

@@ -1,10 +1,14 @@
 """A team's view of the record, and the share in time in the list of operators."""
 
+import pytest
+
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.signal import Window
 from fakes.service.drawn_history import add_requests
 from tests.service.web.pages import page
 from tests.service.web.recorded_outages import OBSERVED, PAST, make_world
+
+pytestmark = pytest.mark.long
 
 
 def test_teams_name_leads_to_its_own_late_requests_and_incidents() -> None:

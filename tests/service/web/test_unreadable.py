@@ -58,6 +58,7 @@ def addresses(client: FlaskClient) -> list[str]:
 
 
 @pytest.mark.parametrize("damage", DAMAGES)
+@pytest.mark.long
 def test_damaged_row_breaks_no_page(world: World, before: dict[str, int], damage: str) -> None:
     assert {"/", "/metrics", "/api/v1/operators", "/api/v1/operators/a/reports", "/operators/a"} <= before.keys()
     statement, data = DAMAGES[damage]

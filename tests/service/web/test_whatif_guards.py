@@ -83,6 +83,7 @@ class TestRateLimit:
 
 
 @pytest.mark.parametrize("name", HOSTILE)
+@pytest.mark.long
 def test_hostile_names_are_escaped(name: str) -> None:
     whatifs, begun = make_fake_runner(RULES, ManualClock())
     world = WhatIfWorld(whatifs=whatifs)

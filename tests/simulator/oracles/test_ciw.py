@@ -29,6 +29,7 @@ def ciw_waits(servers: int, arrivals: tuple[float, ...], seed: int) -> list[list
 
 
 @pytest.mark.parametrize(("workers", "arrivals"), [(1, (6.0,)), (2, (4.0, 8.0))])
+@pytest.mark.long
 def test_queue_wait_matches_ciw(workers: int, arrivals: tuple[float, ...]) -> None:
     random = Random(11)
     parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0))

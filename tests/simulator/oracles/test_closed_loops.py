@@ -54,6 +54,7 @@ def make_server_loop(
 
 
 @pytest.mark.parametrize("workers", [1, 2, 4, 5, 8, 40])
+@pytest.mark.long_except("8")
 def test_throughput_is_bounded_by_workers_or_qps(workers: int) -> None:
     qps, api_seconds, run_seconds = 20.0, 0.2, 200.0
     world = WorldParameters(request_seconds={"POST": api_seconds}, server_work_seconds=0.0)
@@ -68,6 +69,7 @@ def test_throughput_is_bounded_by_workers_or_qps(workers: int) -> None:
     assert wait_seconds == pytest.approx(bucket_wait_seconds(workers, qps, api_seconds), rel=ROUNDING, abs=1e-6)
 
 
+@pytest.mark.long
 def test_bucket_throughput_with_random_times_is_between_bounds() -> None:
     workers, qps, other_seconds, random = 4, 20.0, 0.2, Random(2)
     parts = Parts(OperatorSettings(concurrency=workers, qps=qps, burst=1))
@@ -105,6 +107,7 @@ def test_server_throughput_matches_mean_value_analysis(customers: int) -> None:
 
 
 @pytest.mark.parametrize("workers", [1, 4, 6, 12])
+@pytest.mark.long_except("4")
 def test_constant_times_reach_the_throughput_asymptote(workers: int) -> None:
     work_seconds, delay_seconds, run_seconds = 0.01, 0.05, 100.0
     world = WorldParameters(request_seconds={"POST": delay_seconds}, server_work_seconds=work_seconds)
@@ -119,6 +122,7 @@ def test_constant_times_reach_the_throughput_asymptote(workers: int) -> None:
     assert (controller.api_ns - api_ns) / SECOND_NS / calls == pytest.approx(workers / throughput, rel=1e-3)
 
 
+@pytest.mark.long
 def test_random_delays_lie_between_mva_and_the_asymptote() -> None:
     workers, work_seconds, delay_seconds = 6, 0.01, 0.05
     spread = (0.1, 0.4, 0.8, 1.2, 2.5)

@@ -62,6 +62,7 @@ def run_pieces(cpu: CpuQuota, steps: list[tuple[int, int]]) -> list[tuple[int, i
 
 
 @pytest.mark.parametrize(("workers", "cores"), [(1, 0.2), (4, 0.3), (4, 2.0)])
+@pytest.mark.long_except("4-0.3")
 def test_cpu_use_is_minimum_of_quota_and_demand(workers: int, cores: float) -> None:
     work_seconds, rest_seconds, run_seconds = 0.01, 0.02, 100.0
     random = Random(4)

@@ -53,12 +53,14 @@ def busy_totals(parts: Parts, controller: SimulatedController) -> tuple[float, f
     ("queue", "workers", "load"),
     [(QueueKind.PRIORITY, 4, 0.6), (QueueKind.CLASSIC, 1, 0.6)],
 )
+@pytest.mark.long
 def test_queue_wait_matches_mmc(queue: QueueKind, workers: int, load: float) -> None:
     parts, controller, length = mmc(workers, load, queue)
     [wait] = batches(parts, partial(wait_totals, controller), number=BATCHES, seconds=length, warm_up=length)
     assert wait.agrees(mmc_wait_seconds(workers, load * workers / SERVICE_SECONDS, SERVICE_SECONDS), within=0.3)
 
 
+@pytest.mark.long
 def test_share_of_waiting_keys_matches_erlang_c() -> None:
     workers, load = 8, 0.7
     parts, controller, length = mmc(workers, load)
@@ -74,6 +76,7 @@ def test_share_of_waiting_keys_matches_erlang_c() -> None:
     assert utilisation.agrees(load, within=0.06)
 
 
+@pytest.mark.long
 def test_waits_by_priority_match_cobham_formula() -> None:
     workers, arrivals, random = 3, (8.0, 11.0), Random(9)
     parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0))
@@ -87,6 +90,7 @@ def test_waits_by_priority_match_cobham_formula() -> None:
     assert all(found.agrees(exact, within=0.3) for found, exact in zip(waits, expected, strict=True)), (waits, expected)
 
 
+@pytest.mark.long
 def test_queue_wait_matches_md1() -> None:
     load = 0.6
     random, arrivals = Random(3), load / SERVICE_SECONDS

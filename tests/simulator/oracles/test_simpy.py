@@ -24,6 +24,7 @@ SETTINGS = [
 ]
 
 
+@pytest.mark.long
 def test_waits_by_priority_match_simpy() -> None:
     workers, arrivals, service_seconds, random = 3, (8.0, 11.0), 0.1, Random(1)
     parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0))
@@ -41,6 +42,7 @@ def test_waits_by_priority_match_simpy() -> None:
 
 
 @pytest.mark.parametrize(("callers", "burst"), [(4, 1), (6, 10)])
+@pytest.mark.long
 def test_limiter_wait_matches_simpy(callers: int, burst: int) -> None:
     qps, other_seconds, run_seconds, random = 20.0, 0.2, 500.0, Random(3)
     parts = Parts(OperatorSettings(concurrency=callers, qps=qps, burst=burst))
@@ -62,6 +64,7 @@ def test_limiter_wait_matches_simpy(callers: int, burst: int) -> None:
 
 
 @pytest.mark.parametrize("workers", [1, 4, 10])
+@pytest.mark.long
 def test_first_pass_duration_matches_simpy(workers: int) -> None:
     keys, posts, work_seconds, delay_seconds = 20, 10, 0.004, 0.02
 
@@ -99,6 +102,7 @@ class TestWholeOperator:
             assert ours.server_requests == theirs.server_requests
 
     @pytest.mark.parametrize("settings", SETTINGS, ids=["one worker", "four workers", "limited"])
+    @pytest.mark.long_except("limited")
     def test_run_with_random_times_matches_simpy_statistically(self, settings: OperatorSettings) -> None:
         runs = [run_both_models(settings, WORLD, seed) for seed in range(RUNS)]
         for own, reference, within in (

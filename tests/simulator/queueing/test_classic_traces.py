@@ -114,6 +114,7 @@ def differences(trace: dict[str, Any]) -> Iterator[str]:
         yield f"{trace['profile']} {trace['seed']}, metrics {trace['metrics']}: {player.metrics()}"
 
 
+@pytest.mark.long
 def test_queue_matches_every_recorded_trace(data: Path) -> None:
     found = [line for trace in traces(data) for line in differences(trace)]
     assert not found, f"{len(found)} traces differ, the first: {found[0]}"

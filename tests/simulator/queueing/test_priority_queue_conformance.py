@@ -260,6 +260,7 @@ class TestWaitersAndShutdown:
 
 class TestRandomOrders:
     @pytest.mark.parametrize("seed", range(20))
+    @pytest.mark.long_except("5")
     def test_pq_13_every_key_is_handed_out_once(self, seed: int) -> None:
         rng = random.Random(seed)
         queue = Driver(is_checking=False)
@@ -284,6 +285,7 @@ class TestRandomOrders:
         check_structure(queue.queue)
 
     @pytest.mark.parametrize("seed", range(3))
+    @pytest.mark.long
     def test_pq_17_priority_lock_and_depth_invariants_hold(self, seed: int) -> None:
         rng = random.Random(seed)
         queue = Driver(is_checking=False)

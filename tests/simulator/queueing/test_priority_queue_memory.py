@@ -3,6 +3,8 @@
 import gc
 import tracemalloc
 
+import pytest
+
 from advisor.simulator.queueing.priority_queue import PriorityQueue
 from advisor.simulator.queueing.types import IMMEDIATE, AddOptions
 from tests.simulator.queueing.driving import MILLISECOND, SECOND, check_structure, entries
@@ -106,6 +108,7 @@ class TestBounded:
         check_structure(queue)
 
 
+@pytest.mark.long
 def test_memory_does_not_grow_with_repeated_adds() -> None:
     queue = PriorityQueue()
     queue.add(0, LOW, "starved")

@@ -3,6 +3,8 @@
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
 from advisor.simulator.queueing.priority_queue import PriorityQueue
 from tests.simulator.queueing.traces import Trace, first_difference, read_traces
 
@@ -14,12 +16,14 @@ def difference(trace: Trace, *, ordered: bool = True) -> str | None:
     return first_difference(PriorityQueue(), trace, ordered=ordered)
 
 
+@pytest.mark.long
 def test_queue_matches_every_recorded_trace(data: Path) -> None:
     traces = list(read_traces(data / FILE))
     assert len(traces) >= 1500
     assert [text for trace in traces if (text := difference(trace)) is not None] == []
 
 
+@pytest.mark.long
 def test_traces_cover_every_operation_and_option(data: Path) -> None:
     seen: Counter[str] = Counter()
     for trace in read_traces(data / FILE):

@@ -287,6 +287,7 @@ def test_operator_container_is_chosen_among_several(
 
 @settings(max_examples=25)
 @given(st.lists(st.tuples(st.integers(0, 2), st.integers(0, 2), st.sampled_from(["", "cut", "lose"])), max_size=25))
+@pytest.mark.long
 def test_each_line_arrives_once_across_any_reconnects(steps: list[tuple[int, int, str]]) -> None:
     api = ApiServer()
     api.put(make_operator_pod("operator"))

@@ -312,6 +312,7 @@ def apply_operation(api: ApiServer, run: ReflectorThread, operation: tuple[str, 
 
 
 @given(OPERATIONS)
+@pytest.mark.long
 def test_cache_equals_the_server_after_any_history(operations: list[tuple[str, object]]) -> None:
     api = ApiServer()
     with TemporaryDirectory() as folder, running(api, Path(folder)) as run:

@@ -265,6 +265,7 @@ class TestExecPlugin:
 
     @pytest.mark.parametrize(("mode", "token"), [("IfAvailable", "typed-true"), ("Never", "-false")])
     @pytest.mark.process_coverage
+    @pytest.mark.long
     def test_plugin_reads_terminal_if_allowed(self, tmp_path, start_server, mode, token):
         script = (
             "#!/bin/sh\ntest -t 2 || exit 1\nread -r code\n"

@@ -29,6 +29,7 @@ SOUP = st.lists(PIECES | st.sampled_from(" \n\\\"'{}[]():=,") | st.text(max_size
 
 @pytest.mark.parametrize("wrapping", WRAPPINGS)
 @given(st.integers(0))
+@pytest.mark.long
 def test_no_part_of_a_secret_stays(wrapping, seed):
     random = Random(seed)
     masked = [mask_secrets(WRAPPINGS[wrapping](plant(form, random).text)) for form in FORMS]
@@ -68,6 +69,7 @@ def test_value_that_never_ends_does_not_hide_the_next_error(opening):
 
 
 @given(st.integers(0))
+@pytest.mark.long
 def test_log_keeps_its_other_fields(seed):
     random = Random(seed)
     for line in mask_file(escape(plant(form, random).text) for form in FORMS):
@@ -76,6 +78,7 @@ def test_log_keeps_its_other_fields(seed):
 
 
 @given(st.integers(0))
+@pytest.mark.long
 def test_log_of_plain_text_has_no_secret(seed):
     random = Random(seed)
     lines = [line for form in FORMS for line in mask_file(plant(form, random).text.split("\n"))]

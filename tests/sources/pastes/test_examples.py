@@ -40,6 +40,7 @@ def test_every_kind_has_an_example():
 
 
 @pytest.mark.parametrize("name", EXAMPLES)
+@pytest.mark.long_except("autoscaler that has just asked for a worker")
 def test_paste_has_one_reason_with_its_object_and_message(name):
     example = EXAMPLES[name]
     expected = [] if example.kind == "none" else [(example.kind, example.subject, True, True)]

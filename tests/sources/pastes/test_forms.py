@@ -76,6 +76,7 @@ def test_rows_of_a_watch_are_a_history(rows, kinds):
     assert list_kinds("".join(f"{HEAD} {row} 9m\n" for row in rows)) == kinds
 
 
+@pytest.mark.long
 def test_message_counts_above_many_other_lines():
     assert list_kinds("0/3 nodes are available: 3 Insufficient cpu.\n\n" + "Epoch 1 is done\n" * 6000) == [
         "unschedulable"

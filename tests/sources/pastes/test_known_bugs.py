@@ -72,6 +72,7 @@ def test_releases_cover_every_known_series():
 
 
 @pytest.mark.parametrize("pull", PASTES)
+@pytest.mark.long_except("2150")
 def test_bug_is_named_until_its_fix(analyse, pull):
     bug = BY_PULL[pull]
     report = analyse(f"We run KubeRay v{bug.list_releases()[-1]}.\n\n{PASTES[pull]}")

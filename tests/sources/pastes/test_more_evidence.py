@@ -45,7 +45,7 @@ def make_log(error, *, failures=1, clusters=1, healthy=0, seconds=1):
 
 
 @pytest.mark.parametrize("seed", range(8))
-@pytest.mark.long_except("0")
+@pytest.mark.long
 def test_longer_log_keeps_the_fix_of_its_error_and_is_not_asked_for(analyse, seed):
     draw, worse = random.Random(seed), []
     for error in draw.sample(ERRORS, 12):
@@ -69,7 +69,7 @@ def test_long_log_with_an_unknown_error_is_not_asked_for(analyse):
 
 
 @pytest.mark.parametrize("seed", range(3))
-@pytest.mark.long_except("0")
+@pytest.mark.long
 def test_paste_keeps_its_cause_with_repeated_error_lines_and_healthy_pods(seed):
     draw, lost = random.Random(seed), []
     for name, example in EXAMPLES.items():
@@ -94,6 +94,7 @@ def test_described_objects_without_a_fault_are_not_asked_for_again(analyse):
 @pytest.mark.parametrize(
     "size", [{"healthy": 400, "seconds": 100}, {"clusters": 4, "seconds": 600}], ids=["hot object", "all fail"]
 )
+@pytest.mark.long
 def test_refusal_by_the_limiter_keeps_its_fix_when_the_log_is_long_enough_for_figures(analyse, size):
     error = "client rate limiter Wait returned an error: rate: Wait(n=1) would exceed context deadline"
     report = msgspec.convert(analyse(make_log(error, failures=150, **size)), Report)

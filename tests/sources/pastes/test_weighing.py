@@ -193,6 +193,7 @@ def test_quote_of_a_long_error_keeps_its_end():
     assert ("[...]" in reason.message, "full" in reason.summary) == (True, True)
 
 
+@pytest.mark.long
 def test_lines_before_the_searched_end_of_a_log_are_counted():
     steps = [f"2026-03-04 10:00:08,045\tINFO a.py:1 -- step {number}" for number in range(5100)]
     notes = read(logs("demo-head-k2x9q", "KeyError: 'early'", *steps)).notes

@@ -49,6 +49,7 @@ def analyse_minutes(address, first, last):
     [(0, 60, 20, 30), (0, 22, 20, None), (24, 60, 24, 30), (245, 305, 245, None), (500, 560, 500, None)],
     ids=["no Pod", "no Pod for two minutes", "no Pod at first", "up is 0 for hours", "no Pod for hours"],
 )
+@pytest.mark.long_except("system-no Pod at first")
 def test_operator_is_down_while_other_targets_are_scraped(address, first, last, since, until):
     (incident,) = analyse_minutes(address, first, last).incidents
     assert incident.cause is FindingCode.OPERATOR_FAILS
@@ -61,6 +62,7 @@ def test_gap_of_all_targets_is_no_outage(address, first, last):
     assert analyse_minutes(address, first, last).incidents == ()
 
 
+@pytest.mark.long
 def test_operator_without_a_trace_for_six_hours_was_removed(address):
     with pytest.raises(NothingToAnalyseError):
         analyse_minutes(address, 710, 770)

@@ -34,6 +34,7 @@ def recording(data: Path) -> Path:
 
 
 @pytest.mark.parametrize("label", ["prometheus_replica", "replica", "scraped_by"])
+@pytest.mark.long
 def test_ha_pair_gives_the_report_of_its_gapless_replica(label: str, recording: Path, tmp_path: Path) -> None:
     span = read_recording_window(recording)
     gap = Window(span.start + 20.0, span.start + 30.0)
@@ -65,6 +66,7 @@ def api_server(span: Window) -> Iterator[str]:
             yield f"{series} {per_second * seconds} {span.start + seconds}\n"
 
 
+@pytest.mark.long
 def test_long_range_of_ha_pair_takes_at_most_twelve_requests(tmp_path: Path) -> None:
     history = Fleet(1, seconds=7600.0, step=5.0)
     lines = [chunk for chunk in chain(*history.texts()) if "_bucket{" not in chunk]
@@ -83,6 +85,7 @@ def test_long_range_of_ha_pair_takes_at_most_twelve_requests(tmp_path: Path) -> 
     assert numbers(pair) == numbers(alone)
 
 
+@pytest.mark.long
 def test_operators_of_two_tenants_are_separate(recording: Path, tmp_path: Path) -> None:
     """Mimir labels the answers for several tenants with ``__tenant_id__``."""
     first = write_history(recording, tmp_path / "a.om", {"__tenant_id__": "a"})

@@ -84,6 +84,7 @@ class TestValues:
         with pytest.raises((msgspec.DecodeError, ValueError)):
             decode_result(kind, result)
 
+    @pytest.mark.long
     def test_large_matrix_is_decoded_completely(self) -> None:
         values = [[1.7e9 + 60 * number, str(number / 7)] for number in range(10_000)]
         result = decode_result("matrix", [{"metric": {"x": str(number)}, "values": values} for number in range(60)])

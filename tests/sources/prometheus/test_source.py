@@ -82,6 +82,7 @@ def compare_with_files(tool: Tool, recording: Path, folder: Path) -> list[str]:
 
 
 @pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "hot-key-big-scale-up"])
+@pytest.mark.long
 def test_findings_and_figures_are_those_of_the_recording(tool: Tool, data: Path, tmp_path: Path, name: str) -> None:
     assert compare_with_files(tool, data / "recordings" / name, tmp_path) == []
 
@@ -154,6 +155,7 @@ def test_one_operator_takes_at_most_twelve_requests(tool: Tool, data: Path) -> N
         assert client.warnings == ()
 
 
+@pytest.mark.long
 def test_api_server_metrics_become_figures(tool: Tool, data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / "throttled-one-worker"
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))

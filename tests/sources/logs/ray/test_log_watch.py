@@ -45,6 +45,7 @@ def client(api, tmp_path):
         connected.close()
 
 
+@pytest.mark.long
 def test_each_round_reads_a_few_logs_and_none_twice(api, client):
     pods = [decode(crashing(f"c-{number}")) for number in range(1000)]
     api.previous_logs = {found.key: [(ago(31), "KeyError: 'a'")] for found in pods}
@@ -129,6 +130,7 @@ def test_failed_submitter_is_read_once_and_a_working_one_not_at_all(api, client)
 
 
 @pytest.mark.parametrize("rayjob", [job("Failed", status=SUBMISSION_FAILED), job("Running")])
+@pytest.mark.long
 def test_analyze_has_one_reason_with_the_error_of_a_submitter(tmp_path, capsys, rayjob):
     with serve_cluster(tmp_path, capsys) as cluster:
         cluster.api.clock_offset_seconds = NOW - time.time()
