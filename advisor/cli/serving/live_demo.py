@@ -5,6 +5,7 @@ stories. They are simulated up to the present while the pages are served, and si
 did for the history. The history reaches some minutes beyond the opening, so the pages get new data meanwhile.
 """
 
+import gc
 import threading
 from collections.abc import Mapping
 from dataclasses import replace
@@ -115,7 +116,11 @@ class LiveDemo(DemoService):
 
     def open(self) -> None:
         """Store the history up to the present, and serve the pages."""
-        self._follow_history()
+        gc.disable()  # collecting would delay the first page, and free little
+        try:
+            self._follow_history()
+        finally:
+            gc.enable()
         self.advisor.start_serving()
 
     def tick(self) -> None:
