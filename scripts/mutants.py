@@ -1,4 +1,4 @@
-"""Put mistakes into the modules that decide, one at a time, and count those that their own quick tests catch.
+"""Put mistakes into the modules that decide, one at a time, and count those that their own tests catch.
 
 Cosmic Ray finds and makes the mutants. It runs in an environment of its own, and changes only a copy of the package.
 """
@@ -98,12 +98,12 @@ def _list_test_files(path: str) -> list[str]:
 
 
 def _do_tests_fail(python: str, copy: Path, files: Sequence[str]) -> bool:
-    """Run quick tests against the copy of the package; a hang is a failure too."""
+    """Run tests against the copy of the package; a hang is a failure too."""
     options = (
         "-x",
         "-q",
         "-m",
-        "not untraced and not long and not release",
+        "not untraced and not release",
         "-p",
         "no:randomly",
         "-p",
@@ -125,7 +125,7 @@ def _do_tests_fail(python: str, copy: Path, files: Sequence[str]) -> bool:
 
 
 def is_caught(mutant: Mutant, python: str, copy: Path) -> bool:
-    """Whether a quick test of its package fails with a mutant."""
+    """Whether a test of its package fails with a mutant."""
     file = copy / mutant.path
     try:
         _replace(file, mutant.make_source())

@@ -41,6 +41,7 @@ def analyse_files(*paths):
         return make_report(load_files(contents, Setup(), lambda _: None), UNSIMULATED)
 
 
+@pytest.mark.long
 def test_slow_webhook_is_named_and_gets_more_workers(tmp_path):
     report = analyse_recording("slow-webhook", tmp_path)
     assert report.findings[0].code == "api-server-slow"

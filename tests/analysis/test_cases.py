@@ -65,6 +65,7 @@ def test_default_reports_are_short_and_in_the_readers_words(all_keyed: Path) -> 
     assert {name: wrong for name, wrong in found.items() if wrong} == {}
 
 
+@pytest.mark.long
 def test_reports_do_not_contradict_themselves(all_keyed: Path) -> None:
     found = {path.name: find_contradictions(report(path)) for path, _ in cases(all_keyed)}
     assert {name: wrong for name, wrong in found.items() if wrong} == {}

@@ -96,6 +96,7 @@ def test_requests_that_still_wait_count_up_to_the_end():
     assert trace.wait_seconds == pytest.approx(100 * (LIMIT_SECONDS - 120.0), rel=0.02)
 
 
+@pytest.mark.long
 def test_rollout_changes_the_cpu_limit():
     story, owed_turns = make_burst(replace(ROOMY, seconds=0.01), cpu_factor=4.0), []
     for cores in (0.1, 2.0):
@@ -108,6 +109,7 @@ def test_rollout_changes_the_cpu_limit():
     assert owed_turns[1] == 0
 
 
+@pytest.mark.long
 def test_later_webhook_ends_the_timeouts():
     trace = follow_rule_of_thumb(make_burst(FEW_SEATS, later_webhook=(180.0, ROOMY)), rollout_seconds=60)
     assert 0 < next(sample.timeouts for sample in trace.samples if sample.seconds == 180) == trace.timeouts

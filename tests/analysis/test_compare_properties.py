@@ -42,6 +42,7 @@ def reports(values: st.SearchStrategy[float | None]) -> st.SearchStrategy[Report
 
 
 @given(before=reports(ANYTHING), after=reports(ANYTHING))
+@pytest.mark.long
 def test_any_two_reports_can_be_compared(before: Report, after: Report) -> None:
     result = compare(before, after)
     assert result.reasons

@@ -21,6 +21,8 @@ from tests.analysis.report_examples import after_ten
 from tests.messages import Mentions
 from tests.recorded_reports import report_on
 
+pytestmark = pytest.mark.long
+
 RULES = ComparisonRules()
 
 
@@ -61,7 +63,6 @@ REPEATS = ("grid-1.7.0-c4-q100", "grid-1.7.0-c4-q100-repeat1", "grid-1.7.0-c4-q1
 
 
 @pytest.mark.parametrize(("before", "after"), list(itertools.permutations(REPEATS, 2)))
-@pytest.mark.long
 def test_identical_runs_show_no_clear_change(shared: Path, before: str, after: str) -> None:
     assert (
         compare(analyse_recording(shared, before), analyse_recording(shared, after)).outcome is Outcome.NO_CLEAR_CHANGE
@@ -82,7 +83,6 @@ def test_identical_runs_show_no_clear_change(shared: Path, before: str, after: s
         ("c16-q100", "c16-qoff", Outcome.NO_CLEAR_CHANGE),
     ],
 )
-@pytest.mark.long
 def test_outcome_agrees_with_measured_makespan(shared: Path, before: str, after: str, outcome: Outcome) -> None:
     names = [f"grid-1.7.0-{name}" for name in (before, after)]
     before_report, after_report = (analyse_recording(shared, name) for name in names)
@@ -105,7 +105,6 @@ def test_simulated_predictions_are_not_checked_for_a_smaller_step(shared: Path) 
     assert {check.result for check in checks} == {PredictionResult.NOT_CHECKED}
 
 
-@pytest.mark.long
 def test_predictions_for_four_workers_hold(shared: Path) -> None:
     before = analyse_recording(shared, "grid-1.7.0-c1-q100", simulated=True)
     result = compare(before, analyse_recording(shared, "grid-1.7.0-c4-q100"))
@@ -128,28 +127,24 @@ def test_predictions_for_four_workers_hold(shared: Path) -> None:
         ("paced-c2-1-per-s", "paced-c4-3-per-s", "no similar load"),
     ],
 )
-@pytest.mark.long
 def test_runs_that_mean_different_things_are_not_comparable(shared: Path, before: str, after: str, words: str) -> None:
     result = compare(analyse_recording(shared, before), analyse_recording(shared, after))
     assert result.outcome is Outcome.NOT_COMPARABLE
     assert words in result.reasons[0]
 
 
-@pytest.mark.long
 def test_delay_compares_releases_with_different_queues(shared: Path) -> None:
     result = compare(analyse_recording(shared, "grid-1.6.1-c1-q100"), analyse_recording(shared, "grid-1.7.0-c1-q100"))
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
     assert get_quantity(result, "queue_wait_seconds_mean").trend is Trend.UNKNOWN
 
 
-@pytest.mark.long
 def test_later_clusters_are_not_better_whatever_the_load(shared: Path) -> None:
     before, after = analyse_recording(shared, "api-server-slow"), analyse_recording(shared, "grid-1.7.0-c16-q10")
     assert get_quantity(compare(before, after), "ready_seconds_mean").change > 0.0
     assert compare(before, after).outcome is not Outcome.BETTER
 
 
-@pytest.mark.long
 def test_no_pair_of_settings_gets_an_outcome_against_its_makespan(shared: Path) -> None:
     """Makespans of identical runs differ by 8 %. Within that no change may be claimed; from 25 % on it must be."""
     makespans = {
@@ -182,7 +177,6 @@ def estimate_loads(shared: Path, name: str) -> tuple[LoadDelay, LoadDelay]:
 
 
 @pytest.mark.parametrize("name", ["c1-q100", "c4-q100", "c16-q10", "c16-q100"])
-@pytest.mark.long_except("c4-q100")
 def test_range_from_metrics_holds_the_measured_delay(shared: Path, name: str) -> None:
     measured, estimated = estimate_loads(shared, name)
     assert (estimated.kind, estimated.count, estimated.is_complete) == (measured.kind, measured.count, True)
@@ -193,7 +187,6 @@ def test_range_from_metrics_holds_the_measured_delay(shared: Path, name: str) ->
     ("before", "after", "trend"),
     [("c1-q100", "c4-q100", Trend.BETTER), ("c16-q100", "c16-q10", Trend.WORSE), ("c4-q100", "c4-qoff", Trend.SAME)],
 )
-@pytest.mark.long
 def test_metrics_alone_give_the_verdict_of_the_requests(shared: Path, before: str, after: str, trend: Trend) -> None:
     for old, new in zip(estimate_loads(shared, before), estimate_loads(shared, after), strict=True):
         assert judge_delays([old], [new], RULES).deciding.trend is trend

@@ -136,6 +136,7 @@ def test_depth_alone_is_the_headline_and_the_step_needs_no_prometheus(tmp_path, 
     assert "sum(" not in out
 
 
+@pytest.mark.long
 def test_advised_grep_keeps_the_metrics_that_decide(tmp_path):
     (question, *_) = analyse_files(save_queue(tmp_path, "depth 640")).ask
     pattern = re.search(r"grep -E '(.*)'", question.how)[1]

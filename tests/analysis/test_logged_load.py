@@ -98,6 +98,7 @@ def test_loop_has_the_times_of_its_lines(quiet_seconds, is_ongoing, tmp_path):
     assert (datetime.fromisoformat(state.since).timestamp(), state.is_ongoing) == (BEGIN, is_ongoing)
 
 
+@pytest.mark.long
 def test_several_objects_in_a_loop_are_named_without_a_claim_about_waits(tmp_path):
     finding = analyse_files(save_log(tmp_path, write_json, seconds=90, per_second=10, names="abc")).findings[0]
     assert finding.evidence[0].text == "database shop/a: 300 reconciles"

@@ -11,6 +11,8 @@ from advisor.model.inputs.policy import Policy
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.forecast_runs import REAL, read
 
+pytestmark = pytest.mark.long
+
 
 @cache
 def report_on(name, **policy):
@@ -31,7 +33,6 @@ def get_prediction(report, quantity):
         ("services", {"concurrency": (4, 16)}),
     ],
 )
-@pytest.mark.long
 def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulated_pods):
     report = report_on(load, most_simulated_pods=simulated_pods)
     values = {name: getattr(report.advice, name).value for name in bounds}
@@ -40,7 +41,6 @@ def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulate
     assert report.advice.next_limit or "API server" in report.advice.risk.summary
 
 
-@pytest.mark.long
 def test_forecast_that_a_full_server_breaks_has_named_its_condition():
     ready = get_prediction(report_on("80x3", most_simulated_pods=10_000.0), "ready_seconds_mean")
     before, after = (read(REAL / f"defaults-80x3{name}").measured for name in ("", "-c6-q100-cpu500m"))
@@ -49,7 +49,6 @@ def test_forecast_that_a_full_server_breaks_has_named_its_condition():
     assert "writes stay" in ready.condition
 
 
-@pytest.mark.long
 def test_polled_objects_get_a_forecast_of_their_queue_wait():
     wait = get_prediction(report_on("services", most_simulated_pods=10_000.0), "queue_wait_seconds_mean")
     assert wait.controller == "rayservice"
@@ -62,14 +61,12 @@ def test_cpu_limit_that_throttles_at_times_is_not_the_main_cause():
     assert [part.setting for part in report.advice.contributions][:2] == ["concurrency", "cpu_cores"]
 
 
-@pytest.mark.long
 def test_cautious_step_changes_one_bottleneck():
     advice = report_on("12x30-qps10", cautious=True).advice
     assert [name for name, knob in advice.knobs() if knob.moves] == ["qps", "burst"]
 
 
 @pytest.mark.parametrize("path", sorted(REAL.glob("defaults-*-c[26]*-cpu[15]*00m")), ids=lambda path: path.name)
-@pytest.mark.long
 def test_sufficient_settings_are_ok_and_not_lowered(path):
     report = report_on(path.name.removeprefix("defaults-"))
     assert all(knob.direction is not Direction.LOWER for _, knob in report.advice.knobs())
@@ -84,7 +81,6 @@ def test_sufficient_settings_are_ok_and_not_lowered(path):
         )
 
 
-@pytest.mark.long
 def test_search_stops_where_the_measured_capacity_leaves_little_gain():
     report = report_on("12x30-qps10-c4-q90-cpu400m")
     assert (report.advice.is_settled, report.findings[0].severity) == (True, Severity.INFO)

@@ -61,6 +61,7 @@ def test_a_metrics_file_alone_is_enough(tmp_path: Path) -> None:
     assert report.keys == ()
 
 
+@pytest.mark.long
 def test_figures_carry_unit_quality_and_origin(report: Report) -> None:
     figure = report.figures["controllers.raycluster.queue_wait_seconds_mean"]
     assert (figure.unit, figure.quality) == ("seconds", "exact")

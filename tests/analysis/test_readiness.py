@@ -32,6 +32,7 @@ def test_quiet_minutes_predict_the_first_burst():
     assert 1 / 1.5 < forecast.seconds / REAL_DELAY_SECONDS < 1.5
 
 
+@pytest.mark.long
 def test_metrics_alone_give_ranges_for_clusters_of_four_pods(tmp_path):
     for name in ("metrics.om.gz", "setup.json"):
         shutil.copy(QUIET / name, tmp_path)

@@ -88,6 +88,7 @@ def reports(request: pytest.FixtureRequest, all_keyed: Path) -> dict[str, Report
     return {folder.name: report_on(folder) for folder in folders[request.param]}
 
 
+@pytest.mark.long
 def test_default_reports_are_short_and_in_the_readers_words(reports: dict[str, Report]) -> None:
     faults = {name: readability.list_faults(report) for name, report in reports.items()}
     assert {name: found for name, found in faults.items() if found} == {}

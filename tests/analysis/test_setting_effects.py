@@ -166,6 +166,7 @@ def test_setting_changes_a_decision(assignments: str, inputs: str) -> None:
     assert decide(inputs, *preparations, assignment) != decide(inputs, *preparations)
 
 
+@pytest.mark.long
 def test_lower_share_finds_a_hot_key_in_a_log_and_leaves_the_input_unchanged() -> None:
     loaded = load("write-conflicts")
     looser = make_report(loaded, override(UNSIMULATED, ("thresholds.hot_key_share=0.05",)))

@@ -211,6 +211,7 @@ def test_page_fits_without_scripts(tabs: Tabs, name: str) -> None:
     check_content(page, watch, scripts=False)
 
 
+@pytest.mark.long
 def test_next_step_is_on_the_first_screen_of_a_phone(tabs):
     page, _ = tabs.at(PAGES["operator"], scripts=True)
     page.set_viewport_size({"width": 375, "height": 667})
@@ -227,7 +228,7 @@ def test_next_step_is_on_the_first_screen_of_a_phone(tabs):
         ("queues", "over-time priorities keys teams"),
     ],
 )
-@pytest.mark.long_except("operator-share median advice delay incidents blocked")
+@pytest.mark.long
 def test_answer_needs_no_scrolling_on_a_laptop(tabs: Tabs, name: str, sections: str) -> None:
     page, _ = tabs.at(PAGES[name], scripts=True)
     for section in sections.split():
@@ -235,6 +236,7 @@ def test_answer_needs_no_scrolling_on_a_laptop(tabs: Tabs, name: str, sections: 
         assert box["y"] + box["height"] <= HEIGHT, section
 
 
+@pytest.mark.long
 def test_click_on_a_marked_incident_opens_it_and_a_drag_only_zooms(tabs: Tabs) -> None:
     page, _ = tabs.at(f"{PAGES['operator']}?window=1h", scripts=True)
     box = page.locator(".u-over").bounding_box()
@@ -261,6 +263,7 @@ def test_menu_works_by_keyboard_and_keeps_page_and_range_for_another_operator(ta
 
 
 @pytest.mark.parametrize("scripts", [False, True])
+@pytest.mark.long
 def test_more_opens_by_keyboard_and_fits_a_phone(tabs: Tabs, *, scripts: bool) -> None:
     page, _ = tabs.at("/operators/team-a", scripts=scripts)
     page.set_viewport_size({"width": NARROW, "height": HEIGHT})
@@ -291,6 +294,7 @@ def test_a_long_name_wraps_between_its_parts(browser: Browser) -> None:
         assert link.evaluate(lines_of_each_part) == [1, 1, 1]
 
 
+@pytest.mark.long
 def test_print_view_is_light_with_static_charts_and_no_controls(tabs: Tabs) -> None:
     page, _ = tabs.at(PAGES["operator"], scripts=True)
     page.emulate_media(media="print", color_scheme="dark")

@@ -63,6 +63,7 @@ def test_static_target_with_the_services_name_counts_as_a_scrape(install, check)
     assert select(checks, "ok") == checks
 
 
+@pytest.mark.long
 def test_parts_that_are_not_enabled_are_no_fault(install, check):
     checks = check(install(LOGIN))
     assert list_links(checks, "off") == {"scrape", "rules", "alertmanager", "dashboards"}
@@ -117,10 +118,12 @@ def test_missing_operator_fails_and_refused_credentials_are_an_error(check):
     assert "401" in check(cluster, code=3, refuse=lambda _: 401)
 
 
+@pytest.mark.long
 def test_unknown_release_is_a_usage_error(install, check):
     assert "kuberay/advisor" in check(install(), "--release", "other", code=2)
 
 
+@pytest.mark.long
 def test_injected_sidecar_reports_its_inputs(install, check):
     cluster = install(SIDECAR)
     inject(cluster)
@@ -172,6 +175,7 @@ def add_storage_class(cluster, name, *, is_default=True, **fields):
     cluster.objects.append({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": metadata, **fields})
 
 
+@pytest.mark.long
 def test_usual_cluster_gets_the_commands_of_the_readme(helm, check):
     cluster = CheckedCluster([], time.time())
     operator = get_main_container(cluster.get("Deployment", OPERATOR))
@@ -185,7 +189,7 @@ def test_usual_cluster_gets_the_commands_of_the_readme(helm, check):
 
 
 @pytest.mark.parametrize(("is_default", "status"), [(True, None), (False, None), (True, 403)])
-@pytest.mark.long_except("True-403")
+@pytest.mark.long
 def test_install_line_keeps_the_history_where_a_claim_will_bind(helm, check, is_default, status):
     cluster = CheckedCluster([], time.time())
     add_storage_class(cluster, "standard", is_default=is_default)

@@ -124,6 +124,7 @@ def test_patterns_use_only_re2_syntax() -> None:
 
 
 @pytest.mark.parametrize("name", SETS)
+@pytest.mark.long_except("sidecar")
 def test_values_sets_fit_the_schema(name: str) -> None:
     values = merged(plain_values(), yaml.safe_load(values_path(name).read_text(encoding="utf-8")))
     assert [error.message for error in Draft7Validator(SCHEMA).iter_errors(values)] == []

@@ -23,6 +23,7 @@ def generate_groups(settings: Settings) -> Any:
     return parse_groups(plain((*RECORDING_GROUPS, *ALERT_GROUPS), settings))
 
 
+@pytest.mark.long
 def test_default_rules_equal_the_committed_ones(helm: Helm) -> None:
     """Without the service there is no page to link to, as for the files."""
     rule = named(helm.rendered({"prometheusRule.enabled": True, "serve.enabled": False}), "PrometheusRule")
@@ -136,6 +137,7 @@ def test_links_lead_to_the_service(helm: Helm, values: dict[str, object], addres
     assert all(f'"query": "{address}"' in text for board in boards for text in board["data"].values())
 
 
+@pytest.mark.long
 def test_links_without_an_address_lead_to_the_service_or_the_public_guide(helm: Helm) -> None:
     manifests = helm.rendered({STACK: "prom"})
     for name, alert in index_alerts(manifests).items():
@@ -250,6 +252,7 @@ def test_only_the_threshold_of_requests_in_time_follows_the_objective(
     assert following == ["Requests in time"]
 
 
+@pytest.mark.long
 def test_each_dashboard_is_a_labelled_config_map(helm: Helm) -> None:
     maps = [
         manifest
@@ -295,6 +298,7 @@ def test_watcher_series_are_relabelled_to_the_operators_namespace(helm: Helm) ->
     )
 
 
+@pytest.mark.long
 def test_pod_monitors_cover_the_operator_under_its_usual_job(helm: Helm) -> None:
     manifests = helm.rendered({STACK: "prom", "podMonitor.enabled": True})
     monitor = named(manifests, "PodMonitor", "advisor-kuberay-advisor-operator")
@@ -304,6 +308,7 @@ def test_pod_monitors_cover_the_operator_under_its_usual_job(helm: Helm) -> None
     assert endpoint["relabelings"] == [{"action": "replace", "targetLabel": "job", "replacement": "kuberay-operator"}]
 
 
+@pytest.mark.long
 def test_google_gets_its_own_kinds_with_jobs_that_the_rules_tell_apart(helm: Helm) -> None:
     """A PodMonitoring's name is its job, and Google's CRD has only these fields of a rule."""
     manifests = helm.rendered({"monitoring.platform": "google", "serve.login.existingSecret": "login"})

@@ -69,7 +69,7 @@ def test_files_that_the_configuration_names_are_mounted(helm: Helm, name: str, t
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if name not in ("prometheus", "sidecar", "other")])
-@pytest.mark.long_except("openshift")
+@pytest.mark.long
 def test_watcher_accepts_its_rendered_arguments(helm: Helm, name: str) -> None:
     (deployment,) = deployments(helm.manifests(name), "watcher")
     container = get_main_container(deployment)
@@ -98,6 +98,7 @@ def test_service_and_watcher_get_the_same_objective(helm: Helm, tmp_path: Path) 
     assert {"--objective-delay=30s", "--objective-per-pod=0"} <= set(get_main_container(deployment)["args"])
 
 
+@pytest.mark.long
 def test_watcher_gets_operator_selector_metrics_and_namespaces(helm: Helm) -> None:
     (deployment,) = deployments(helm.manifests("watcher"), "watcher")
     settings = sidecar_settings(get_main_container(deployment))
@@ -117,12 +118,14 @@ def test_watcher_gets_operator_selector_metrics_and_namespaces(helm: Helm) -> No
 @pytest.mark.parametrize(
     ("name", "log", "watch"), [("default", True, True), ("narrow", True, False), ("quiet", False, False)]
 )
+@pytest.mark.long
 def test_watcher_reads_only_what_its_roles_allow(helm: Helm, name: str, log: bool, watch: bool) -> None:
     (deployment,) = deployments(helm.manifests(name), "watcher")
     settings = sidecar_settings(get_main_container(deployment))
     assert (settings.log_pod is not None, settings.watch) == (log, watch)
 
 
+@pytest.mark.long
 def test_the_service_reads_the_watcher_or_the_sidecar(helm: Helm, tmp_path: Path) -> None:
     for name, suffix in (("default", "watcher"), ("sidecar", "sidecar")):
         _, config = configuration(helm.manifests(name), tmp_path)
@@ -141,6 +144,7 @@ def test_service_gets_operator_name_version_and_arguments(helm: Helm, tmp_path: 
     assert operator.args == ("--qps=100", "--burst=200")
 
 
+@pytest.mark.long
 def test_prometheus_values_reach_the_configuration(helm: Helm, tmp_path: Path) -> None:
     _, config = configuration(helm.manifests("prometheus"), tmp_path)
     store, edge = config.operators

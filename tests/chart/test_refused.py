@@ -178,7 +178,7 @@ def complaints(helm: Helm) -> list[tuple[dict[str, Any], str]]:
 
 
 @pytest.mark.parametrize(("values", "message"), BY_SCHEMA, ids=ids(BY_SCHEMA))
-@pytest.mark.long_except("serve.prometheus.mode=all")
+@pytest.mark.long
 def test_schema_rejects_invalid_value_and_names_it(
     complaints: list[tuple[dict[str, Any], str]], values: dict[str, Any], message: str
 ) -> None:

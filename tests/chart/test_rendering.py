@@ -125,6 +125,7 @@ def test_old_kubernetes_is_rejected_and_vendor_suffix_accepted(helm: Helm) -> No
     helm.run("template", "advisor", str(CHART), "--kube-version=v1.25.3-eks-0a21954")
 
 
+@pytest.mark.long
 def test_chart_works_as_a_subchart_with_globals(helm: Helm, tmp_path: Path) -> None:
     above = tmp_path / "platform"
     (above / "charts").mkdir(parents=True)

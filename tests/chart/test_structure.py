@@ -71,6 +71,7 @@ def port_names(template: Manifest) -> set[str]:
 
 
 @_BY_SET
+@pytest.mark.long_except("role")
 def test_every_object_has_unique_name_namespace_and_standard_labels(helm: Helm, name: str) -> None:
     seen = set()
     for manifest in helm.manifests(name):
@@ -88,6 +89,7 @@ def test_every_object_has_unique_name_namespace_and_standard_labels(helm: Helm, 
 
 
 @_BY_SET
+@pytest.mark.long_except("watcher")
 def test_deployments_select_their_own_pods(helm: Helm, name: str) -> None:
     deployments = [manifest for manifest in helm.manifests(name) if manifest["kind"] == "Deployment"]
     pods = [template for _, template in templates(helm.manifests(name))]

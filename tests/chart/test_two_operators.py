@@ -23,6 +23,8 @@ from tests.chart.checked_cluster import (
     use_openshift,
 )
 
+pytestmark = pytest.mark.long
+
 OTHER = "other"
 
 
@@ -46,7 +48,6 @@ def install_beside(helm):
     return make
 
 
-@pytest.mark.long
 def test_tasks_values_give_one_set_of_rules_and_the_released_dashboards(helm):
     manifests = [
         manifest
@@ -62,7 +63,6 @@ def test_tasks_values_give_one_set_of_rules_and_the_released_dashboards(helm):
     assert sorted(json.loads(text)["uid"] for text in files) == [f"kuberay-advisor-{page}" for page in pages]
 
 
-@pytest.mark.long
 def test_second_operator_gets_a_release_that_shares_rules_and_dashboards(install_beside, check):
     (missing,) = select(check(install_beside(None), "--namespace", NAMESPACE, code=1), "failed")
     assert missing["link"] == "release"
@@ -73,7 +73,6 @@ def test_second_operator_gets_a_release_that_shares_rules_and_dashboards(install
     assert not any(found["is_warning"] for found in checks)
 
 
-@pytest.mark.long
 def test_repeated_rules_fail_and_repeated_dashboards_warn_until_fixed(install_beside, check):
     checks = check(install_beside(STACK), "--namespace", NAMESPACE, code=1, refuse=refuse_pods)
     assert list_links(checks, "failed") == {"rules"}
@@ -83,7 +82,6 @@ def test_repeated_rules_fail_and_repeated_dashboards_warn_until_fixed(install_be
     assert not any(found["is_warning"] for found in check(fixed, "--namespace", NAMESPACE, refuse=refuse_pods))
 
 
-@pytest.mark.long
 def test_job_of_the_second_operator_is_added_to_the_release_with_the_rules(install_beside, check):
     cluster = install_beside(read_values("kuberay-b"))
     cluster.targets[OPERATOR][0]["job"] = "ray"

@@ -128,6 +128,7 @@ def test_invalid_facts_error_names_the_key(value: str, tmp_path: Path, capsys: p
     assert "hint:" in errors
 
 
+@pytest.mark.long
 def test_negative_durations_in_the_log_are_skipped(tmp_path: Path) -> None:
     folder = tmp_path / "recording"
     folder.mkdir()

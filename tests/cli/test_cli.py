@@ -70,6 +70,7 @@ def test_set_option_changes_the_advice(capsys: pytest.CaptureFixture[str]) -> No
         (("nothing",), 2, "No such command 'nothing'"),
     ],
 )
+@pytest.mark.long
 def test_errors_go_to_stderr_with_their_exit_code(
     args: tuple[str, ...], code: int, error: str, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -131,6 +131,7 @@ def test_wrong_use_and_missing_input_have_their_exit_codes(args: tuple[str, ...]
     assert run("compare", *args) == code
 
 
+@pytest.mark.long
 def test_terminal_gets_colour(
     written: tuple[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

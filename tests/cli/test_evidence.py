@@ -120,6 +120,7 @@ def test_files_are_recognised_in_any_order(scrape, log, facts, capsys):
     assert report(capsys, facts, scrape, log) == report(capsys, log, scrape, facts) == named
 
 
+@pytest.mark.long
 def test_recording_and_its_log_are_recognised(capsys):
     source = report(capsys, str(EXAMPLE.parent / "operator.log.gz"), str(EXAMPLE))["source"]
     assert (source["kind"], source["log_lines"] > 0, source["notes"]) == ("recording", True, [])
@@ -141,6 +142,7 @@ UNUSABLE = {
 
 
 @pytest.mark.parametrize("name", UNUSABLE)
+@pytest.mark.long_except("other.om")
 def test_unusable_file_is_a_note_beside_another_and_an_error_alone(name, facts, tmp_path, capsys):
     path = tmp_path / name
     if UNUSABLE[name] is not None:

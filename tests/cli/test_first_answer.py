@@ -8,6 +8,8 @@ from advisor.model.reason import Reason, ReasonKind
 from fakes.paths import ROOT
 from tests.recorded_reports import report_on
 
+pytestmark = pytest.mark.long
+
 REASON = Reason(
     kind=ReasonKind.QUOTA_EXCEEDED,
     message="exceeded quota: cpu",

@@ -39,6 +39,7 @@ def test_every_page_is_found_by_the_name_of_its_file(capsys: Capture) -> None:
 
 
 @pytest.mark.parametrize("command", ["docs", "explain"])
+@pytest.mark.long
 def test_pages_for_contributors_are_not_searched(command: str) -> None:
     assert run("docs", "architecture", "packages-and-layers") == 0
     assert run(command, "packages-and-layers") == 2

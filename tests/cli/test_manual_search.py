@@ -79,6 +79,7 @@ def test_text_that_is_no_topic_is_not_suggested(command: str, word: str, capsys:
         (("docs", "rbac"), "From `kuberay-advisor docs install "),
     ],
 )
+@pytest.mark.long
 def test_the_manual_answers_first_questions(words: tuple[str, str], start: str, capsys: Capture) -> None:
     assert run(*words) == 0
     assert capsys.readouterr().out.startswith(start)

@@ -21,6 +21,7 @@ def make_range_options(recording: Path) -> tuple[str, ...]:
     return "--until", str(setup["end"] + 2), "--last", f"{setup['end'] - setup['start'] + 4:.0f}s"
 
 
+@pytest.mark.long
 def test_analyze_diagnoses_from_the_store_address_alone(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     recording = data / "recordings" / NAME
     with served(find_or_leave_out("system"), recording) as address:

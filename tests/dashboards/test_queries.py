@@ -127,6 +127,7 @@ def test_empty_panels_on_kuberay_1_6_give_a_reason(recording_queries: RecordingQ
     assert {"operator-overview: Utilisation of the workers", "operator-overview: Queue wait"} & empty == set()
 
 
+@pytest.mark.long
 def test_standby_shows_leader_status_but_no_utilisation_or_cpu(recording_queries: RecordingQueries) -> None:
     found = recording_queries.of("standby-replica")
     assert found["operator-overview: Leader [0]"].curves == 1
@@ -155,6 +156,7 @@ def test_panels_show_the_injected_faults(recording_queries: RecordingQueries) ->
     assert resync["queue-and-priorities: Starving priorities [0]"].highest == 0.0
 
 
+@pytest.mark.long
 def test_state_and_blocked_objects_are_those_of_the_service(recording_queries: RecordingQueries) -> None:
     """One team's refused Pods are a warning, not an incident; the second has a report whose data are out of date."""
     failing, outdated = (recording_queries.of(name) for name in ("errors-quota-refused", "restart-resync"))
@@ -214,6 +216,7 @@ def _replicas() -> str:
     return "\n".join([*lines, "# EOF", ""])
 
 
+@pytest.mark.long
 def test_panels_ignore_standbys_neighbours_and_embedded_controllers(
     system_prometheus_of: PrometheusOf, tmp_path: Path
 ) -> None:

@@ -53,11 +53,13 @@ def measure_error_ratio(backlog, served, arriving, now):
 
 
 @given(st.integers(200, 2000), st.integers(20, 60), st.integers(0, 10), st.floats(121.0, 180.0))
+@pytest.mark.long
 def test_estimate_of_a_steady_drain_is_close_to_its_end(backlog, served, arriving, now):
     assert measure_error_ratio(backlog, served, arriving, now) == pytest.approx(1.0, rel=0.1)
 
 
 @given(st.integers(200, 2000), st.integers(20, 60), st.integers(0, 10), st.floats(60.0, 121.0))
+@pytest.mark.long
 def test_estimate_errs_on_the_late_side_while_the_burst_still_counts_as_a_few_arrivals(backlog, served, arriving, now):
     ratio = measure_error_ratio(backlog, served, arriving, now)
     if arriving <= served / 4:

@@ -30,6 +30,7 @@ def analyse():
     )[0]
 
 
+@pytest.mark.long
 def test_report_has_the_times_and_figures_of_the_record(analyse):
     (own,) = analyse().incidents
     recorded = replace(own, since=own.since - 3000.0, until=None, request_count=777, kinds=())

@@ -24,6 +24,8 @@ from tests.analysis.contradictions import find_contradictions
 from tests.diagnosis import generated
 from tests.diagnosis.generated import KINDS, Kind, without_each, without_several
 
+pytestmark = pytest.mark.long
+
 REFUSALS = ("insufficient-data", "metrics-missing")
 UNDECIDED = ("p02", "p04", "p05", "p06", "p13")
 """Small reports with a backlog and no figure of the limiter or the CPU, each of which would give the same backlog."""
@@ -56,7 +58,6 @@ def grade_report(report: Report, kind: Kind) -> str:
 
 @pytest.mark.parametrize("name", KINDS)
 @pytest.mark.untraced
-@pytest.mark.long
 def test_one_missing_figure_never_gives_a_wrong_verdict(name: str) -> None:
     kind, tally = KINDS[name], Counter[str]()
     for seed in range(8):
@@ -69,7 +70,6 @@ def test_one_missing_figure_never_gives_a_wrong_verdict(name: str) -> None:
 
 
 @pytest.mark.untraced
-@pytest.mark.long
 def test_several_missing_figures_rarely_give_a_wrong_verdict() -> None:
     tally = Counter[str]()
     for kind in KINDS.values():
@@ -98,7 +98,6 @@ def test_reduced_cases_and_recordings_pass_the_shared_checks(all_shared: Path, t
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.long
 def test_answering_the_questions_leads_to_the_right_finding(shared: Path) -> None:
     tool = runpy.run_path(str(shared / "tools" / "partial.py"))
     tally, rounds = Counter[str](), []

@@ -102,6 +102,7 @@ class TestRecognise:
         series=st.lists(WORDS, max_size=3),
         labels=st.dictionaries(st.sampled_from(["job", "container"]), st.lists(WORDS, max_size=2)),
     )
+    @pytest.mark.long
     def test_recognition_always_succeeds_regardless_of_order(
         self, controllers: list[str], operator: str | None, series: list[str], labels: dict[str, list[str]]
     ) -> None:

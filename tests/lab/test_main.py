@@ -26,6 +26,7 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lab]:
     signal.signal(signal.SIGTERM, handler)
 
 
+@pytest.mark.long
 def test_scenarios_are_listed(lab: Lab) -> None:
     done = lab("list")
     assert (done.exit_code, done.stderr) == (0, "")

@@ -89,6 +89,7 @@ def test_renderers_accept_old_keywords():
     assert list(draw(result, asked=asked)) == list(draw(result, asked)) != list(draw(result))
 
 
+@pytest.mark.long
 def test_advice_alone_is_summarised(loaded):
     advice, in_short = advisor.make_report(loaded, advisor.Options()).advice, old("report.wording.in_short")
     assert in_short(advice=advice).startswith("Set concurrency")

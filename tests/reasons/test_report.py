@@ -69,6 +69,7 @@ def test_healthy_operator_has_no_reason_and_stays_healthy(report_with):
     assert (codes(report), report.reasons, report.state.is_ongoing, report.is_certain) == (["healthy"], (), True, False)
 
 
+@pytest.mark.long
 def test_stated_reason_replaces_healthy_and_advises_no_setting(report_with):
     report = report_with(wrong_images)
     (reason,) = report.reasons
@@ -86,6 +87,7 @@ def test_queued_job_is_a_warning_but_ends_no_observation(report_with):
     assert (report.reasons[0].kind, report.findings[0].severity, report.is_certain) == ("queued", "warning", False)
 
 
+@pytest.mark.long
 def test_reason_that_is_over_is_listed_but_does_not_lead(report_with):
     report = report_with(lambda: [operator_pod(running(700), ended(701), 3, ready=True)])
     assert (codes(report), [reason.is_ongoing for reason in report.reasons]) == (["healthy"], [False])

@@ -84,6 +84,7 @@ def save_image(folder: Path, architecture: str) -> None:
 
 
 @pytest.mark.parametrize("path", [WORKFLOW, PULL_REQUESTS, WEEKLY, JOB], ids=lambda path: path.name)
+@pytest.mark.long_except("test.yaml")
 def test_workflow_passes_actionlint_and_pins_its_actions(path: Path) -> None:
     subprocess.run([find_tool("actionlint"), "-shellcheck", find_tool("shellcheck"), path], check=True)
     assert re.findall(r"uses: (?!\S+@[0-9a-f]{40} # v).*", path.read_text()) == []

@@ -140,6 +140,7 @@ def test_json_matches_schema_and_round_trips(worked: Comparison, refused: Compar
         assert msgspec.json.decode(format_json(comparison), type=Comparison) == comparison
 
 
+@pytest.mark.long
 def test_json_has_the_promised_keys(worked: Comparison) -> None:
     document = json.loads(format_json(worked))
     assert document["schema"] == "kuberay-advisor/comparison/v1"

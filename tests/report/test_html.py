@@ -43,6 +43,7 @@ def test_html_has_only_allowed_elements(document: Document) -> None:
     assert {tag for tag, _ in document.elements} <= ALLOWED
 
 
+@pytest.mark.long
 def test_html_has_no_handlers_or_external_links(document: Document) -> None:
     for _, attributes in document.elements:
         for name, value in attributes.items():

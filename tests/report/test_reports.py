@@ -41,6 +41,7 @@ def test_verbose_text_matches_golden(example: Report, golden: Golden) -> None:
 
 
 @pytest.mark.parametrize("name", SHIPPED)
+@pytest.mark.long
 def test_text_of_other_recordings_matches_golden(name: str, data: Path, golden: Golden) -> None:
     report = report_on(data / "recordings" / name)
     golden.check(f"report/{name}.txt", plain_report(report, width=WIDTH))

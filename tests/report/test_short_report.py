@@ -99,6 +99,7 @@ def test_unready_clusters_are_named_by_what_they_wait_for():
 
 
 @pytest.mark.parametrize(("share", "is_named"), [(0.5, False), (0.9, True)])
+@pytest.mark.long
 def test_namespace_with_most_of_the_load_is_in_the_headline(share, is_named):
     first, *others = example().namespaces
     report = replace(example(), namespaces=(replace(first, busy_share=share), *others))

@@ -18,6 +18,8 @@ from tests.prometheusserver.remote_write import FLAGS, write
 from tests.rules.cases import BAD, CASES
 from tests.rules.histogram_forms import FORMS, MINUTES, START, WHOLE, make_series
 
+pytestmark = pytest.mark.long
+
 HISTOGRAM_CASES: Final = {
     name: case
     for name, case in CASES.items()
@@ -69,7 +71,6 @@ def recorded() -> Mapping[str, str]:
 
 
 @pytest.mark.parametrize("name", [name for name, expr in recorded().items() if "histogram_" in expr])
-@pytest.mark.long
 def test_recorded_figures_are_the_same_in_every_form(address: str, name: str) -> None:
     found = instant(address, recorded()[name], START + 60 * (BAD + 20))
     figures = {

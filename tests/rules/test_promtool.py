@@ -149,6 +149,7 @@ def test_renamed_job_is_not_an_outage(tool: Tool, tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.long
 def test_few_failing_clusters_warn_but_do_not_page(tool: Tool, tmp_path: Path) -> None:
     """Three retried clusters make up most reconciles; five healthy ones resync every five minutes."""
     counts = {

@@ -21,6 +21,8 @@ from advisor.sources.recordings.recording import RecordingSource
 from fakes.paths import shared_recordings
 from fakes.sidecar.replay import changes, drop_repeats, scrapes
 
+pytestmark = pytest.mark.long
+
 SOON_SECONDS = 15.0
 AFTER_SECONDS = 60.0
 KINDS = {kind for rules in RULES.values() for kind, _ in rules.watches}
@@ -100,7 +102,6 @@ def is_hot(expected: dict[str, Any]) -> bool:
     return "hot-key" in (expected.get("primary"), *expected.get("also_accept", ()))
 
 
-@pytest.mark.long
 def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
     found = 0
     for folder, expected in recordings(shared):
@@ -121,7 +122,6 @@ def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
     assert found >= 2
 
 
-@pytest.mark.long
 def test_no_key_is_hot_in_other_recordings(shared: Path, sample: slice) -> None:
     wrong = {
         f"{folder.name}: {hot_key.controller} {hot_key.key}"
@@ -140,7 +140,6 @@ def test_recorded_hot_key_has_high_share_and_no_writer(shared: Path, name: str) 
     assert max(hot_key.busy_share for hot_key in hot) > 0.9
 
 
-@pytest.mark.long
 def test_analysis_of_the_files_finds_the_same_hot_keys(shared: Path, sample: slice) -> None:
     everything = list(recordings(shared))
     for folder, _ in (*everything[sample], *(found for found in everything if is_hot(found[1]))):

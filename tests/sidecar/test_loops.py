@@ -25,6 +25,7 @@ def list_loop_samples(sidecar, now):
     ]
 
 
+@pytest.mark.long
 def test_loop_is_exposed_while_it_lasts():
     sidecar = LoopingSidecar()
     sidecar.run(20)
@@ -63,6 +64,7 @@ class Item(NamedTuple):
 
 
 @given(st.lists(st.sampled_from("abc") | st.sets(st.sampled_from("abc")), min_size=40, max_size=150))
+@pytest.mark.long
 def test_each_key_keeps_its_newest_items_whenever_loops_begin_and_end(actions):
     history, added, dropped = SharedHistory(attrgetter("key"), lambda _: 1), [], []
     for time, action in enumerate(actions):

@@ -73,6 +73,7 @@ def test_dump_line_is_recognised_by_its_message_field() -> None:
         max_size=8,
     )
 )
+@pytest.mark.long
 def test_any_queue_content_round_trips(keys: dict[tuple[str, str], tuple[int, int | None]]) -> None:
     items = [
         {"key": {"Namespace": namespace, "Name": name}, "addedCounter": 1, "priority": priority}

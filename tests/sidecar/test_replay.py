@@ -150,6 +150,7 @@ class TestRecordings:
         check_depths(replayed(shared_recordings(shared)[name]), has_queue=name.removesuffix("-1.8.0") not in QUEUELESS)
 
     @pytest.mark.parametrize("name", REFERENCE)
+    @pytest.mark.long
     def test_mean_wait_is_within_10_percent(self, shared: Path, name: str) -> None:
         result = replayed(shared_recordings(shared)[name])
         (row,) = wait_totals(result).values()
@@ -157,7 +158,7 @@ class TestRecordings:
         check_waits(result, WAIT_TOLERANCE)
 
     @pytest.mark.parametrize("name", OTHERS)
-    @pytest.mark.long_except("cpu-limited-1.8.0", "errors-quota-refused", "healthy-steady")
+    @pytest.mark.long
     def test_mean_wait_of_other_recordings_is_within_15_percent(self, shared: Path, name: str) -> None:
         check_waits(replayed(shared_recordings(shared)[name]), OTHERS_WAIT_TOLERANCE)
 
@@ -166,6 +167,7 @@ class TestSmallRecordings:
     """The same checks on the recordings in the repository."""
 
     @pytest.mark.parametrize("folder", SMALL, ids=lambda path: path.name)
+    @pytest.mark.long_except("hot-key-big-scale-up")
     def test_counts_depths_and_waits_match_the_operator(self, folder: Path) -> None:
         result = replayed(folder)
         check_counts(result)
@@ -282,6 +284,7 @@ def read_queue_dumps(folder: Path) -> Iterator[QueueContent]:
 class TestQueueContent:
     """The shadow's keys, against the queue dumps of the verbose log."""
 
+    @pytest.mark.long
     def test_ready_keys_match_the_queue_dump(self, verbose: Path) -> None:
         received = list(read_queue_dumps(verbose))
         around: defaultdict[int, list[Ready]] = defaultdict(list)
@@ -301,6 +304,7 @@ class TestQueueContent:
             for key in {key for ready in around[number] for key in ready} | wanted.keys():
                 assert wanted.get(key) in [ready.get(key) for ready in around[number]], key
 
+    @pytest.mark.long
     def test_waiting_keys_match_the_queue_dump(self, verbose: Path) -> None:
         received = list(read_queue_dumps(verbose))
         found = 0
@@ -319,6 +323,7 @@ class TestQueueContent:
         replay(verbose, looks=[(dump.time, partial(look, dump)) for dump in received])
         assert found == 8
 
+    @pytest.mark.long
     def test_shadow_equals_the_dump_after_taking_it_over(self, verbose: Path) -> None:
         found: list[tuple[Ready, Ready]] = []
 

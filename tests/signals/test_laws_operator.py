@@ -50,7 +50,7 @@ def test_requests_follow_from_reconciles() -> None:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.long_except("a slow API server")
+@pytest.mark.long
 def test_range_of_omitted_figure_contains_the_true_value(kind: str) -> None:
     for seed in range(5):
         facts = KINDS[kind].make(Random(seed))

@@ -60,7 +60,7 @@ def test_deleted_job_waits_for_the_removal_of_its_finalizer():
 
 
 @pytest.mark.parametrize("seed", range(3))
-@pytest.mark.long_except("2")
+@pytest.mark.long
 def test_delays_are_those_that_the_ledger_finds_in_the_recording(seed, tmp_path):
     random = Random(seed)
     kinds = ("RayCluster", "RayJob", "RayService")

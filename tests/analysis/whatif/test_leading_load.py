@@ -31,6 +31,7 @@ def test_present_values_have_the_measured_delay(leading):
 
 
 @pytest.mark.parametrize("lowered", [{"cpu_limit_cores": 0.02}, {"burst": 1}, {"concurrency": 1}])
+@pytest.mark.long_except("lowered0")
 def test_less_than_the_recommended_values_is_slower(leading, lowered):
     settings = replace(apply_values(leading.present, leading.recommended), **lowered)
     assert leading.forecast(settings, has_interval=False).seconds > 1.5 * leading.published.seconds

@@ -107,6 +107,7 @@ def test_resync_only_load_has_no_arrivals() -> None:
     assert point.workload.duration_seconds == 1200.0
 
 
+@pytest.mark.long
 def test_share_of_429_comes_from_rates_by_code() -> None:
     codes = {"200": 3.0, "429": 1.0}
     client = msgspec.structs.replace(CLIENT, requests_per_second_by_code=codes)

@@ -266,6 +266,7 @@ class TestTask:
         assert (answer.is_around, around.is_around, around.result.is_complete) == (False, True, True)
         assert isinstance(messages[0], ProgressMessage)
 
+    @pytest.mark.long
     def test_grid_is_partial_when_time_runs_out(self) -> None:
         messages: list[WorkerMessage] = []
         moments = iter([0.0, 0.0, 100.0])

@@ -15,6 +15,8 @@ from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.reports import UNSIMULATED
 
+pytestmark = pytest.mark.long
+
 START = RecordingPlan().start
 
 
@@ -36,7 +38,6 @@ def list_codes(report: Report) -> set[FindingCode]:
 
 
 @pytest.mark.parametrize("queue", QueueKind)
-@pytest.mark.long
 def test_operator_stopped_for_two_minutes_was_down(queue: QueueKind, tmp_path: Path) -> None:
     report = analyse(RecordingSource(record(tmp_path, 120.0, queue)), Options())
     first = report.findings[0]
@@ -72,7 +73,6 @@ def test_gap_in_which_pods_were_created_is_no_outage(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("count", "seconds", "goes_on"), [(5, 1260.0, True), (2, 600.0, False), (5, 2400.0, False)])
-@pytest.mark.long
 def test_repeated_restarts_are_a_warning_while_they_go_on(
     count: int, seconds: float, goes_on: bool, tmp_path: Path
 ) -> None:
@@ -84,7 +84,6 @@ def test_repeated_restarts_are_a_warning_while_they_go_on(
     assert (first.title == "The operator keeps restarting" and first.until is None) == goes_on
 
 
-@pytest.mark.long
 def test_catching_up_after_an_outage_ends_with_its_incident(tmp_path: Path) -> None:
     arrivals = tuple(Arrival(60.0 + 2.0 * number, f"team/c{number}", 4) for number in range(230))
     workload = Workload(arrivals=arrivals, restarts=(Restart(60.0, 300.0),), duration_seconds=520.0)

@@ -29,6 +29,7 @@ def test_healthy_shift_has_a_rollout_and_all_mistakes_but_no_fault() -> None:
     assert not any(happening.causes for happening in happenings)
 
 
+@pytest.mark.long
 def test_every_fault_is_drawn_and_ends_within_its_shift() -> None:
     faults = [happening for seed in range(32) for happening in _draw(seed).happenings if happening.causes]
     assert {fault.name for fault in faults} == set(FAULTS)

@@ -169,6 +169,7 @@ class TestHelm:
         assert (done.returncode, done.stdout) == (1, "")
         assert re.search(r"kuberay-advisor-inject .*exit code (1|127)\b", done.stderr)
 
+    @pytest.mark.long
     def test_script_filters_stdin_with_options_from_environment(self, executable: Path, data: Path) -> None:
         """Helm 3 runs the script directly."""
         text = (data / "inject" / "kustomize-install.yaml").read_text(encoding="utf-8")

@@ -17,6 +17,7 @@ from tests.manifests.settings.patching import ALL, FLAGS, advise, diff, patch, s
 CONFIGURATION = "apiVersion: config.ray.io/v1alpha1\nkind: Configuration\nqps: 5 # low\n"
 
 
+@pytest.mark.long
 def test_only_numbers_change_in_chart_output(all_shared: Path) -> None:
     paths = sorted((all_shared / "manifests").glob("*.yaml"))
     assert paths

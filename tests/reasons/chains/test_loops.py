@@ -22,6 +22,7 @@ def delete_workers(why, ages):
 
 
 @pytest.mark.parametrize("reason", ["UnexpectedAdmissionError", "MoonPhase"])
+@pytest.mark.long
 def test_events_of_deleted_workers_name_the_driver_behind_pages_of_others(namespace, reason):
     namespace.put(*(once(f"Pod/a-{number}", "Unhealthy", "no", 1) for number in range(510)))
     namespace.put(*(once(f"Pod/demo-g-worker-{age:05}", reason, "no device", age) for age in range(1, 40)))

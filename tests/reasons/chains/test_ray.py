@@ -109,6 +109,7 @@ def test_termination_message_from_a_log_is_shortened_and_masked(namespace):
     assert ("OSError" in message, "hunter2" in message, "row" in message) == (True, False, False)
 
 
+@pytest.mark.long
 def test_thousand_crashing_pods_cost_a_handful_of_logs(namespace):
     pods = [
         crashing(f"demo-worker-{number}", cluster=f"c-{number % 100}", owner=f"RayCluster/c-{number % 100}")

@@ -279,6 +279,7 @@ def test_default_port_in_use_falls_back_to_any_port(monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.parametrize("is_there", [True, False])
+@pytest.mark.long
 def test_browser_opens_only_on_request_and_absence_is_reported(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], *, is_there: bool
 ) -> None:

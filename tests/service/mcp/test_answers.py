@@ -101,6 +101,7 @@ def test_every_reference_page_fits_whole(saturated):
         ("explain", {"name": "hotkey"}, "did you mean hot-key"),
     ],
 )
+@pytest.mark.long_except("apply-arguments0-tools are diagnose")
 def test_a_wrong_call_says_how_to_correct_it(saturated, tool, arguments, message):
     with pytest.raises(ToolCallError, match=message):
         saturated(tool, arguments)

@@ -55,6 +55,7 @@ def test_a_change_is_unknown_until_it_is_measured():
     assert text == Mentions("mean queue wait: measured 3 s ... best case")
 
 
+@pytest.mark.long
 def test_whatifs_keep_to_the_limits_of_the_service(monkeypatch):
     monkeypatch.setattr(mcp_endpoint, "WAIT_SECONDS", 0.0)
     world = WhatIfWorld()

@@ -117,6 +117,7 @@ def test_the_endpoint_has_the_login_of_the_api(url, method, headers, status):
     assert ("result" if status == 200 else "detail") in response.json()
 
 
+@pytest.mark.long
 def test_a_refusal_of_the_service_is_passed_on(url, capsys):
     assert run("mcp", "--service", url, "--call", "diagnose") == 3
     assert "401" in capsys.readouterr().err

@@ -14,6 +14,7 @@ def test_undisturbed_run_finds_the_faults_of_the_shift(is_watcher):
     assert "client-throttled" in outcome.advice[-1]
 
 
+@pytest.mark.long
 def test_workers_for_a_backlog_stay_recommended_after_a_rollout_of_other_values_has_ended_it():
     outcome = run_undisturbed(is_watcher=False)
     first = next(notice for notice in outcome.notices if notice["kind"] == "recommendation")

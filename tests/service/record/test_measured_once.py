@@ -21,6 +21,8 @@ from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings import sidecar
 from fakes.service.watching import NAME, list_recommended, make_sweep, open_platform, roll_out
 
+pytestmark = pytest.mark.long
+
 UNSIMULATED = Options(policy=Policy(most_simulated_pods=0))
 SEEDS = range(4)
 SMALL = 0.01
@@ -70,7 +72,6 @@ def drop_evidence(incidents: list[Incident]) -> list[Incident]:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.long
 def test_rings_that_are_a_hundred_times_smaller_change_no_result(seed):
     small, large = run_burst(seed, SMALL), run_burst(seed, 1.0)
     assert drop_evidence(small.recorded) == drop_evidence(large.recorded) != []
@@ -80,7 +81,6 @@ def test_rings_that_are_a_hundred_times_smaller_change_no_result(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.long_except("2")
 def test_report_record_and_watcher_agree(seed):
     report, recorded, share, requests, _ = run_burst(seed, SMALL)
     late_count = sum(Objective().is_late(request, report.data_until) for request in requests)
@@ -112,7 +112,6 @@ def outage(saved_outage, tmp_path):
     return shutil.copytree(saved_outage, tmp_path, dirs_exist_ok=True)
 
 
-@pytest.mark.long
 def test_replay_of_the_raw_lines_finds_what_the_watcher_has_measured(outage):
     measured = analyse(RecordingSource(outage), UNSIMULATED)
     (outage / sidecar.MEASUREMENTS).unlink()
@@ -121,7 +120,6 @@ def test_replay_of_the_raw_lines_finds_what_the_watcher_has_measured(outage):
     assert measured.incidents == replayed.incidents != ()
 
 
-@pytest.mark.long
 def test_saved_recording_needs_no_raw_lines_for_its_requests_and_reasons(outage):
     whole = analyse(RecordingSource(outage), UNSIMULATED)
     for name in (sidecar.LOG, sidecar.OBJECTS):
@@ -130,7 +128,6 @@ def test_saved_recording_needs_no_raw_lines_for_its_requests_and_reasons(outage)
     assert (bare.verdict, bare.delay, bare.reasons) == (whole.verdict, whole.delay, whole.reasons)
 
 
-@pytest.mark.long
 def test_damaged_measurements_are_noted_and_measured_again(outage):
     path, whole = outage / sidecar.MEASUREMENTS, analyse(RecordingSource(outage), UNSIMULATED)
     known = json.loads(path.read_text())
@@ -147,7 +144,6 @@ def test_damaged_measurements_are_noted_and_measured_again(outage):
         assert sidecar.MEASUREMENTS in [note.where for note in report.source.notes]
 
 
-@pytest.mark.long
 def test_requests_that_the_watcher_has_dropped_are_reported(tmp_path, monkeypatch):
     monkeypatch.setattr("advisor.sidecar.keys.request_meter._MAX_FINISHED", 1)
     with open_platform(has_sidecar=True, rates=None) as platform:
@@ -159,7 +155,6 @@ def test_requests_that_the_watcher_has_dropped_are_reported(tmp_path, monkeypatc
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
-@pytest.mark.long
 def test_change_that_is_undone_between_two_analyses_is_recorded_once(has_sidecar):
     with open_platform(has_sidecar=has_sidecar, rates=None) as platform:
         platform.run(16, restarts=roll_out(360, concurrency=8) + roll_out(480, concurrency=1))
@@ -170,7 +165,6 @@ def test_change_that_is_undone_between_two_analyses_is_recorded_once(has_sidecar
 
 
 @pytest.mark.parametrize("has_sidecar", [False, True])
-@pytest.mark.long
 def test_incident_that_a_rollout_ends_keeps_its_advice_and_has_a_whole_chart(has_sidecar):
     with open_platform(has_sidecar=has_sidecar, rates=None) as platform:
         platform.watcher.options = UNSIMULATED

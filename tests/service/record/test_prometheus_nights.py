@@ -16,6 +16,8 @@ from fakes.prometheus.tools import system_tool
 from fakes.reports import UNSIMULATED
 from tests.service.record.recording import NAME, Process, open_receiver
 
+pytestmark = pytest.mark.long
+
 BEGIN = 1_790_000_000
 MINUTES = 1000
 NIGHTS = {
@@ -96,7 +98,6 @@ def night(url, tmp_path):
         yield Night(url, tmp_path, receiver)
 
 
-@pytest.mark.long
 def test_gap_in_a_backlog_neither_ends_the_incident_nor_counts(night):
     states = night.watch("gap", range(28, 66, 2))
     night.assert_incidents(30, 60)
@@ -114,7 +115,6 @@ def test_operator_without_a_pod_is_an_incident_each_time(night):
 
 
 @pytest.mark.parametrize("first_minute", [20, 140])
-@pytest.mark.long
 def test_outage_of_three_hours_has_its_whole_length(night, first_minute):
     states = night.watch("down", range(first_minute, 221, 20))
     night.assert_incidents(30, 210)
@@ -122,7 +122,6 @@ def test_outage_of_three_hours_has_its_whole_length(night, first_minute):
     assert night.receiver.incident_kinds == ["new", "resolved"]
 
 
-@pytest.mark.long
 def test_end_that_came_while_the_service_was_down_is_read_afterwards(night):
     night.watch("down", [28, 35])
     night.watch("down", [900, 901])
@@ -130,7 +129,6 @@ def test_end_that_came_while_the_service_was_down_is_read_afterwards(night):
     assert (night.incidents[0].ending, night.receiver.incident_kinds) == (Ending.OVER, ["new", "resolved"])
 
 
-@pytest.mark.long
 def test_operator_that_stays_away_closes_its_incident_after_six_hours(night):
     states = night.watch("removed", [28, 35, 200, 385, 392, 394, 420, 500])
     assert (states[385], states[500]) == (Health.CRITICAL, Health.UNKNOWN)
@@ -139,7 +137,6 @@ def test_operator_that_stays_away_closes_its_incident_after_six_hours(night):
 
 
 @pytest.mark.parametrize(("has_history", "kinds"), [(True, ["past"]), (False, [])])
-@pytest.mark.long
 def test_missed_incidents_are_recorded_with_one_summary(night, has_history, kinds):
     for minutes in [[20]] * has_history + [[600], [610]]:
         night.watch("twice", minutes)
@@ -149,7 +146,6 @@ def test_missed_incidents_are_recorded_with_one_summary(night, has_history, kind
     assert night.history.delay.met_ratio == pytest.approx(1 - 23 / 610, abs=0.004)
 
 
-@pytest.mark.long
 def test_wiped_history_gets_the_values_for_a_past_backlog_back(night, tmp_path):
     """The first service has the backlog in its last hour. The second starts 14 hours later, and has to catch up."""
     night.watch("backlog", [80, 85])
@@ -161,7 +157,6 @@ def test_wiped_history_gets_the_values_for_a_past_backlog_back(night, tmp_path):
     assert night.recommendation.needed == needed
 
 
-@pytest.mark.long
 def test_first_step_for_a_backlog_stays_when_that_is_over(night):
     night.watch("backlog", [28, 35])
     first_step = night.recommendation

@@ -67,6 +67,7 @@ def test_notices_of_incident_and_recommendation_name_both(recommendation):
         assert REJECTED.level in summaries[kind]
 
 
+@pytest.mark.long
 def test_pages_name_both_after_the_end_and_the_incident_keeps_them(recommendation):
     watched = Watched()
     over = make_report(incident(is_over=True), unchecked_calls=(ENDED,), level_rejections=(REJECTED,))

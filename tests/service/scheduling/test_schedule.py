@@ -191,6 +191,7 @@ class World:
     jitter=st.floats(0.0, 0.5),
     seed=st.integers(0, 1 << 30),
 )
+@pytest.mark.long
 def test_schedule_keeps_its_limits_under_random_load(names: int, at_a_time: int, jitter: float, seed: int) -> None:
     rules = ScheduleSettings(
         interval_seconds=60.0, jitter_ratio=jitter, at_a_time=at_a_time, longest_pause_seconds=300.0

@@ -30,6 +30,7 @@ def test_new_history_keeps_data_after_reopening(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("damage", ["no database", "a page", "cut"])
+@pytest.mark.long_except("cut")
 def test_damaged_file_is_renamed_and_new_history_started(tmp_path: Path, damage: str) -> None:
     path = tmp_path / "history.db"
     with Store.open(path, now=NOW) as store:

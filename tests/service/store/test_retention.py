@@ -96,6 +96,7 @@ def test_long_downtime_prunes_after_an_hour(store: Store) -> None:
     assert store.latest("a") is None
 
 
+@pytest.mark.long
 def test_file_shrinks_after_pruning(tmp_path: Path) -> None:
     with Store.open(tmp_path / "h.db", now=START) as store:
         store.prune(START)

@@ -107,6 +107,7 @@ class TestFollowing:
         watched.sees(LATER + 600.0, advised(LATER + 500.0))
         assert watched.changes()[0].outcome is Outcome.BETTER
 
+    @pytest.mark.long
     def test_change_from_a_release_without_loads_is_judged_by_its_figures(self) -> None:
         watched = Watched()
         watched.sees(BEGIN, msgspec.structs.replace(before(), load_delays=()))

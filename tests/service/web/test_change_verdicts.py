@@ -352,6 +352,7 @@ class TestLearning:
         return operator
 
     @pytest.mark.parametrize(("wanted", "expected"), [(32.0, 8.0), (24.0, 8.0), (64.0, 8.0), (12.0, 12.0)])
+    @pytest.mark.long_except("24.0-8.0")
     def test_settings_that_did_worse_are_not_advised_again(self, wanted: float, expected: float) -> None:
         report = self.raise_in_vain().then(running(BUSY, concurrency=8.0), loads=[burst(wanted, workers=8.0)])
         assert report.advice.concurrency.value == expected

@@ -38,6 +38,7 @@ def serve(platform: Platform, *, is_new: bool = False) -> World:
 @pytest.mark.parametrize(
     ("kind", "error"), [("prometheus", NO_SAMPLES), ("sidecar", NO_SAMPLES), ("sidecar", failure())]
 )
+@pytest.mark.long_except("sidecar-error1")
 def test_new_source_without_data_is_collecting_and_has_an_assumed_answer(kind, error):
     world = World(kind=kind, targets=[target(NAME, is_new=True)])
     world.store.add_failure(NAME, NOW, error)

@@ -58,6 +58,7 @@ def make_world_with_late_repairs() -> World:
         ((), "needs the operator's log"),
     ],
 )
+@pytest.mark.long
 def test_page_and_notice_say_where_the_time_went(purposes: tuple[TimeShare, ...], first_bar: str) -> None:
     world, sentence = make_world(), "API requests were held up by the priority level ray."
     places = (TimeShare("api_server", 0.2, 0.8),)
@@ -114,6 +115,7 @@ class TestOverview:
         assert "/queues/one?window=1h" in seen.navigation()
 
     @pytest.mark.parametrize("path", ["/", "/operators/one"])
+    @pytest.mark.long
     def test_ongoing_incident_leads_whatever_the_last_report_says(self, path: str) -> None:
         seen = page(make_world(PAST, ONGOING), path)
         assert seen.text == Mentions("critical ... RayJobs have waited ... a webhook does not answer")
@@ -233,6 +235,7 @@ class TestIncidents:
         assert "These are the 10 longest waits of 60" in text
 
     @pytest.mark.parametrize(("is_cancelled", "ending"), [(False, "was served"), (True, "was given up")])
+    @pytest.mark.long
     def test_request_that_was_deleted_before_it_was_served_was_given_up(self, is_cancelled: bool, ending: str) -> None:
         world = make_world(PAST)
         details = world.store.record.get_details(1)

@@ -114,6 +114,7 @@ def test_sidecar_without_watches_or_log_gives_no_priorities_and_stale_keys(tmp_p
                 until(lambda: "figures are old" in get(advisor, "/keys/op0")[1])
 
 
+@pytest.mark.long
 def test_report_links_survive_renaming_the_operator(tmp_path: Path) -> None:
     flags = {"listen.port": 0, "store.path": tmp_path / "history.db", "schedule.interval": "1s"}
     with serving(answer(OPERATOR_METRICS)) as server:

@@ -85,6 +85,7 @@ def test_broken_image_leaves_the_platform_ok() -> None:
 
 
 @pytest.mark.parametrize("case", ["oom-killed-operator", "dead-webhook"])
+@pytest.mark.long
 def test_cooldown_hides_no_new_outage(case: str) -> None:
     outage, calm = replace(analyse(case), incidents=()), analyse("healthy-job")
     notifier = Notifier(NotifyRules())

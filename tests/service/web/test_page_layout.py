@@ -81,6 +81,7 @@ def test_pages_have_no_inline_script_or_style(path: str) -> None:
 
 
 @pytest.mark.parametrize("path", EXPORTED)
+@pytest.mark.long_except("/data")
 def test_exported_page_has_no_script(path: str) -> None:
     text = make_world().client().get(f"{path}?export=html").text
     assert Inline(text).loaded == []

@@ -94,6 +94,7 @@ def calls_per_second(parts: Parts, controller: SimulatedController) -> tuple[flo
 
 
 @pytest.mark.parametrize("customers", [1, 3, 8, 20])
+@pytest.mark.long_except("3")
 def test_server_throughput_matches_mean_value_analysis(customers: int) -> None:
     work_seconds, delay_seconds, length_seconds = 0.01, 0.05, 10.0
     engine, server_queue = make_server_loop(customers, work_seconds, delay_seconds, Random(customers))

@@ -110,6 +110,7 @@ class TestTls:
 
 class TestProxy:
     @pytest.mark.parametrize("scheme", ["http", "https", "socks5"])
+    @pytest.mark.long_except("socks5")
     def test_requests_and_port_forwards_use_proxy_url(self, authority, start_server, open_client, scheme):
         port, cluster = start_server(authority.sign("other", kind="elsewhere"))
         with proxying(scheme, port, server_context(authority.sign("proxy"))) as (url, requests):

@@ -58,6 +58,7 @@ def test_operator_is_down_while_other_targets_are_scraped(address, first, last, 
 
 
 @pytest.mark.parametrize(("first", "last"), [(60, 120), (60, 88), (82, 120), (-40, 15)])
+@pytest.mark.long_except("system-60-120")
 def test_gap_of_all_targets_is_no_outage(address, first, last):
     assert analyse_minutes(address, first, last).incidents == ()
 

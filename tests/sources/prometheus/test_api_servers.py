@@ -89,7 +89,7 @@ def address(request, tmp_path_factory):
 
 
 @pytest.mark.parametrize("cluster", CASES)
-@pytest.mark.long_except("system-no-start-times")
+@pytest.mark.long
 def test_only_new_skips_are_reported_and_a_shared_address_is_noted(address, cluster):
     plane, expected = CASES[cluster]
     with PrometheusClient(address) as client:

@@ -148,6 +148,7 @@ class TestRange:
             reply(b" " * 2000),
         ],
     )  # fmt: skip
+    @pytest.mark.long
     def test_too_large_range_is_retried_in_halves(self, refusal: Behaviour) -> None:
         def limited(handler: Handler) -> None:
             start, end = (float(handler.request_seen.params[name][0]) for name in ("start", "end"))

@@ -101,6 +101,7 @@ def test_operators_of_two_tenants_are_separate(recording: Path, tmp_path: Path) 
 
 
 @pytest.mark.parametrize("pods", [("op-1", "op-2"), ("op-1", "op-1")])
+@pytest.mark.long
 def test_two_operators_with_same_labels_name_the_distinguishing_label(pods: tuple[str, str], tmp_path: Path) -> None:
     start = 1_796_000_000.0
     times = [start + 15.0 * number for number in range(60)]

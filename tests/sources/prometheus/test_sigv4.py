@@ -125,6 +125,7 @@ def test_partial_aws_credentials_are_an_error(monkeypatch: pytest.MonkeyPatch) -
         Signer("eu-west-1").headers("GET", "https://a/", None)
 
 
+@pytest.mark.long
 def test_unknown_aws_profile_is_named() -> None:
     with pytest.raises(SettingsError) as caught:
         Signer("eu-west-1", profile="nobody").headers("GET", "https://a/", None)

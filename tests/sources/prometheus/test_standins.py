@@ -37,6 +37,8 @@ from tests.sources.prometheus.histories import (
 from tests.sources.prometheus.stores import Handler, refuse, send, serving
 from tests.support import run
 
+pytestmark = pytest.mark.long
+
 NAME = "throttled-one-worker"
 Change = Callable[[dict[str, Any]], dict[str, Any]]
 Ask = Callable[[dict[str, list[str]]], str]
@@ -67,7 +69,6 @@ def run_proxy(
         yield f"{store.url}{prefix}"
 
 
-@pytest.mark.long
 def test_thanos_partial_response_warning_is_in_the_report(data: Path) -> None:
     recording = data / "recordings" / NAME
     warning = "No StoreAPIs matched for this query"
@@ -81,7 +82,6 @@ def test_thanos_partial_response_warning_is_in_the_report(data: Path) -> None:
     assert warning in source_notes(report)
 
 
-@pytest.mark.long
 def test_mimir_needs_path_prefix_and_tenant(data: Path) -> None:
     recording = data / "recordings" / NAME
     with (
@@ -96,7 +96,6 @@ def test_mimir_needs_path_prefix_and_tenant(data: Path) -> None:
             report_on(url, read_recording_window(recording))
 
 
-@pytest.mark.long
 def test_victoriametrics_partial_flag_is_in_the_report(data: Path) -> None:
     recording = data / "recordings" / NAME
 
@@ -127,7 +126,6 @@ def test_an_operator_outside_the_filter_is_named(
     assert "kuberay/kuberay" in capsys.readouterr().err
 
 
-@pytest.mark.long
 def test_raw_samples_are_chunked_below_the_sample_limit(data: Path) -> None:
     recording = data / "recordings" / NAME
     tool, span = find_or_leave_out("system"), read_recording_window(recording)
@@ -138,7 +136,6 @@ def test_raw_samples_are_chunked_below_the_sample_limit(data: Path) -> None:
         assert len(client.costs) > 12
 
 
-@pytest.mark.long
 def test_google_is_queried_without_name_regex(data: Path) -> None:
     recording = data / "recordings" / NAME
 
@@ -154,7 +151,6 @@ def test_google_is_queried_without_name_regex(data: Path) -> None:
         )
 
 
-@pytest.mark.long
 def test_azure_is_queried_by_single_name_in_twelve_hour_windows(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
     hour, now = 3600.0, read_recording_window(recording)
@@ -173,7 +169,6 @@ def test_azure_is_queried_by_single_name_in_twelve_hour_windows(data: Path, tmp_
         assert numbers(report_on(url, before_it)) == numbers(report_on(address, before_it))
 
 
-@pytest.mark.long
 def test_label_with_dot_survives_recording(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
     span, name = read_recording_window(recording), "k8s.cluster.name"
@@ -223,7 +218,6 @@ class Thanos:
         return cast("dict[str, Any]", json.loads(re.sub(r'"aggregate": "\w+"(, )?', "", json.dumps(answer))))
 
 
-@pytest.mark.long
 def test_thanos_reads_down_sampled_data_on_request(tmp_path: Path) -> None:
     history, thanos, tool = Fleet(1, seconds=7200.0, step=60.0), Thanos(), find_or_leave_out("system")
     span = Window(history.start, history.end)
@@ -239,7 +233,6 @@ def test_thanos_reads_down_sampled_data_on_request(tmp_path: Path) -> None:
     }
 
 
-@pytest.mark.long
 def test_down_sampled_start_of_range_is_noted(tmp_path: Path) -> None:
     history, thanos, tool = Fleet(1, seconds=7200.0, step=60.0), Thanos(), find_or_leave_out("system")
     span, old = Window(history.start, history.end), Window(history.start, history.start + 3600.0)
@@ -274,7 +267,6 @@ def write_down_sampled(history: Fleet, path: Path, *, apart: bool) -> Path:
     return path
 
 
-@pytest.mark.long
 def test_native_histograms_give_same_figures_except_quantiles(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
     tool, span = find_or_leave_out("system"), read_recording_window(recording)

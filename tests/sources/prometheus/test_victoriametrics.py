@@ -12,9 +12,10 @@ from tests.prometheusserver.tools import find_or_leave_out
 from tests.sources.prometheus.histories import numbers, read_recording_window, read_text, report_on, report_with
 from tests.support import find_tool
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "after-ten-workers"])
-@pytest.mark.long
 def test_report_is_the_same_as_from_prometheus(data, tmp_path, name):
     recording = data / "recordings" / name
     with victoria_metrics(tmp_path, [read_text(recording)]) as address:
@@ -28,7 +29,6 @@ def test_report_is_the_same_as_from_prometheus(data, tmp_path, name):
     assert found == pytest.approx(wanted, rel=1e-3)
 
 
-@pytest.mark.long
 def test_operator_is_found_when_the_series_index_is_cut(data, tmp_path):
     recording = data / "recordings" / "throttled-one-worker"
     span = read_recording_window(recording)
