@@ -14,7 +14,7 @@ def name_load(load: LoadDelay) -> str:
         return f"a burst of {load.count:,} new Pods and other objects"
     size = f" of {load.pod_count} Pod{'' if load.pod_count == 1 else 's'}" if load.pod_count else ""
     # Metrics show a burst only at the next scrape, so its time is zero.
-    pace = f"within {format_age(load.seconds)}" if load.seconds >= 1.0 else "at the same time"
+    pace = f"within {format_age(load.seconds)}" if load.seconds >= 1.0 else "at once"
     return f"{count_requests(load.count, load.kind)}{size} {pace}"
 
 
