@@ -95,7 +95,7 @@ quick: ## check style, types and layers, and test the core
 
 # With only two jobs, the longest chain of set-up steps starts last, and a core is idle at its end.
 .PHONY: test
-test: ## run all checks, and all tests but the long ones (about 20 minutes on two cores)
+test: ## run all checks, and all tests but the long ones (about five minutes on two cores)
 	$(MAKE) --jobs=4 system-deps unit types lint layers smoke
 	@echo "test: passed"
 	@cat $(SUMMARY)

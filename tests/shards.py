@@ -4,7 +4,7 @@ Each collects only its own tests. With pytest-xdist every process would collect 
 results. There are more shards than a small machine has cores, because tests often wait for servers.
 
 `make test` and `make test-long` use the same shards, so each shard needs about a quarter of the time of both. pytest
-prints the time of each shard, and `PYTEST_ARGS=--durations=30` shows which tests take it.
+prints the time of each shard, and `build/times` shows which tests take it.
 """
 
 import os
