@@ -13,6 +13,8 @@ from advisor.report.documents.comparison_wording import describe_check, predicti
 from tests.analysis.report_examples import CONTROLLER, make_example, scaled
 from tests.messages import Mentions
 
+pytestmark = pytest.mark.long
+
 RULES = ComparisonRules()
 
 

@@ -94,11 +94,13 @@ def test_default_reports_are_short_and_in_the_readers_words(reports: dict[str, R
     assert {name: found for name, found in faults.items() if found} == {}
 
 
+@pytest.mark.long
 def test_reports_do_not_contradict_themselves(reports: dict[str, Report]) -> None:
     faults = {name: find_contradictions(report) for name, report in reports.items()}
     assert {name: found for name, found in faults.items() if found} == {}
 
 
+@pytest.mark.long
 def test_rendered_reports_give_one_verdict(reports: dict[str, Report]) -> None:
     pages = {name: render(report, "markdown") for name, report in reports.items()}
     assert [found for name, text in pages.items() for found in check_moment({name: text})] == []

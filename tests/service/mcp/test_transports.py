@@ -53,6 +53,7 @@ def agent(agents, request):
     return agents[request.param]
 
 
+@pytest.mark.long_except("http")
 def test_every_tool_is_read_only_and_answers(agent):
     calls = {
         "diagnose": ({}, "--reconcile-concurrency from 1 to "),
@@ -81,7 +82,7 @@ def test_resources_are_the_findings_and_the_catalogue(agent):
     assert "`workqueue_depth` (gauge)" in agent.request("read_resource", uris["metrics"]).contents[0].text
 
 
-@pytest.mark.long_except("http with handshake")
+@pytest.mark.long
 def test_arguments_open_no_file_and_no_address(agent, tmp_path):
     facts = tmp_path / "facts.yaml"
     facts.write_text("operator: {name: private}")
@@ -132,6 +133,7 @@ def test_the_address_of_a_page_is_explained_without_its_markup(url, token_file, 
 
 
 @pytest.mark.usefixtures("patient_scrapes")
+@pytest.mark.long
 def test_a_cluster_is_observed_with_reads_alone(tmp_path, monkeypatch):
     observe_patiently(monkeypatch)
     api = ApiServer()
