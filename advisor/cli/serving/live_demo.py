@@ -33,6 +33,7 @@ from advisor.sources.metrics.scraping import Clock
 
 QUIET: Final = "kuberay-staging"
 NEW: Final = "kuberay-new"
+"""The names of the operator whose burst is over, and of the one on its first day."""
 STORY: Final = Story(LIVE_CHAPTERS)
 INTERVALS: Final = WatchIntervals()
 OPENING_SECONDS: Final = STORY.get_begin(STORY.get_number(CLOSING_CHAPTER)) + 3 * INTERVALS.analysis_seconds

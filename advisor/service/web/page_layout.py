@@ -147,9 +147,8 @@ def is_export() -> bool:
 def _render_parts(view: View) -> tuple[Markup, list[html_document.Section]]:
     """Render what precedes the sections, and the sections."""
     document = Document(view.headline, view.sections)
-    return blocks([render_block(*_list_banners(view.operator), *view.above), render_header(document)]), render_sections(
-        document
-    )
+    above = render_block(*_list_banners(view.operator), *view.above)
+    return blocks([above, render_header(document)]), render_sections(document)
 
 
 def asset_address(name: str) -> str:
