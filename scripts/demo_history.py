@@ -10,29 +10,18 @@ import msgspec
 
 from advisor.cli.serving.demo_history import HISTORY_NAME, STORED_START, Step, StoredResult
 from advisor.cli.serving.live_demo import INTERVALS, OPENING_SECONDS, STORY, DemoService
-from advisor.cli.serving.past_service import make_operator_spec, record_analysis
+from advisor.cli.serving.past_service import FixedClock, make_operator_spec, record_analysis
 from advisor.service.demo.demo_operator import DemoOperator, replay_history
 from advisor.service.demo.story import MAIN
 from advisor.service.scheduling.analysis_task import AnalysisResult, AnalysisTask
 from advisor.service.scheduling.targets import OperatorTarget
 from advisor.service.state.history import SampleHistory
 from advisor.sources.metrics.exposition_parser import Exposition
-from advisor.sources.metrics.scraping import Clock
 from advisor.sources.recordings.sidecar import RecentRequests
 from fakes.paths import ROOT
 
 _END_SECONDS: Final = OPENING_SECONDS + 180.0
 """The demo opens up to a minute later than `OPENING_SECONDS`. Its operators then have two minutes to catch up."""
-
-
-@dataclass
-class _SetClock(Clock):
-    """A clock that stands at the replayed time."""
-
-    time: float
-
-    def wall(self) -> float:
-        return self.time
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -69,7 +58,7 @@ class HistoryWriter:
     def __init__(
         self, start: float, flags: Mapping[str, object], on_report: Callable[[str], None] = lambda _operator: None
     ) -> None:
-        self._clock = _SetClock(start)
+        self._clock = FixedClock(start)
         self._start = start
         self._on_report = on_report
         self._steps: list[Step] = []

@@ -146,7 +146,7 @@ class LiveDemo(DemoService):
             return
         spec = next(spec for spec in self.list_specs() if spec.name == step.operator)
         target = StoredTarget(spec, self.make_context(step.time), SampleHistory(store), step=step)
-        if step.quick is not None:  # a reading of the delay has asked for that analysis
+        if step.quick is not None:  # the recorder asks for a quick analysis only when it reads the delay
             self.advisor.recorder.read(target, threading.Event())
         record_analysis(self.advisor.recorder, target)
 

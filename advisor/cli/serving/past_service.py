@@ -33,9 +33,9 @@ _PAST_OPTIONS = Options(policy=Policy(most_simulated_pods=0))
 """Simulated advice would take most of the time needed to replay the past."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class FixedClock(Clock):
-    """A clock that always returns the same time."""
+    """A clock that stands at the time to which it was last set."""
 
     time: float
 

@@ -147,7 +147,7 @@ class Service:
     is_watched: Callable[[str], bool] = lambda _: True
     """False for an operator of the history that was removed or renamed."""
     describe_demo: Callable[[str], str] | None = None
-    """Says what is happening to an operator of a demo, or to all for "". None if the operators are real."""
+    """Returns the demo's banner for a page's operator, which is "" on a page of all operators. None outside a demo."""
     loads: LoadHistory = field(init=False, repr=False, compare=False)
     """Histories of keys and priorities."""
 
