@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 _HOST = "127.0.0.1"
 _PORT = 8095
 _TICK_SECONDS = 0.1
-_CHECK_START = 1_767_225_600.0
-"""2026-01-01 00:00 UTC; any time will do, since it is not shown."""
 
 
 @click.command()
@@ -51,6 +49,7 @@ def demo(*, port: int | None, opens: bool, seconds: float | None, check: bool) -
 
 
 def _check() -> int:
+    from advisor.cli.serving.demo_history import STORED_START
     from advisor.cli.serving.past_service import PastService, make_main_operator
     from advisor.service.demo.demo_operator import WatchIntervals, replay_history
     from advisor.service.demo.story import SeenFinding, Story, judge
@@ -60,20 +59,21 @@ def _check() -> int:
     from advisor.service.store.store import Store
 
     story, intervals, seen = Story(), WatchIntervals(), list[SeenFinding]()
-    end = _CHECK_START + story.seconds
-    with Store.open(None, now=_CHECK_START) as store:
+    start = float(STORED_START)
+    end = start + story.seconds
+    with Store.open(None, now=start) as store:
         service = PastService(
             store,
             StoreSink(store, Notifier(NotifyRules()), lambda _: None),
             intervals,
-            lambda _, at, report: seen.append(SeenFinding.from_report(at - _CHECK_START, report)),
+            lambda _, at, report: seen.append(SeenFinding.from_report(at - start, report)),
             is_simulated=lambda operator: story.precedes_advice(operator.seconds),
             standings=StandingStore(store),
         )
-        operator = make_main_operator(story, _CHECK_START, store, intervals)
+        operator = make_main_operator(story, start, store, intervals)
         operator.serve()
         try:
-            replay_history(operator, service, intervals, _CHECK_START, end)
+            replay_history(operator, service, intervals, start, end)
         finally:
             operator.end()
     judged = judge(story, seen)

@@ -6,6 +6,7 @@ did for the history. The history reaches some minutes beyond the opening, so the
 """
 
 import gc
+import logging
 import threading
 from collections.abc import Mapping
 from dataclasses import replace
@@ -118,9 +119,11 @@ class LiveDemo(DemoService):
     def open(self) -> None:
         """Store the history up to the present, and serve the pages."""
         gc.disable()  # collecting would delay the first page, and free little
+        logging.disable(logging.INFO)  # past incidents would fill the terminal as if they happened now
         try:
             self._follow_history()
         finally:
+            logging.disable(logging.NOTSET)
             gc.enable()
         self.advisor.start_serving()
 

@@ -115,6 +115,7 @@ def test_demo_serves_its_first_report_and_can_be_stopped_during_the_replay(tmp_p
             status, text = get(port, f"/operators/{name}")
             assert status == 200
             assert f"simulated operators. The operator {name} " in text
+        assert "incident 1" not in log.read_text()  # the past is on the pages, and not in the terminal
         process.send_signal(signal.SIGTERM)
         assert process.wait(HANG_SECONDS) == 0
     assert list_files(tmp_path / "home") == []
