@@ -50,9 +50,9 @@ _PAGE = Page(
     ),
     refuted_by="Other keys waiting for a worker so long that it is noticed, or many keys that each come seldom.",
     what_to_do=(
-        "For a loop, remove the driver that the report quotes. Otherwise "
-        "find who writes to the object (managedFields name the writer) and make it write less often, split a very "
-        "large worker group, or let it pass: others are not held up while workers are idle."
+        "For a loop, remove the driver that the report quotes. If a client keeps writing to the object, make it write "
+        "less often. With a watcher, the report names that client; otherwise the object's managedFields do. Split a "
+        "very large cluster into several, or let its scale-up pass: others are not held up while workers are idle."
     ),
     what_not_to_do="Do not raise concurrency: it cannot speed up one key.",
     rests_on=(
