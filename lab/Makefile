@@ -19,7 +19,7 @@ REPEAT ?= 1
 
 ##@ The lab
 .PHONY: lab-build
-lab-build: .venv-test/.stamp ## build the lab's programs (needs Go; up to half an hour the first time)
+lab-build: .venv-test/.stamp ## build the lab's programs (needs Go; up to an hour the first time)
 	$(LAB) build
 
 .PHONY: lab
