@@ -21,7 +21,7 @@ from advisor.analysis import Options
 from advisor.analysis.fleet import describe_failure
 from advisor.analysis.inputs.simulated_operator import DEFAULT_START, make_operator
 from advisor.cli.serving.demo_sidecar import DemoSidecar
-from advisor.cli.serving.past_service import make_operator_spec
+from advisor.cli.serving.past_service import FixedClock, make_operator_spec
 from advisor.errors import AdvisorError
 from advisor.model.inputs.policy import Policy
 from advisor.model.reason import Owner
@@ -40,7 +40,6 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.workload import Restart, Workload
 from advisor.sources.files.workload_file import WorkloadFile
-from advisor.sources.metrics.scraping import Clock
 from advisor.sources.specs import ScrapeSpec
 
 SOURCES: Final = ("sidecar", "metrics")
@@ -115,15 +114,6 @@ class Outcome:
         return [notice for notice in self.notices if notice.owner is Owner.PLATFORM]
 
 
-class _VirtualClock(Clock):
-    """A clock that the run sets."""
-
-    now = DEFAULT_START
-
-    def wall(self) -> float:
-        return self.now
-
-
 def _make_operator(plan: Plan) -> DemoOperator:
     random, period = Random(plan.seed), plan.rollout_hours * _HOUR_SECONDS
     rollouts = tuple(
@@ -142,7 +132,8 @@ class _Watch:
     def __init__(self, operator: DemoOperator, store: Store, intervals: WatchIntervals) -> None:
         config = load_config(None, {}, {})
         self.outcomes = {source: Outcome() for source in SOURCES}
-        self._operator, self._store, self._clock, self._stop = operator, store, _VirtualClock(), threading.Event()
+        self._operator, self._store, self._stop = operator, store, threading.Event()
+        self._clock = FixedClock(DEFAULT_START)
         self._analysis_seconds = config.schedule.interval_seconds
         self._history = SampleHistory(store)
         self._sink = StoreSink(store, Notifier(config.notify), self._receive)
@@ -170,7 +161,7 @@ class _Watch:
 
     def advance(self, seconds: int) -> None:
         """Run up to a virtual time, and do what the service does then."""
-        now = self._clock.now = DEFAULT_START + seconds
+        now = self._clock.time = DEFAULT_START + seconds
         self._operator.play(seconds)
         exposition = self._operator.answer(SELECTION)
         self._operator.sidecar.read(now, exposition)

@@ -1,14 +1,13 @@
 """The service on a real Prometheus in which a healthy operator has overloaded neighbours."""
 
 import threading
-from dataclasses import dataclass
 
 import pytest
 
+from advisor.cli.serving.past_service import FixedClock
 from advisor.model.signal import Window
 from advisor.service.configuration.settings import load_config
 from advisor.service.scheduling.targets import AnalysisContext, make_watch_plan
-from advisor.sources.metrics.scraping import Clock
 from fakes.reports import UNSIMULATED
 from fakes.waiting import HANG_SECONDS
 from tests.prometheusserver.fixtures import system_prometheus_of
@@ -19,14 +18,6 @@ from tests.sources.prometheus.histories import numbers, read_recording_window, r
 pytestmark = pytest.mark.long
 
 __all__ = ["system_prometheus_of"]
-
-
-@dataclass
-class StoppedClock(Clock):
-    now: float
-
-    def wall(self) -> float:
-        return self.now
 
 
 @pytest.fixture(scope="module")
@@ -41,7 +32,7 @@ def watch(shared, system_prometheus_of, tmp_path_factory):
     def make_target(kind, *, has_neighbours):
         url = system_prometheus_of([healthy, neighbours] if has_neighbours else [healthy])
         config = load_config(None, {}, {"operators": [{"name": "eu", kind: {"url": url}}]})
-        context = AnalysisContext(UNSIMULATED, HANG_SECONDS, 3600.0, run_inline, StoppedClock(end))
+        context = AnalysisContext(UNSIMULATED, HANG_SECONDS, 3600.0, run_inline, FixedClock(end))
         (target,) = make_watch_plan(config.operators, context, MemoryHistory()).targets
         return target
 
