@@ -27,6 +27,27 @@ class Reconcile:
     pods_created: int = 0
 
 
+@dataclass(frozen=True, slots=True)
+class QueueWait:
+    """The Unix times between which a key was ready in the operator's queue, and no worker took it."""
+
+    since: float
+    until: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KeyWaits:
+    """How one key has waited in the operator's queue.
+
+    Attributes:
+        ready_since: the Unix time since which the key has been ready; None if it is not ready now.
+        latest: the key's last few waits of more than a second that a logged reconcile has ended, the oldest first.
+    """
+
+    ready_since: float | None
+    latest: tuple[QueueWait, ...]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PriorityView:
     """One priority of one controller's queue.

@@ -14,6 +14,7 @@ from advisor.sidecar.history_rings import condense_records
 from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.log.log_reader import LogBatch, QueueContent, QueueItem
 from advisor.sidecar.shadow.observer import ObservedOperator, Observer, ObserverSettings
+from advisor.sidecar.views import KeyWaits, QueueWait
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.simulator.queueing.object_store import OwnerReference
 from advisor.sources.kubernetes.kinds import ObservedObject
@@ -75,6 +76,30 @@ class TestOrder:
         assert all(view.depth_error is None for view in get_view(observer, 20.0).shadows[0].by_priority.values())
         observer.add_log_batch(LogBatch([record(4.0)]))
         assert get_view(observer, 21.0).shadows[0].by_priority["0"].depth_error == 0.0
+
+
+class TestWaitsOfKeys:
+    def test_key_is_ready_from_its_change_until_its_reconcile(self) -> None:
+        observer = make_observer()
+        observer.add_log_batch(LogBatch([record(0.0, Subject.END, name="other")]))
+        observer.add_change(NOW + 1.0, created())
+        observer.advance(NOW + 10.0)
+        assert observer.list_ready("raycluster", priority=0) == {"ns/one": NOW + 1.0}
+        assert observer.list_ready("raycluster", priority=-100) == {}
+        assert observer.get_waits("raycluster", "ns/one") == KeyWaits(ready_since=NOW + 1.0, latest=())
+
+        observer.add_log_batch(LogBatch([record(40.0)]))
+        observer.advance(NOW + 45.0)
+        assert observer.list_ready("raycluster", priority=0) == {}
+        ended_wait = QueueWait(since=NOW + 1.0, until=NOW + 40.0)
+        assert observer.get_waits("raycluster", "ns/one") == KeyWaits(ready_since=None, latest=(ended_wait,))
+
+    def test_waits_are_unknown_without_log_lines(self) -> None:
+        observer = make_observer()
+        observer.add_change(NOW + 1.0, created())
+        observer.advance(NOW + 10.0)
+        assert observer.list_ready("raycluster", priority=0) is None
+        assert observer.get_waits("raycluster", "ns/one") is None
 
 
 class TestAvailableFigures:

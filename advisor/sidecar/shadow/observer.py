@@ -23,8 +23,8 @@ from advisor.sidecar.log.log_reader import LogBatch, QueueContent
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
 from advisor.sidecar.shadow.event_correlator import EventCorrelator
 from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, UnattributedTime, is_standby, parse_gauges
-from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES
-from advisor.sidecar.views import HotKey, KeysView, PriorityView, Reconcile, ShadowView
+from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES, ShadowController
+from advisor.sidecar.views import HotKey, KeysView, KeyWaits, PriorityView, Reconcile, ShadowView
 from advisor.signals.work.meter import WATCHER_BOUNDS, WorkMeter
 from advisor.signals.work.purposes import KINDS
 from advisor.simulator.queueing.handlers import is_unchanged
@@ -233,6 +233,25 @@ class Observer:
         """Return the totals by key and the hot keys from a Unix time on; None without a logged reconcile."""
         with self._lock:
             return self._work.export(since)
+
+    def list_ready(self, controller: str, priority: int) -> dict[str, float] | None:
+        """Return the keys that wait at a priority, and since which Unix time; None if the queue is unknown."""
+        with self._lock:
+            shadow = self._find_known_queue(controller)
+            return None if shadow is None else shadow.list_ready(priority)
+
+    def get_waits(self, controller: str, key: str) -> KeyWaits | None:
+        """Return how the key "namespace/name" has waited; None if the queue is unknown."""
+        with self._lock:
+            shadow = self._find_known_queue(controller)
+            return None if shadow is None else shadow.get_waits(key)
+
+    def _find_known_queue(self, name: str) -> ShadowController | None:
+        # Only the log shows that a worker has taken a key, so without lines every key would seem to wait.
+        has_lines = self._log_time is not None
+        if not has_lines or self._is_standby or not self._knows_queue(name):
+            return None
+        return self._correlator.controllers.get(name)
 
     def _advance(self, now: float) -> None:
         for kind in set(self._synced_kinds()) - self._listed:

@@ -19,7 +19,7 @@ from advisor.sidecar.log.log_reader import QueueItem
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
 from advisor.sidecar.shadow.reconcile_tracker import ReconcileEnded, ReconcileStarted
 from advisor.sidecar.shadow.unlogged_reconciles import UnloggedReconciles
-from advisor.sidecar.views import DURATION_BOUNDS_NS, PriorityView
+from advisor.sidecar.views import DURATION_BOUNDS_NS, KeyWaits, PriorityView, QueueWait
 from advisor.simulator.queueing.handlers import LOW_PRIORITY
 from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.pending_keys import PLACE_WAITING, Record
@@ -35,6 +35,7 @@ _LATE_EVENT_NS = 50_000_000
 """Longest delay of a watch event that counts as the cause of an unexplained reconcile."""
 _ORPHAN_NS = 3600 * NANOSECONDS_PER_SECOND
 """A real queue may still hold a deleted object's key for as long as its backlog lasts."""
+_MAX_KEPT_WAITS = 3
 _RESULTS = ("success", "error", "requeue", "requeue_after")
 _LOW = AddOptions(priority=LOW_PRIORITY)
 
@@ -85,6 +86,7 @@ class ShadowController:
         self._overtaken_ns: dict[int, int] = {}
         self._started_ns: int | None = None
         self._had: set[str] = set()
+        self._latest_waits: dict[str, tuple[QueueWait, ...]] = {}
         self._unlogged = UnloggedReconciles()
 
     def _limiter(self) -> RetryLimiter:
@@ -156,6 +158,9 @@ class ShadowController:
         taken = taken or self._take_unexplained(now_ns, key)
         entry = self._by_priority[taken.priority]
         entry.wait.observe(max(0, now_ns - taken.ready_since_ns))
+        if now_ns - taken.ready_since_ns > _SETTLED_NS:
+            wait = QueueWait(taken.ready_since_ns / NANOSECONDS_PER_SECOND, event.time)
+            self._latest_waits[key] = (*self._latest_waits.get(key, ()), wait)[-_MAX_KEPT_WAITS:]
         entry.active += 1
         self._in_progress[key] = taken.priority
         if self._started_ns is not None:
@@ -285,6 +290,7 @@ class ShadowController:
             if record.ready_since_ns < before_ns and record.key not in existing:
                 self._drop_unseen(record)
         self._had = {key for key in self._had if key in existing}
+        self._latest_waits = {key: waits for key, waits in self._latest_waits.items() if key in existing}
 
     def _drop_unseen(self, record: Record) -> None:
         self._queue.drop(record)
@@ -298,6 +304,20 @@ class ShadowController:
         return sum(
             entry.ready_since_ns < settled_ns and entry.key not in self._in_progress for entry in self._queue.ready()
         )
+
+    def list_ready(self, priority: int) -> dict[str, float]:
+        """Return the keys that wait for a worker at a priority, each with the Unix time at which it became ready."""
+        return {
+            record.key: record.ready_since_ns / NANOSECONDS_PER_SECOND
+            for record in self._queue.ready()
+            if record.priority == priority and record.key not in self._in_progress
+        }
+
+    def get_waits(self, key: str) -> KeyWaits:
+        """Return the present wait of a key, and its latest long waits."""
+        since_ns = self._queue.get_ready_since_ns(key)
+        ready_since = None if since_ns is None else since_ns / NANOSECONDS_PER_SECOND
+        return KeyWaits(ready_since=ready_since, latest=self._latest_waits.get(key, ()))
 
     def depth(self) -> dict[str, int]:
         """Return the depth by priority label, as the operator's own gauge."""

@@ -299,6 +299,11 @@ class ShadowQueue(PriorityQueue):
         record = self._pending.get(key)
         return None if record is None or record.place == PLACE_WAITING else record.priority
 
+    def get_ready_since_ns(self, key: str) -> int | None:
+        """Return since when a key has been ready; None if it is not ready."""
+        record = self._pending.get(key)
+        return None if record is None or record.place == PLACE_WAITING else record.ready_since_ns
+
     def restart(self, limiter: RetryLimiter) -> None:
         """Drop all keys and failures after a restart of the operator; counters go on."""
         for level in self.metrics.by_priority.values():
