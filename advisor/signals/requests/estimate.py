@@ -43,7 +43,7 @@ _OWNER_PASSES_UNTIL_PODS: Final = 2
 OWNER_PASSES: Final = 3
 """A RayJob is initialised in one reconcile, gets its RayCluster in the next, and is submitted in a third
 (ray-project/kuberay, ray-operator/controllers/ray/rayjob_controller.go)."""
-_CLUSTER_PASSES: Final = 2
+CLUSTER_PASSES: Final = 2
 """A RayCluster gets its Pods in one reconcile, and becomes ready in another."""
 _OWNERS: Final = ("rayjob", "rayservice")
 
@@ -231,7 +231,7 @@ def _get_bounds(load: _Load, *, is_kuberay: bool) -> tuple[float, float]:
     low = cluster_seconds + load.owner_wait
     if not is_kuberay:
         return low, low
-    return low, _CLUSTER_PASSES * cluster_seconds + OWNER_PASSES * (load.owner_wait + load.owner_work)
+    return low, CLUSTER_PASSES * cluster_seconds + OWNER_PASSES * (load.owner_wait + load.owner_work)
 
 
 def list_delay_ranges(

@@ -37,6 +37,7 @@ from advisor.signals.requests.loads import (
     RECENT_SECONDS,
     select_largest,
 )
+from advisor.signals.requests.measured_waits import bound_delay
 from advisor.signals.samples.curves import increase, select_scrapes
 
 _OWNERS: Final = (RequestKind.RAYJOB, RequestKind.RAYSERVICE)
@@ -191,13 +192,31 @@ def _count_reconciles(controllers: Sequence[ControllerSeries], window: Window) -
 
 def _make_burst_load(series: OperatorSeries, served: _Served, objective: Objective) -> LoadDelay:
     burst, window = served.burst, served.window
-    cluster_seconds = _sum_key_seconds(_select(series, RequestKind.RAYCLUSTER), window) / burst.size
+    cluster_low, cluster_high = _estimate_cluster_seconds(series, served, objective)
     # Most reconciles of an owner are polls that nobody waits for, so only its few passes count, each with the mean.
     owners = _select(series, burst.kind) if burst.kind in _OWNERS else []
     pass_seconds = divide(_sum_key_seconds(owners, window), _count_reconciles(owners, window)) or 0.0
-    low = _MIN_AWAITED_SHARE * cluster_seconds + pass_seconds
-    high = cluster_seconds + OWNER_PASSES * pass_seconds
+    low = cluster_low + pass_seconds
+    high = cluster_high + OWNER_PASSES * pass_seconds
     return _make_load(burst.kind, burst.window, burst.size, (low, high), objective, is_complete=served.is_complete)
+
+
+def _estimate_cluster_seconds(series: OperatorSeries, served: _Served, objective: Objective) -> tuple[float, float]:
+    """Return the range of the time for which a burst's request waited for the RayCluster controller.
+
+    That follows from its share of all time in queue and reconciles, unless the measured waits refute so long a delay.
+    """
+    controller = series.pod_controller
+    if controller is None:
+        return 0.0, 0.0
+    high = _sum_key_seconds([controller], served.window) / served.burst.size
+    low = _MIN_AWAITED_SHARE * high
+    measured = bound_delay(controller, served.burst, select_scrapes(series.scrapes, served.window))
+    if measured is None:
+        return low, high
+    is_impossible = max(measured) < low
+    is_falsely_late = max(measured) <= objective.delay_seconds < math.sqrt(low * high)
+    return measured if is_impossible or is_falsely_late else (low, high)
 
 
 def _select_pod_bursts(found: FoundLoads, times: Sequence[float], busy: Sequence[Window]) -> list[Window]:
