@@ -13,6 +13,8 @@ from advisor.model.reason import FINISHED_STATES, OPERATOR_KIND, Loop, ObjectId,
 from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Circumstance, Stage
 from advisor.reasons.components import kubelet, kueue, node_autoscalers
+from advisor.reasons.endings.evidence import read_ending
+from advisor.reasons.endings.wording import explain_ending
 from advisor.reasons.kinds import INDEPENDENT_OF_LOAD, is_queueing
 from advisor.reasons.matching import Match, find_explanation, match_statement
 
@@ -180,7 +182,8 @@ def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
     if change.state in FINISHED_STATES and not is_deleting:
         pairs = _list_standing(change)
         logged = next((pair for pair in pairs if pair[0].source is StatementSource.CONTAINER_LOG), None)
-        ends = (_add_consequence(change, *pair) for pair in pairs if pair[0].source is StatementSource.STATUS)
+        failures = (_add_ending(change, *pair) for pair in pairs if pair[0].source is StatementSource.STATUS)
+        ends = (_add_consequence(change, *pair) for pair in failures)
         yield from (pair if logged is None else _add_logged_error(pair, logged) for pair in ends)
         return
     is_upgrading = bool(change.details and change.details.is_upgrading)
@@ -196,6 +199,12 @@ def _list_ray_statements(change: ObjectChange) -> Iterator[_Pair]:
         state = Statement(source=StatementSource.STATUS, reason=change.state, since=since)
         if (own := match_statement(state)) is not None:
             yield state, own
+
+
+def _add_ending(job: ObjectChange, failure: Statement, match: Match) -> _Pair:
+    """Return the failure of a RayJob at a deadline with what is known about the job's own end."""
+    ending = read_ending(job, failure)
+    return (failure, match) if ending is None else explain_ending(failure, match, ending)
 
 
 def _add_consequence(job: ObjectChange, failure: Statement, match: Match) -> _Pair:

@@ -26,6 +26,8 @@ from advisor.model.reason import (
 from advisor.reasons.admissions import Admissions
 from advisor.reasons.component import Circumstance, Stage
 from advisor.reasons.demand import compare_with_usage
+from advisor.reasons.endings.evidence import Ending
+from advisor.reasons.endings.wording import explain_ending
 from advisor.reasons.grouping import Blocked, group_reasons
 from advisor.reasons.holds import (
     BACKOFF_SECONDS,
@@ -216,6 +218,20 @@ class Judge:
             self._end_failure(key, record.time)
         if hold is not None:
             self._failures[key] = _Failure(hold, record.reconcile_id)
+
+    def has_failed_call(self, record: LogRecord) -> bool:
+        """Whether the last known reconcile of a record's object before that record failed to call Ray's dashboard."""
+        failure = self._failures.get((record.controller, record.namespace, record.name))
+        if failure is None or failure.next_id not in ("", record.reconcile_id):
+            return False
+        return failure.hold.match.stage is Stage.CALL and self._still_fails(failure, record.time)
+
+    def add_ending(self, record: LogRecord, ending: Ending) -> None:
+        """Add what is known about the failure of a RayJob at a deadline, whose record was added as an error."""
+        failure = self._failures.get((record.controller, record.namespace, record.name))
+        if failure is not None and (hold := _make_log_hold(failure.hold.subject, record, None)) is not None:
+            statement, match = explain_ending(hold.statement, hold.match, ending)
+            failure.hold = replace(hold, statement=statement, match=match)
 
     def _add_operator_start(self, record: LogRecord) -> None:
         """Note a new leader: it has no back-off and reconciles every object, so what still fails is logged again."""

@@ -14,6 +14,7 @@ from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import Reason, ReasonKind, Statement
 from advisor.reasons.component import ONLY_IF_PASTED
+from advisor.reasons.endings.evidence import add_submitter
 from advisor.reasons.grouping import UNNAMED
 from advisor.reasons.holds import Hold, get_owner_id
 from advisor.reasons.judge import Judge
@@ -66,9 +67,15 @@ def judge_objects(changes: Iterable[ObjectChange], now: float, dates: Collection
         return min(hold.usual_seconds, _YOUNG_SECONDS) if hold.match.is_symptom and not is_untimed else 0.0
 
     judge = Judge()
-    for change in changes:
+    for change in _add_submitters(list(changes)):
         judge.add_change(change, get_owner_id(change) or change.id)
     return judge.list_reasons(-math.inf, now, get_usual_seconds)
+
+
+def _add_submitters(changes: Sequence[ObjectChange]) -> list[ObjectChange]:
+    """Return the objects, each failed RayJob with the state of its submitter."""
+    pods = [change for change in changes if change.kind == "Pod" and change.node_type != "worker"]
+    return [add_submitter(change, pods) if change.state == "Failed" else change for change in changes]
 
 
 def add_logged_cause(reason: Reason, logged: Iterable[Statement]) -> Reason:

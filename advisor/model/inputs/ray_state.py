@@ -38,6 +38,10 @@ class RayReason(enum.StrEnum):
     IDLE = "Idle"
     IDLE_TIME = "IdleTime"
     JOB_ENDED = "JobEnded"  # by the submitter
+    JOB_RESULT = "JobResult"  # this and the next three are about a RayJob that has failed at a deadline; never stored
+    SUBMITTER_RUNS = "SubmitterRuns"
+    SUBMITTER_ENDED = "SubmitterEnded"
+    SUBMITTER_FAILED = "SubmitterFailed"
     REPLACED = "Replaced"  # KubeRay's Events about the RayClusters that it has created for a RayService
 
 

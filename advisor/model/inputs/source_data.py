@@ -205,6 +205,7 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     is_idle: bool = False  # suspended by the autoscaler
     is_head_final: bool = False  # KubeRay does not replace the head once the RayCluster was ready
     is_rolling_back: bool = False
+    is_status_check_failing: bool = False  # KubeRay's last request for a job's status failed; known from 1.7 on
     traffic_percent: int | None = None  # that the new RayCluster has in an incremental upgrade
     traffic_due_at: float | None = None  # when the next share of the traffic may move
     unknown: tuple[str, ...] = ()  # spec fields, conditions and states that this program does not know

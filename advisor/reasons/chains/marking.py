@@ -9,6 +9,7 @@ from typing import Final
 
 from advisor.delay.steps import Behaviour
 from advisor.delay.steps.raycluster import SUSPEND_REMOVED
+from advisor.knowledge.deadlines import find_passed_deadline
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant, format_names
 from advisor.model.incident import Blame, Request
@@ -295,12 +296,19 @@ def _list_unreached(top: ObjectChange, links: Sequence[DraftLink]) -> Iterator[L
     if (
         links[-1].kind is LinkKind.OBJECT
         or (top.state in FINISHED_STATES and links[-1].kind is LinkKind.HEAD)
+        or _has_failed_after_submitter(top, links)
         or all(link.state is LinkState.DONE for link in links)
     ):
         return
     is_unknown = all(link.state in (LinkState.DONE, LinkState.UNKNOWN) for link in links)
     for kind in order[reached + 1 :]:
         yield Link(kind=kind, state=LinkState.UNKNOWN if is_unknown else LinkState.NOT_REACHED)
+
+
+def _has_failed_after_submitter(top: ObjectChange, links: Sequence[DraftLink]) -> bool:
+    """Whether a RayJob has failed at a deadline when its start was over, so that no link was left to reach."""
+    is_at_deadline = any(find_passed_deadline(statement.message) for statement in top.statements)
+    return is_at_deadline and links[0].state is LinkState.FAILED
 
 
 def _make_cause(snapshot: Snapshot, link: DraftLink, top: ObjectChange) -> Cause:
@@ -313,13 +321,14 @@ def _make_cause(snapshot: Snapshot, link: DraftLink, top: ObjectChange) -> Cause
     observations = tuple(list_observations(shown, hold)) if leaves_cause_open(hold) else ()
     if hold is None or not (is_usual or hold.is_unusual(now)):
         is_looping = any(remark.reason == RayReason.REPEATED_LINE for remark in list_log_remarks(statements))
+        is_timed = link.kind in _TIMED_LINKS and link.state is not LinkState.FAILED
         fix = _LOOP_FIX if is_looping else link.fix
         return Cause(
             link=link.kind,
             summary=link.detail,
             reason=link.reason,
             message=link.message if hold is None else hold.statement.text,
-            since=format_instant(link.since) if link.since and link.kind in _TIMED_LINKS else None,
+            since=format_instant(link.since) if link.since and is_timed else None,
             fix=_add_usual_time(fix, link.usual_seconds) if is_usual and link.looks_healthy else fix,
             next_step=link.command,
             owner=link.owner,

@@ -32,6 +32,7 @@ from advisor.reasons.chains.draft_link import (
 from advisor.reasons.chains.owed_links import make_owed_link
 from advisor.reasons.chains.snapshot import Snapshot
 from advisor.reasons.component import Stage
+from advisor.reasons.endings.evidence import add_submitter
 from advisor.reasons.explanation import explain
 from advisor.reasons.holds import Hold, list_holds
 
@@ -245,7 +246,8 @@ def _list_ended_links(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLi
         has_failed = job.state == "Failed" or get_details(job).work_state == "FAILED"
         yield _make_job_link(snapshot, job, LinkState.FAILED if has_failed else LinkState.DONE)
         return
-    hold = next((hold for hold in list_holds(job) if hold.statement.reason == stated.reason), None)
+    pods = (*snapshot.get_pods(job.id), *_get_cluster_objects(snapshot, job))
+    hold = next((hold for hold in list_holds(add_submitter(job, pods)) if hold.statement.reason == stated.reason), None)
     message = (hold.statement if hold else stated).text
     failed = replace(_make_job_link(snapshot, job, LinkState.FAILED), message=message, since=stated.at)
     if hold is None:

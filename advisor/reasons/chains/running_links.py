@@ -13,6 +13,7 @@ from advisor.model.reason import FINISHED_STATES, StatementSource
 from advisor.reasons.chains.draft_link import DraftLink, format_kubectl, make_operator_link
 from advisor.reasons.chains.scale_links import ScaleUp, get_ray_statement
 from advisor.reasons.chains.snapshot import Snapshot
+from advisor.reasons.components.rayjob import SUBMITTER_TIMEOUT
 from advisor.reasons.demand import describe_totals
 
 _ENDED_JOB_STATES: Final = ("SUCCEEDED", "FAILED", "STOPPED")
@@ -90,7 +91,10 @@ def _find_ending_link(snapshot: Snapshot, job: ObjectChange, cluster: ObjectChan
     idle = f", with {held} idle" if held else ""
     operator = make_operator_link(snapshot, f"the job has ended, but the RayJob runs on{idle}", job)
     if logged is not None and details.work_state not in _ENDED_JOB_STATES:
-        fix = "The operator is down or behind, or cannot reach Ray's dashboard; the command below says which."
+        fix = (
+            "The operator is down or behind, or cannot reach Ray's dashboard; the command below says which. From "
+            f"{SUBMITTER_TIMEOUT}, KubeRay 1.5 and later mark the RayJob Failed, whatever its result in Ray."
+        )
         return replace(operator, since=logged.at or operator.since, message=logged.message, fix=fix)
     operator = replace(operator, since=details.ended_at or operator.since, usual_seconds=_EXIT_USUAL_SECONDS)
     submitters = snapshot.get_pods(job.id)

@@ -3,6 +3,7 @@
 from functools import partial
 from typing import Final
 
+from advisor.knowledge.deadlines import SUBMITTER_DEADLINE, SUBMITTER_TIMEOUT_SECONDS
 from advisor.model.chain import LinkKind
 from advisor.model.reason import OPERATOR_ENVIRONMENT, Owner
 from advisor.model.reason import ReasonKind as Kind
@@ -26,6 +27,10 @@ STATUS_FIELDS: Final = {
 STATES: Final = frozenset(
     "Initializing Running Complete Failed ValidationFailed Suspending Suspended Retrying Waiting".split()
 )
+SUBMITTER_LOG: Final = "kubectl logs {job} --namespace {namespace} --tail 50"
+SUBMITTER_TIMEOUT: Final = f"{SUBMITTER_TIMEOUT_SECONDS:.0f} s after the submitter's end"
+READ_RESULT: Final = "Before you run the job again, read its true result at the end of the submitter's log."
+CHECK_OPERATOR: Final = "Whoever runs the operator should check whether it was down or overloaded then."
 
 _make_failure: Final = partial(Pattern, Kind.OTHER, stage=Stage.FAILURE, owner=Owner.WORKLOAD, link=LinkKind.OBJECT)
 _make_submission_failure: Final = partial(
@@ -33,13 +38,23 @@ _make_submission_failure: Final = partial(
     link=LinkKind.SUBMITTER,
     meaning="its submitter failed",
     fix="Read the submitter's log: it could not submit the job, or lost its connection to the head.",
-    commands=("kubectl logs {job} --namespace {namespace} --tail 50",),
+    commands=(SUBMITTER_LOG,),
 )
 _make_deadline: Final = partial(
     _make_failure,
     meaning="it has passed its deadline",
     fix="Find out what took so long, or raise the deadline that the message names, and submit the RayJob again.",
 )
+_make_unread_result: Final = partial(
+    _make_failure,
+    link=LinkKind.SUBMITTER,
+    meaning=f"KubeRay had no result {SUBMITTER_TIMEOUT}, and the job may have succeeded: either the operator did not "
+    "read its result in time, or the submitter ended before the job",
+    fix=f"{READ_RESULT} If that says RUNNING, the submitter has lost the job's log stream. If the job had ended, tell "
+    "whoever runs the operator. No setting changes that time.",
+    commands=(SUBMITTER_LOG,),
+)
+"""The message alone fits both causes; `advisor.reasons.endings` tells them apart where more is known."""
 _PATTERNS: Final = {
     "ray-project/kuberay ray-operator/controllers/ray/rayjob_controller.go": (
         _make_failure(
@@ -54,6 +69,8 @@ _PATTERNS: Final = {
         _make_submission_failure(on="status SubmissionFailed"),
         _make_submission_failure(r"^The submitter [\w ]+ has failed", on="log "),
         _make_deadline(on=r"status (?:PreRunning)?DeadlineExceeded"),
+        _make_unread_result(SUBMITTER_DEADLINE.message_start, on="status .*"),
+        _make_unread_result(r"^The RayJob has passed the submitterFinishedTimeout", on="log "),
         _make_deadline(r"^The RayJob has passed the", on="log "),
         _make_failure(
             on="status JobStatusCheckTimeoutExceeded",
@@ -69,14 +86,14 @@ _PATTERNS: Final = {
             meaning="the job and its submitter did not end together",
             fix="Read the submitter's log: it went on after the job had ended. If it needs that time, raise "
             f"RAYJOB_DEPLOYMENT_STATUS_TRANSITION_GRACE_PERIOD_SECONDS (300) in {OPERATOR_ENVIRONMENT}.",
-            commands=("kubectl logs {job} --namespace {namespace} --tail 50",),
+            commands=(SUBMITTER_LOG,),
         ),
         _make_failure(
             on="status JobDeploymentStatusTransitionGracePeriodExceeded",
             link=LinkKind.SUBMITTER,
-            meaning="the job and its submitter did not end together",
-            fix="Read the submitter's log, and the job's status in Ray: one of them ended, and the other did not.",
-            commands=("kubectl logs {job} --namespace {namespace} --tail 50",),
+            meaning="KubeRay did not see both the job and its submitter end in time, and the job may have succeeded",
+            fix=f"{READ_RESULT} The RayJob's status.message says which of them KubeRay has waited for.",
+            commands=(SUBMITTER_LOG,),
         ),
         Pattern(None, on="status AppFailed", meaning="the job was submitted, and failed within Ray"),
         Pattern(

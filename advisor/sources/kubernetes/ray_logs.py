@@ -21,6 +21,7 @@ from advisor.sources.kubernetes.kinds import (
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.logs.ray.autoscaler_state import list_autoscaler_statements
 from advisor.sources.logs.ray.error_lines import find_error
+from advisor.sources.logs.ray.job_results import list_job_results
 from advisor.sources.logs.ray.log_lines import LogLine, parse_lines, quote_line
 from advisor.sources.logs.ray.repeated_lines import find_repeated_failure, list_repeated_lines
 from advisor.sources.text.json_text import decode_json
@@ -170,6 +171,11 @@ def read_submitter(client: KubeClient, job: ObservedObject) -> list[Statement]:
 def read_autoscaler(client: KubeClient, pod: ObservedObject, container: str = AUTOSCALER_CONTAINER) -> list[Statement]:
     """Return what the log of an autoscaler, or of a job's submitter, states about a scale-up now."""
     return list_autoscaler_statements(_read_log(client, pod, container), client.now())
+
+
+def read_job_result(client: KubeClient, pod: ObservedObject, container: str) -> list[Statement]:
+    """Return the last line of a submitter's log in which Ray states a job's result, and nothing else of that log."""
+    return list_job_results(_read_log(client, pod, container))[-1:]
 
 
 class _StatusData(msgspec.Struct, rename="camel"):

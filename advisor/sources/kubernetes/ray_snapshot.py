@@ -7,13 +7,14 @@ from functools import partial
 from http import HTTPStatus
 from typing import Final
 
+from advisor.knowledge.deadlines import SUBMITTER_CONTAINER, find_passed_deadline
 from advisor.model.inputs.ray_state import RayReason, Scaling
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import Statement, StatementSource
 from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.permissions import LOG_RULE, PROXY_RULE, describe_failure
 from advisor.sources.kubernetes.api.reader import KubeError
-from advisor.sources.kubernetes.kinds import PODS, ObservedObject, get_cluster_key
+from advisor.sources.kubernetes.kinds import CLUSTER_LABEL, PODS, ObservedObject, get_cluster_key
 from advisor.sources.kubernetes.ray_logs import (
     Suspect,
     choose_suspects,
@@ -23,11 +24,12 @@ from advisor.sources.kubernetes.ray_logs import (
     read_autoscaler,
     read_dashboard,
     read_error_or_remark,
+    read_job_result,
     read_remark,
 )
 
 _MAX_CLUSTERS: Final = 3
-_SIDECAR_SUBMITTER: Final = "ray-job-submitter"
+_MAX_RESULT_LOGS: Final = 10
 _LOGS, _DASHBOARD, _STATE = "Ray's logs", "Ray's dashboard", "Ray's state"
 
 
@@ -39,8 +41,9 @@ class RaySnapshot:
         self._objects = objects
         self._error_notes: dict[str, ReadNote] = {}
         self._state_notes: dict[str, ReadNote] = {}
+        reads = (*self._list_error_reads(), *self._list_state_reads(), *self._list_result_reads())
         self._requests: list[tuple[ObservedObject, Future[list[Statement]]]] = [
-            (subject, pool.submit(read)) for subject, read in (*self._list_error_reads(), *self._list_state_reads())
+            (subject, pool.submit(read)) for subject, read in reads
         ]
 
     def collect(self, events: Sequence[ObservedObject]) -> list[ObservedObject]:
@@ -106,9 +109,30 @@ class RaySnapshot:
             yield cluster, partial(self._read_cluster, head, (cluster.details and cluster.details.scaling) or Scaling())
             if job is not None and job.details is not None and job.details.work_state == "RUNNING":
                 if job.details.submission_mode == "SidecarMode":
-                    yield cluster, partial(self._read_driver, head, _SIDECAR_SUBMITTER)
+                    yield cluster, partial(self._read_driver, head, SUBMITTER_CONTAINER)
                 elif job.name in submitters:
                     yield cluster, partial(self._read_driver, submitters[job.name], "")
+
+    def _list_result_reads(self) -> Iterator[tuple[ObservedObject, Callable[[], list[Statement]]]]:
+        """Yield a read of Ray's result for the newest RayJobs that KubeRay has failed without asking Ray."""
+        oldest_first = sorted(self._objects, key=lambda obj: obj.created or 0.0)
+        pods = [obj for obj in oldest_first if obj.kind == PODS.name]
+        heads = {pod.labels.get(CLUSTER_LABEL): pod for pod in pods if pod.node_type == "head"}
+        submitters = {pod.job: pod for pod in pods}
+        for job in list(filter(_has_failed_at_deadline, oldest_first))[-_MAX_RESULT_LOGS:]:
+            pod, container = submitters.get(job.name), ""
+            if job.details is not None and job.details.submission_mode == "SidecarMode":
+                pod, container = heads.get(job.details.cluster), SUBMITTER_CONTAINER
+            if pod is not None:
+                yield job, partial(self._read_result, pod, container)
+
+    def _read_result(self, pod: ObservedObject, container: str) -> list[Statement]:
+        try:
+            return read_job_result(self._client, pod, container)
+        except KubeError as failure:
+            if not is_log_gone(failure):
+                self._error_notes[_LOGS] = ReadNote(where=_LOGS, message=describe_failure(failure, LOG_RULE))
+            return []
 
     def _read_suspect(
         self, read: Callable[[KubeClient, Suspect], list[Statement]], suspect: Suspect
@@ -145,6 +169,10 @@ class RaySnapshot:
             self._state_notes[_DASHBOARD] = ReadNote(where=_DASHBOARD, message=message)
             return logged
         return [*logged, *status]
+
+
+def _has_failed_at_deadline(obj: ObservedObject) -> bool:
+    return obj.kind == "RayJob" and any(find_passed_deadline(statement.message) for statement in obj.statements)
 
 
 def _count_clusters(events: Sequence[ObservedObject]) -> Iterator[tuple[str, Statement]]:

@@ -12,6 +12,7 @@ from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
 from advisor.reasons.components.operator import CANCELED, DISCOVERY
+from advisor.reasons.endings.evidence import Ending
 from advisor.reasons.holds import RETRY_SECONDS
 from advisor.reasons.judge import Judge
 from advisor.reasons.matching import Match, explain_harmless, list_explained_kinds, match_statement
@@ -20,6 +21,7 @@ from advisor.sources.logs.logged_states import LoggedStates, find_cause
 from advisor.sources.logs.operator_log import ERROR_LEVELS, as_text
 from advisor.sources.pastes.cancellations import Cancellations, GivenUp
 from advisor.sources.pastes.log_lines import KlogTime, read_fields
+from advisor.sources.pastes.logged_endings import add_earlier_status, read_logged_ending
 from advisor.sources.pastes.loose_messages import sounds_like_error
 from advisor.sources.text.log_time import LogClock
 
@@ -103,6 +105,7 @@ class LogErrors:
         self._end: float | None = None
         self._keys: dict[str, _Key] = {}  # the latest of each controller
         self._stated: dict[_Key, _Stated] = {}
+        self._endings: dict[tuple[_Key, str], tuple[LogRecord, Ending]] = {}  # by key and reconcile
 
     @property
     def end(self) -> float:
@@ -178,13 +181,29 @@ class LogErrors:
         self.final_error = statement.message if is_fault and not is_of_reconcile else ""
         if match is None or match.is_known:
             self.explaining = dict.fromkeys(list_explained_kinds(statement), statement) | self.explaining
+        self._follow_ending(key, reconcile_id, fields)
         if match is None:
             self._add_harmless(key, record, explain_harmless(statement) or "", has_failed=message == ERROR_MESSAGE)
+        elif match.has_failed and (ending := read_logged_ending(fields)):
+            self._add_ending(key, record, match, ending)
         elif (level in ERROR_LEVELS and " " in text) or _is_failure(record.detail, match, level, has_error=bool(error)):
             self._add_error(record, match)
         elif not self._states.add(record, fields) and not match.is_known:
             unknown = statement.message if error else _find_alarming_text(statement.message, fields)
             self.last_unknown = unknown or self.last_unknown
+
+    def _add_ending(self, key: _Key, record: LogRecord, match: Match, ending: Ending) -> None:
+        """Pass on the line with which KubeRay fails a RayJob at a deadline."""
+        ending = ending._replace(has_dashboard_failed=self._tracker.has_failed_call(record))
+        self._endings[key, record.reconcile_id] = record, ending
+        self._add_error(record, match)
+        self._tracker.add_ending(record, ending)
+
+    def _follow_ending(self, key: _Key, reconcile_id: str, fields: dict[str, Any]) -> None:
+        """Add the status that such a failure replaces, which its reconcile logs next."""
+        if "old JobStatus" in fields and (key, reconcile_id) in self._endings:
+            record, ending = self._endings.pop((key, reconcile_id))
+            self._tracker.add_ending(record, add_earlier_status(ending, fields))
 
     def _add_harmless(self, key: _Key, record: LogRecord, meaning: str, *, has_failed: bool) -> None:
         self._count_harmless(meaning, record.detail)

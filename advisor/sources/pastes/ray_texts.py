@@ -5,11 +5,14 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from advisor.knowledge.deadlines import find_passed_deadline
 from advisor.knowledge.ray_errors import OF_CLIENT
 from advisor.model.inputs.ray_state import RayReason
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, ReasonKind, Statement, StatementSource
 from advisor.reasons.matching import match_statement
+from advisor.sources.logs.ray.job_results import list_job_results
+from advisor.sources.logs.ray.log_lines import parse_lines
 from advisor.sources.logs.ray.pasted_logs import BLOCK_END, MAX_LINES, list_ray_statements
 from advisor.sources.pastes import names
 from advisor.sources.pastes.kubectl.parts import make_change
@@ -72,6 +75,23 @@ def add_ray_texts(snapshot: PastedState, texts: Sequence[RayText]) -> None:
             if is_error and (ended := _find_exit(changes[index], statement.about)) is not None:
                 added = replace(ended, source=added.source, reason=RayReason.EXITED.value, message=added.message)
             changes[index] = replace(changes[index], statements=(*changes[index].statements, added))
+
+
+def add_job_results(snapshot: PastedState, lines: Sequence[tuple[str, ObjectId]]) -> None:
+    """Give each RayJob that has failed at a deadline the last pasted result of a job whose ID KubeRay made for it."""
+    failed = {
+        index: change
+        for index, change in enumerate(snapshot.changes)
+        if change.kind == "RayJob" and any(find_passed_deadline(stated.message) for stated in change.statements)
+    }
+    if not failed:
+        return
+    logged = list_job_results(parse_lines([line for line, _ in lines[-MAX_LINES:]]))
+    results = {result.about.rpartition("-")[0]: result for result in logged}
+    for index, job in failed.items():
+        if job.name in results:
+            result = replace(results[job.name], at=None)  # Ray's times have no zone
+            snapshot.changes[index] = replace(job, statements=(*job.statements, result))
 
 
 def _may_explain(pod: ObjectChange, error: Statement) -> bool:

@@ -40,7 +40,13 @@ from advisor.sources.pastes.loose_messages import (
 )
 from advisor.sources.pastes.names import is_operator
 from advisor.sources.pastes.objects import PastedState, make_snapshot
-from advisor.sources.pastes.ray_texts import RayText, add_ray_texts, count_unsearched_lines, list_ray_texts
+from advisor.sources.pastes.ray_texts import (
+    RayText,
+    add_job_results,
+    add_ray_texts,
+    count_unsearched_lines,
+    list_ray_texts,
+)
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
 from advisor.sources.pastes.standard_fields import OtherReconciles
@@ -205,6 +211,7 @@ class PasteReader:
         snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at, other and other.name)
         add_loose_messages(snapshot.changes, self._output.other_lines)
         add_ray_texts(snapshot, self._ray_texts)
+        add_job_results(snapshot, self._output.other_lines)
         add_head_services(snapshot, self._output.services, self._output.objects)
         reasons = [*self._reasons, *_judge(snapshot)]
         reasons += pasted.select_lasting_errors(self._routine_errors, reasons)

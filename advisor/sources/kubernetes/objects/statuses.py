@@ -304,6 +304,7 @@ class RayStatus(_Conditions, rename="camel"):
         unknown_state = () if is_state_known else (f"state {job_state}"[:_MAX_NAME_CHARACTERS],)
         return RayDetails(
             is_rolling_back=bool(self.get_condition("RollbackInProgress", "True")),
+            is_status_check_failing=self.job_status_check_failure_start_time is not None,
             traffic_percent=pending.traffic_routed_percent if pending else None,
             traffic_due_at=moved_at and moved_at + traffic_interval_seconds,
             unknown=(*unknown_state, *self.list_unknown(_RAY_CONDITIONS)),
