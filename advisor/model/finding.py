@@ -114,6 +114,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     since: float | None = None
     owner: Owner | None = None  # null in reports of earlier releases
     incident_since: float | None = None  # identifies the incident that it causes, or follows from
+    measured: str = ""  # a sentence for the headline, if the mean queue wait does not describe the problem
 
 
 class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):

@@ -276,6 +276,8 @@ class KeyLoad(msgspec.Struct, frozen=True, kw_only=True):
     last: float | None = None
     hot_share: float | None = None
     hot_reconciles: int | None = None
+    hot_seconds: float | None = None  # for how long it was hot, without pauses
+    hot_busy_seconds: float | None = None  # the worker time that it took meanwhile, at least
 
     @property
     def full_name(self) -> str:

@@ -23,12 +23,13 @@ _KEYS: Final = (
         ),
         hold="10m",
         severity=Severity.WARNING,
-        summary="One object keeps a worker of the operator busy, or is in a loop.",
+        summary="One object causes most of its controller's work, or is in a loop.",
         description=(
             "{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} {{ if $labels.step }}"
             'is in a loop: the step {{ $labels.step }} repeats {{ printf "%.2f" $value }} times a second'
-            "{{ if $labels.driver }}, driven by {{ $labels.driver }}{{ end }}{{ else }}keeps a worker "
-            "busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}{{ end }}."
+            "{{ if $labels.driver }}, driven by {{ $labels.driver }}{{ end }}{{ else }}causes most of its "
+            "controller's work{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}"
+            "{{ end }}{{ end }}."
         ),
         runbook=(
             "For a loop, `kubectl kuberay-advisor why {{ $labels.controller }}/{{ $labels.object_name }} --namespace "

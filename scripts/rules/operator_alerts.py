@@ -136,21 +136,22 @@ _QUEUE: Final = (
     Alert(
         name="KubeRayLowPriorityStarved",
         expr=(
-            f'sum by ({CONTROLLER}) (min_over_time(workqueue_depth{{$client,priority=~"-.+"}}[10m]))\n'
+            f'sum by ({CONTROLLER}) (workqueue_depth{{$client,priority=~"-.+"}})\n'
             f">= {LIMITS.starved_keys:g}\n"
-            f'and sum by ({CONTROLLER}) (avg_over_time(workqueue_depth{{$client,priority="0"}}[10m]))\n'
+            f'and sum by ({CONTROLLER}) (avg_over_time(workqueue_depth{{$client,priority="0"}}[5m]))\n'
             f">= {LIMITS.starved_keys:g}"
         ),
-        hold="10m",
+        hold="5m",
         severity=Severity.WARNING,
-        summary="Keys of low priority are never reconciled.",
+        summary="Objects of low priority get no reconcile worker.",
         description=(
-            f"{_OF}: {{{{ $value | humanize }}}} keys of low priority stay ready, because keys of priority 0 keep "
-            "arriving."
+            f"{_OF}: {{{{ $value | humanize }}}} objects wait at low priority, because objects of priority 0 keep all "
+            "workers busy."
         ),
         runbook=(
-            "The advisor's web page Queues shows when this began. Do not trust the wait histogram, which counts "
-            "these keys only after they leave the queue."
+            "A restart puts all running RayJobs and RayServices at this priority. While they wait, a job's end or a "
+            "service's failure can go unnoticed. With a watcher, the advisor's incident names them. Do not trust the "
+            "wait histogram, which counts an object only after it leaves the queue."
         ),
         labels=_CONTROLLER,
         findings=(FindingCode.PRIORITY_STARVATION,),

@@ -67,7 +67,7 @@ def test_headline_names_the_writer_of_most_changes(shared, tmp_path, managers, n
     report = analyse(RecordingSource(folder), Options())
 
     assert report.keys[0].writer == named
-    assert make_summary(report).headline.endswith(f"from {named}." if named else "controller's load.")
+    assert make_summary(report).headline.endswith(f"from {named}." if named else "reconcile workers.")
 
 
 def test_objects_that_hold_up_the_others_come_before_the_setting_that_protects():

@@ -116,7 +116,7 @@ CASES: Final[Mapping[str, Case]] = {
         fires=15,
     ),
     "KubeRayLowPriorityStarved": Case(
-        {'workqueue_depth{priority="-100"}': (0, 50), 'workqueue_depth{priority="0"}': (0, 8)}, fires=21
+        {'workqueue_depth{priority="-100"}': (0, 50), 'workqueue_depth{priority="0"}': (0, 8)}, fires=6
     ),
     "KubeRayClientThrottled": Case({**_busy(6, 58), f'{_LIMITER}_sum{{verb="POST"}}': (0.1, 50)}, fires=15),
     "KubeRaySlowWritesOfUnknownCause": Case(

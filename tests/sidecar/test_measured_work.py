@@ -140,7 +140,7 @@ def test_small_ring_whole_log_and_watcher_agree(seed: int, job_count: int) -> No
     expected = ["team/hot"] * has_hot_key
     assert [hot.key for hot in data.view(START + SECONDS).hot_keys] == expected
     assert [found.subject for found in small.findings if found.code is FindingCode.HOT_KEY] == expected
-    assert ("100% of the RayCluster controller's load" in small.verdict) == has_hot_key
+    assert ("RayCluster team/hot had" in small.verdict) == has_hot_key
     assert [key.reconciles for key in small.keys] == pytest.approx([key.reconciles for key in replayed.keys], abs=1)
     assert [key.busy_share for key in small.keys] == pytest.approx([key.busy_share for key in replayed.keys], rel=0.05)
     shares = [{load.namespace: load.busy_share for load in report.namespaces} for report in (small, replayed)]

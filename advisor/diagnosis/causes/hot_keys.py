@@ -17,8 +17,8 @@ from advisor.model.signals import ControllerSignals, KeyLoad
 MIN_LOOP_SECONDS = 60.0
 """The time for which the load of one object has to go on to count as lasting. The reconciles of a shorter load are
 spread over this time, or over the episode if that is shorter, before their rate is judged. So 30 reconciles in 3 s do
-not count as a loop of 10 a second. A hot object whose load ended more than this long ago counts as over. The value is
-assumed: the reconciles that follow a single change end within seconds."""
+not count as a loop of 10 a second. The value is assumed: the reconciles that follow a single change end within
+seconds."""
 _MAX_RECONCILES_PER_POD = 20
 """A new Pod explains up to this many reconciles of its RayCluster, because each change of the Pod, from its creation to
 its deletion, can trigger a reconcile. If new Pods explain all reconciles of an object, its rate of reconciles is the

@@ -26,15 +26,16 @@ from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate, get_support,
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
-from advisor.model.formatting import capitalise, format_value
+from advisor.model.formatting import capitalise, format_age, format_kind, format_value
 from advisor.model.signals import ControllerSignals, KeyLoad
+from advisor.signals.work.hot_keys import HOLD_SECONDS
 
 _PAGE = Page(
     code=FindingCode.HOT_KEY,
-    title="One object takes most of the operator's time",
+    title="One object causes most of its controller's work",
     decisions=(Decision("One key causes the load", "find its writer"),),
     meaning=(
-        "One object causes most of the work: a very large cluster that is scaled, or an object that another client "
+        "It is a very large cluster that is being scaled, or an object that another client "
         "writes to all the time. Its reconciles run one after another, whatever the number of workers. If its key "
         "waits, it waits for its own running reconcile. A [loop](../loops.md), in which the operator repeats a step "
         "without progress, is reported here too, however little time it takes."
@@ -104,8 +105,7 @@ def _find_one_hot_object(case: Case) -> Finding | None:
 
     The finding names the object if the log shows which object it is. If only metrics show that some object waits for
     its own reconcile, the finding names no object and has medium confidence. If the object's load ended more than
-    `causes.MIN_LOOP_SECONDS` before the end of the episode, the finding is marked as over at the time at which that
-    load ended.
+    `HOLD_SECONDS` before the end of the episode, the finding is marked as over at the time at which that load ended.
     """
     if not case.signals.controllers or not causes.one_key_decides(case):
         return None
@@ -129,10 +129,34 @@ def _find_one_hot_object(case: Case) -> Finding | None:
         lost_seconds=case.blocked_key_seconds + key.busy_share * case.busy_seconds,
         since=key.since,
     )
-    has_load_ended = key.last is not None and case.signals.window.end - key.last > causes.MIN_LOOP_SECONDS
-    if has_load_ended:
-        return replace(hot_object_finding, until=key.last)
-    return hot_object_finding
+    has_load_ended = key.last is not None and case.signals.window.end - key.last > HOLD_SECONDS
+    until = key.last if has_load_ended else None
+    return replace(hot_object_finding, until=until, measured=_state_measurement(case, key))
+
+
+def _state_measurement(case: Case, key: KeyLoad) -> str:
+    """Name a hot object, and say how much work it was; "" if the input has no name.
+
+    Most of an idle controller's work is still little. So the sentence gives the share of one worker's time.
+    """
+    if not key.name:
+        return ""
+    count = key.reconciles if key.hot_reconciles is None else key.hot_reconciles
+    count = max(1, count)  # a long reconcile may have begun before the episode
+    text = f"{capitalise(format_kind(key.controller))} {key.full_name} had {count:,} reconcile{'s' * (count > 1)}"
+    if key.hot_seconds and key.hot_busy_seconds:
+        share = format_value(min(1.0, key.hot_busy_seconds / key.hot_seconds), "ratio")
+        text += f" in {format_age(key.hot_seconds)}, which took about {share} of {_name_one_worker(case, key)}"
+    if key.writer:
+        text += f"; most of its changes came from {key.writer}"
+    return f"{text}."
+
+
+def _name_one_worker(case: Case, key: KeyLoad) -> str:
+    controller = case.signals.controller(key.controller)
+    if controller is None or not controller.max_concurrent_reconciles.at_least(2.0):
+        return "one reconcile worker"
+    return f"one of {controller.max_concurrent_reconciles.value:.0f} reconcile workers"
 
 
 def _describe_unidentified_object(case: Case) -> Finding:
@@ -281,8 +305,8 @@ def _list_instructions(key: KeyLoad) -> tuple[str, ...]:
         command.append(f"--namespace={key.namespace}")
     command += _SHOW_WRITERS_FLAGS
     if key.writer:
-        return (f"make {key.writer} write to it less often", shlex.join(command))
-    return ("find the client that keeps writing to it, and make it write less", shlex.join(command))
+        return (f"make {key.writer} write to {key.full_name} less often", shlex.join(command))
+    return (f"find the client that keeps writing to {key.full_name}, and make it write less", shlex.join(command))
 
 
 def _find_looping_controller(case: Case) -> Finding | None:
@@ -449,7 +473,7 @@ def _suspect_busiest_object(case: Case, key: KeyLoad) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
-    past_title="one object took most of the operator's time",
+    past_title="one object caused most of its controller's work",
     charted=("reconciles_per_second", "queue_wait_seconds_mean"),
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,

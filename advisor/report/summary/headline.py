@@ -20,7 +20,7 @@ from typing import Final
 from advisor.advice.results.webhook_wording import describe_limiting_webhook
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, has_only_bug, has_own_figures
-from advisor.model.finding import Finding, Severity
+from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import (
     capitalise,
     format_age,
@@ -63,7 +63,7 @@ _MIN_STANDOUT_SHARE: Final = 2.0 / 3.0
 
 Such an object or namespace causes twice as much work as all others together. The only object, or the only namespace, is
 not named for its share, although that is 100%. If both an object and a namespace reach the share, only the object is
-named. The hot object that the first finding is about is named whatever its share (`_describe_standout`).
+named.
 
 No object or namespace is named in this way if the headline is about a stated failure or stuck RayClusters, if it
 already names the objects that occupy the workers, or if the figures are from another problem (`has_own_figures`). Nor
@@ -200,6 +200,8 @@ def _describe_finding(report: Report, finding: Finding) -> str:
     If `get_stuck_clusters` gives any RayClusters, their number is the effect, and nothing is added. If the finding only
     lists such RayClusters, its cause reads "the cause is outside of the operator".
 
+    A finding that states its own measurement gives "CAUSE. MEASUREMENT".
+
     Otherwise the text is only "CAUSE" if the report's figures were measured during another problem, or if the finding
     is no problem and the report has no possible causes either.
 
@@ -218,6 +220,8 @@ def _describe_finding(report: Report, finding: Finding) -> str:
         verb = "is" if stuck_clusters.count == 1 else "are"
         return f"{stuck_clusters.describe_count()} {verb} not ready: {cause}."
 
+    if finding.measured:
+        return f"{cause}. {finding.measured}"
     may_be_problem = is_cause(finding) or bool(report.candidates)
     if not (has_own_figures(report) and may_be_problem):
         return f"{cause}."
@@ -280,32 +284,27 @@ def _name_kind(controller: str) -> str:
 def _describe_standout(report: Report, *, is_over: bool) -> str:
     """Return a sentence that names who causes most of the load, with a space before it; "" if nobody stands out.
 
-    If the first finding is about a hot object (one that is reconciled far too often), the sentence names that object,
-    with its share of its own controller's load. That holds for any share, and also for the only object. Otherwise it
-    names an object, or else a namespace, that takes at least two thirds of the workers' busy time: " Namespace team-a
-    causes 80% of the load." Here an object or namespace that is the only one does not stand out.
+    A first finding about a hot object has its own sentence. Otherwise the sentence names an object, or else a
+    namespace, that takes at least two thirds of the workers' busy time: " Namespace team-a causes 80% of the load." An
+    object or namespace that is the only one does not stand out.
     """
-    subject = report.findings[0].subject
-    hot_keys = [key for key in report.keys if key.hot_share and key.full_name == subject]
-    for key in hot_keys:
-        if key.name:
-            controller = format_kind(key.controller).removesuffix(" object")
-            share = f"{key.hot_share:.0%} of the {controller} controller's load"
-            return _describe_busy_object(key, share, is_over=is_over)
-    if not hot_keys and len(report.keys) > 1:
+    first_finding = report.findings[0]
+    if first_finding.code is FindingCode.HOT_KEY and first_finding.measured:
+        return f" {first_finding.measured}"
+    if len(report.keys) > 1:
         busiest = report.keys[0]
         if busiest.name and busiest.busy_share >= _MIN_STANDOUT_SHARE:
-            return _describe_busy_object(busiest, f"{busiest.busy_share:.0%} of the load", is_over=is_over)
+            return _describe_busy_object(busiest, is_over=is_over)
     return _describe_busy_namespace(report, is_over=is_over)
 
 
-def _describe_busy_object(key: KeyLoad, share: str, *, is_over: bool) -> str:
-    """Return " RayCluster a/b causes SHARE; most of its changes come from WRITER.", with a space before it.
+def _describe_busy_object(key: KeyLoad, *, is_over: bool) -> str:
+    """Return " RayCluster a/b causes 80% of the load; most of its changes come from WRITER.", with a space before it.
 
     The writer is the field manager that changes the object most often. That part is left out if the writer is unknown.
     """
     verb = "caused" if is_over else "causes"
-    text = f" {capitalise(format_kind(key.controller))} {key.full_name} {verb} {share}"
+    text = f" {capitalise(format_kind(key.controller))} {key.full_name} {verb} {key.busy_share:.0%} of the load"
     if not key.writer:
         return f"{text}."
     return f"{text}; most of its changes {'came' if is_over else 'come'} from {key.writer}."

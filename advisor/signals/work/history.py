@@ -118,6 +118,8 @@ class WorkHistory:
             writer=periods[-1].writer,
             hot_share=own.busy_seconds / whole.busy_seconds,
             hot_reconciles=round(own.reconciles),
+            hot_seconds=sum(window.overlap(period.since, period.last) for period in periods),
+            hot_busy_seconds=own.busy_seconds,
         )
 
     def _list_intervals(self, window: Window) -> Iterator[WorkInterval]:

@@ -23,7 +23,7 @@ _MIN_LOAD_WORKERS: Final = 0.05
 """A key that keeps fewer workers busy is not a significant load."""
 _MIN_TURNS: Final = 3
 """Reconciles needed for a comparison while other keys wait, since theirs may take as long."""
-_HOLD_SECONDS: Final = 30.0
+HOLD_SECONDS: Final = 30.0
 """How long a key stays hot after it last met the conditions, so that a scrape each 30 s sees it."""
 _KEYS_IN_PANE: Final = 32
 
@@ -125,7 +125,7 @@ class HotKeys:
         return [
             (period, _Load.measure(period.key, self._list_window(period.key.controller)).share)
             for period in sorted(latest, key=lambda period: (period.found_at, period.key))
-            if abs(now - period.confirmed_at) < _HOLD_SECONDS
+            if abs(now - period.confirmed_at) < HOLD_SECONDS
         ]
 
     def is_hot(self, row: WorkRow) -> bool:
@@ -193,7 +193,7 @@ class HotKeys:
             return
         since, last = spans[0][0], spans[-1][1]
         periods, writer = self.periods.setdefault(key, []), self._find_writer(key, now)
-        if periods and 0.0 <= now - periods[-1].confirmed_at < _HOLD_SECONDS:
+        if periods and 0.0 <= now - periods[-1].confirmed_at < HOLD_SECONDS:
             periods[-1] = replace(periods[-1], last=last, confirmed_at=now, writer=writer or periods[-1].writer)
         else:
             periods.append(HotPeriod(key=key, since=since, last=last, found_at=now, confirmed_at=now, writer=writer))

@@ -454,23 +454,23 @@ groups:
           severity: warning
         annotations:
           summary: Single reconciles are slow, and only one worker is busy.
-          description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: a reconcile took {{ $value | humanizeDuration }} while one worker was busy. Finding hot-key: One object causes most of its controller''s work. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
           runbook: The advisor's web page Queues names the object. Without a watcher, look for a RayCluster that is being scaled by hundreds of Pods.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayonereconciletakeslong'
       - alert: KubeRayLowPriorityStarved
         expr: |-
-          sum by (cluster, namespace, job, controller) (min_over_time(workqueue_depth{job=~"@OPERATOR_JOB@",priority=~"-.+"}[10m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+          sum by (cluster, namespace, job, controller) (workqueue_depth{job=~"@OPERATOR_JOB@",priority=~"-.+"} unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
           >= 1
-          and sum by (cluster, namespace, job, controller) (avg_over_time(workqueue_depth{job=~"@OPERATOR_JOB@",priority="0"}[10m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+          and sum by (cluster, namespace, job, controller) (avg_over_time(workqueue_depth{job=~"@OPERATOR_JOB@",priority="0"}[5m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
           >= 1
-        for: 10m
+        for: 5m
         keep_firing_for: 15m
         labels:
           severity: warning
         annotations:
-          summary: Keys of low priority are never reconciled.
-          description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} keys of low priority stay ready, because keys of priority 0 keep arriving. Finding priority-starvation: Low-priority objects get no reconcile worker. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
-          runbook: The advisor's web page Queues shows when this began. Do not trust the wait histogram, which counts these keys only after they leave the queue.
+          summary: Objects of low priority get no reconcile worker.
+          description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} objects wait at low priority, because objects of priority 0 keep all workers busy. Finding priority-starvation: Low-priority objects get no reconcile worker. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          runbook: A restart puts all running RayJobs and RayServices at this priority. While they wait, a job's end or a service's failure can go unnoticed. With a watcher, the advisor's incident names them. Do not trust the wait histogram, which counts an object only after it leaves the queue.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberaylowprioritystarved'
   - name: kuberay-advisor.alerts.client
     rules:
@@ -765,8 +765,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: One object keeps a worker of the operator busy, or is in a loop.
-          description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} {{ if $labels.step }}is in a loop: the step {{ $labels.step }} repeats {{ printf "%.2f" $value }} times a second{{ if $labels.driver }}, driven by {{ $labels.driver }}{{ end }}{{ else }}keeps a worker busy{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}{{ end }}. Finding hot-key: One object takes most of the operator''s time. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          summary: One object causes most of its controller's work, or is in a loop.
+          description: '{{ $labels.controller }}: {{ $labels.object_namespace }}/{{ $labels.object_name }} {{ if $labels.step }}is in a loop: the step {{ $labels.step }} repeats {{ printf "%.2f" $value }} times a second{{ if $labels.driver }}, driven by {{ $labels.driver }}{{ end }}{{ else }}causes most of its controller''s work{{ if $labels.writer }}; most writes to it come from {{ $labels.writer }}{{ end }}{{ end }}. Finding hot-key: One object causes most of its controller''s work. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
           runbook: For a loop, `kubectl kuberay-advisor why {{ $labels.controller }}/{{ $labels.object_name }} --namespace {{ $labels.object_namespace }}` quotes what drives it, and has the fix for its team. The advisor's web page Queues shows the object's share of the operator's work, and who writes to it.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayhotkey'
       - alert: KubeRayLowPriorityWaits

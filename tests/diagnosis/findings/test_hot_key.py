@@ -191,3 +191,13 @@ def test_backlog_refutes_a_reconcile_loop() -> None:
 
 def test_logged_key_is_hot_only_by_the_rule_of_the_log() -> None:
     assert examine(CODE, case(controller(), replace(key(reconciles=900), hot_share=None))) is None
+
+
+def test_light_hot_object_is_named_with_its_share_of_one_worker() -> None:
+    hot = replace(key(share=0.9), since=1000.0, last=1100.0, writer="annotator", reconciles=1200)
+    hot = replace(hot, hot_share=0.6, hot_reconciles=1200, hot_seconds=100.0, hot_busy_seconds=5.0)
+
+    finding = must_find(CODE, case(controller(workers=10.0), hot))
+
+    assert all(fact in finding.measured for fact in ("team/big", "1,200", "5% of one of 10", "annotator"))
+    assert "team/big" in finding.next_steps[0]

@@ -70,8 +70,8 @@ def test_severity_follows_rate_duration_and_wait(episode, severity):
     assert rate(CODE, episode) is severity
 
 
-@table("last, until", a_minute_ago=(1040.0, None), earlier=(1039.0, 1039.0), just_now=(1090.0, None))
-def test_load_is_over_after_more_than_a_minute(last, until):
+@table("last, until", half_a_minute_ago=(1070.0, None), earlier=(1069.0, 1069.0), just_now=(1090.0, None))
+def test_load_is_over_after_more_than_half_a_minute(last, until):
     assert must_find(CODE, case(_hot(since=1000.0, last=last))).until == until
 
 

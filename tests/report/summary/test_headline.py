@@ -141,7 +141,7 @@ def make_namespaces(*shares):
     )
 
 
-HOT = make_finding(FindingCode.HOT_KEY, subject="team/k0")
+HOT = make_finding(FindingCode.HOT_KEY, subject="team/k0", measured="RayCluster team/k0 had 900 reconciles.")
 BUSY_NAMESPACE = {"namespaces": make_namespaces(0.8, 0.2)}
 
 
@@ -156,7 +156,8 @@ BUSY_NAMESPACE = {"namespaces": make_namespaces(0.8, 0.2)}
         "past writer": (OVER, {"keys": make_keys(0.9, 0.1, writer="argo")}, ["caused 90%", "came from argo"]),
         "namespace": (FINDING, {"namespaces": make_namespaces(2 / 3, 0.1)}, ["n0 causes 67%"]),
         "past namespace": (OVER, BUSY_NAMESPACE, ["n0 caused 80%"]),
-        "hot": (HOT, {"keys": make_keys(0.1, hot_share=0.3)}, ["k0 causes 30%"]),
+        "hot": (HOT, BUSY_NAMESPACE, ["k0 had 900", "!n0"]),
+        "hot after the main episode": (HOT, {"episodes": ()}, ["k0 had 900"]),
         "hot but not the subject": (FINDING, {"keys": make_keys(0.1, hot_share=0.3)}, ["!%"]),
         "incident": (CRITICAL, BUSY_NAMESPACE | {"incidents": (make_incident(),)}, ["39 s", "causes 80%"]),
         "holders": (CRITICAL, BUSY_NAMESPACE | {"incidents": (make_incident(holders=("RayJob a/b",)),)}, ["!%"]),
