@@ -17,6 +17,7 @@ from advisor.sources.prometheus.operators import Operator
 from advisor.sources.prometheus.promql import Matcher
 from advisor.sources.prometheus.query_plan import PlannedQuery, plan_queries
 from advisor.sources.prometheus.source import USUAL_INTERVAL
+from advisor.sources.prometheus.surroundings import make_shared_matchers
 from advisor.sources.specs import PrometheusSpec
 from advisor.sources.text.log_time import to_unix_seconds
 
@@ -39,7 +40,12 @@ def make_request(given: Mapping[str, Any]) -> PrometheusSpec:
 def explain_queries(spec: PrometheusSpec) -> str:
     """Describe the queries for one operator, without sending any."""
     where, span = make_filter(spec, None), get_time_range(spec, time.time())
-    operator = Operator(where.cluster, where.namespace, where.job, where.cluster_label, further=where.matchers)
+    # For any other matcher, only the store knows which value the operator has.
+    exact = [matcher for matcher in where.matchers if matcher.operator == "="]
+    shared = make_shared_matchers(exact, [{matcher.label: matcher.value for matcher in exact}])
+    operator = Operator(
+        where.cluster, where.namespace, where.job, where.cluster_label, further=where.matchers, shared=shared
+    )
     notes = (
         f"Assumed: one scrape in {USUAL_INTERVAL:.0f} s. Queries for the operator and its Pods come first.",
         "[...]: the busiest times, known after the queries before.",

@@ -15,7 +15,8 @@ from advisor.signals.samples.curves import LONGEST_PAUSE, merge_times
 from advisor.signals.samples.series_names import VANISHED_LABEL
 from advisor.sources.prometheus.client import PrometheusClient, Query
 from advisor.sources.prometheus.operators import Operator
-from advisor.sources.prometheus.promql import selector
+from advisor.sources.prometheus.promql import Matcher, format_label, selector
+from advisor.sources.prometheus.surroundings import select_agreeing
 
 _UP: Final = "up"
 _MAX_HOLES: Final = 20
@@ -48,7 +49,9 @@ def read_absences(
         start = max(hole.start, last_seen + step_seconds)
         end = min(hole.end if hole.end == span.end else hole.end - step_seconds, last_seen + MAX_BLIND_SECONDS)
         if start < end:
-            absent.update(_list_other_scrapes(client, operator, Window(start, end), step_seconds))
+            # From the operator's last scrape on, since that time shows which labels the other targets have.
+            scrapes = _list_other_scrapes(client, operator, Window(last_seen, end), step_seconds)
+            absent.update(time for time in scrapes if time >= start)
     return (
         [Series(_UP, {VANISHED_LABEL: "true"}, array("d", sorted(absent)), array("d", [0.0] * len(absent)))]
         if absent
@@ -68,8 +71,13 @@ def _find_last_scrape(client: PrometheusClient, operator: Operator, before: floa
 
 
 def _list_other_scrapes(client: PrometheusClient, operator: Operator, span: Window, step_seconds: float) -> list[float]:
-    matchers = [matcher for matcher in operator.matchers() if matcher.label not in ("namespace", "job")]
+    chosen_copy = [matcher for matcher in operator.further if matcher.label in operator.copy_labels]
+    matchers = [*operator.select_cluster(), *chosen_copy]
+    if operator.shared:
+        matchers.append(Matcher("job", "!=", operator.job))
+    kept = ", ".join(format_label(matcher.label) for matcher in operator.shared)
+    newest = f"max by ({kept}) " if kept else "max"
     # A query repeats the last sample for five minutes into a gap, so only its own time shows a scrape.
-    query = Query(f"max(timestamp({selector([_UP], matchers)}))", "whether other targets were scraped meanwhile")
+    query = Query(f"{newest}(timestamp({selector([_UP], matchers)}))", "whether other targets were scraped meanwhile")
     found = client.range(query, span.start, span.end, step_seconds).series
-    return [time for series in found for time in series.values if time in span]
+    return [time for series in select_agreeing(found, operator.shared) for time in series.values if time in span]

@@ -18,7 +18,7 @@ from advisor.sources.prometheus.promql import Matcher
 
 COMPARED: Final = ("process_cpu_seconds_total", "process_start_time_seconds")
 """Series that every scrape of a process has, and that no two processes have in common."""
-_TARGET_LABELS: Final = frozenset({"container", "endpoint", "instance", "node", "pod", "pod_template_hash", "uid"})
+TARGET_LABELS: Final = frozenset({"container", "endpoint", "instance", "node", "pod", "pod_template_hash", "uid"})
 """Labels that differ between the Pods of one operator."""
 _COMPARISONS: Final = 200
 _MAJORITY: Final = 0.5
@@ -181,9 +181,9 @@ def check_leaders(found: Iterable[Series], longest: float, where: str, *, may_sh
         if common <= longest or first.labels.get("controller") != second.labels.get("controller"):
             continue
         differing = {name for name, _ in first.labels.items() ^ second.labels.items()}
-        label = min(differing, key=lambda label: (label in _TARGET_LABELS, label != "pod", label))
+        label = min(differing, key=lambda label: (label in TARGET_LABELS, label != "pod", label))
         error = _make_ambiguity_error(label, (leader.labels.get(label, "") for leader in (first, second)), where)
-        if not may_share or label not in _TARGET_LABELS:
+        if not may_share or label not in TARGET_LABELS:
             raise error
         return f"several Pods run the same controllers, and are read as one operator ({error.hint})"
     return ""

@@ -20,6 +20,7 @@ from advisor.model.signal import Window
 from advisor.sources.prometheus.client import PrometheusClient, Query
 from advisor.sources.prometheus.copies import find_copy_labels
 from advisor.sources.prometheus.promql import Matcher, equal, selector
+from advisor.sources.prometheus.surroundings import make_shared_matchers
 
 MARK: Final = "controller_runtime_max_concurrent_reconciles"
 """Series that every operator on controller-runtime exposes for each controller from its start."""
@@ -71,6 +72,8 @@ class Operator:
     """Name of its leader-election lease, where known."""
     copy_labels: tuple[str, ...] = ()
     """Labels that differ between series of the same target, such as the replica label of an HA pair."""
+    shared: tuple[Matcher, ...] = ()
+    """What the user's matchers mean for the series of other exporters."""
 
     @property
     def is_kuberay(self) -> bool:
@@ -105,6 +108,10 @@ class Operator:
     def place(self) -> tuple[Matcher, ...]:
         """Return matchers for its cluster and namespace."""
         return equal([(self.cluster_label, self.cluster), ("namespace", self.namespace)])
+
+    def select_cluster(self) -> tuple[Matcher, ...]:
+        """Return matchers for the series of any program in its cluster."""
+        return (*equal([(self.cluster_label, self.cluster)]), *self.shared)
 
 
 def make_finders(matchers: Iterable[Matcher], profile: Profile | None = None) -> list[str]:
@@ -150,6 +157,7 @@ def group_operators(
             further=further,
             lease=next(iter(_values((member for member in members if member.get("__name__") == LEASE), "name")), ""),
             copy_labels=find_copy_labels(members, ("controller", "name")),
+            shared=make_shared_matchers(further, members),
         )
         for key, members in sorted(by_operator.items())
     )

@@ -1,8 +1,8 @@
 """Queries of an analysis to a store, with purpose and cost.
 
 A short range is read as raw samples. A long one takes two passes: a coarse one at steps of a minute or more, without
-histogram buckets, then a fine one over the busiest spans, with raw samples and buckets. Both are limited, so that a
-month costs as much as a week.
+histogram buckets, then a fine one over the busiest spans, which reads all series as for a short range. Both are
+limited, so that a month costs as much as a week.
 """
 
 import math
@@ -69,6 +69,7 @@ class Plan:
         first: queries over the whole range.
         further: later queries, which need the names of the operator's Pods.
         fine: query for raw samples of the busiest spans; None for a short range, which ``first`` reads as raw samples.
+        fine_further: the other queries for each of those spans.
     """
 
     span: Window
@@ -77,6 +78,12 @@ class Plan:
     further: tuple[Pass, ...]
     fine: Pass | None
     coarse_step: float | None
+    fine_further: tuple[Pass, ...] = ()
+
+    @property
+    def fine_passes(self) -> tuple[Pass, ...]:
+        """All queries for each of the busiest spans."""
+        return () if self.fine is None else (self.fine, *self.fine_further)
 
     @property
     def fine_points(self) -> int:
@@ -103,8 +110,18 @@ def make_plan(
         return Plan(span, interval, first, further, None, None)
     step = coarse_step(span, interval)
     first = tuple(Pass(query, step) for query in queries.plain())
-    further = tuple(Pass(query, step) for query in (container, *computed))
-    return Plan(span, interval, first, further, Pass(queries.get_all(), None), step)
+    sums = _join_queries(computed)
+    fine, *fine_further = (*(Pass(query, None) for query in queries.list_raw()), Pass(sums, interval))
+    return Plan(span, interval, first, (Pass(container, step), Pass(sums, step)), fine, step, tuple(fine_further))
+
+
+def _join_queries(queries: Sequence[Query]) -> Query:
+    """Return one query for the results of several, which have no metric in common."""
+    return Query(
+        " or on (__name__) ".join(f"({query.text})" for query in queries if query.text),
+        "; ".join(query.purpose for query in queries),
+        tuple(text for query in queries for text in query.by_name),
+    )
 
 
 def coarse_step(span: Window, interval: float) -> float:
@@ -126,17 +143,13 @@ def make_copies_pass(operator: Operator, span: Window, interval: float) -> Pass:
 
 def make_server_starts_query(operator: Operator, instances: Collection[str]) -> Query:
     """Return the query for the start times of the processes at some targets of API servers."""
-    targets = (*_select_cluster(operator), Matcher.one_of("instance", sorted(instances)))
+    targets = (*operator.select_cluster(), Matcher.one_of("instance", sorted(instances)))
     # Another program can have the same instance, such as a node's name. Each API server renews a lease of its own.
     lease_writes = equal([("resource", LEASES), ("verb", "PUT")])
     servers = selector(["apiserver_request_duration_seconds_count"], (*targets, *lease_writes))
     kept = ", ".join(map(format_label, sorted({"__name__", "instance", *operator.copy_labels})))
     text = f"max by ({kept}) ({selector([CLOCK], targets)} and on (job, instance) {servers})"
     return Query(text, "which API server has answered each scrape")
-
-
-def _select_cluster(operator: Operator) -> list[Matcher]:
-    return [matcher for matcher in operator.place() if matcher.label != "namespace"]
 
 
 def is_short(span: Window, interval: float) -> bool:
@@ -167,6 +180,7 @@ class _Queries:
         self._operator = operator
         self._labels = labels
         self._sum_by = selection.aggregated
+        self._shared_labels = [matcher.label for matcher in operator.shared]
         self._names: dict[Scope, list[str]] = {scope: [] for scope in Scope}
         for name in sorted({*selection.names, *selection.aggregated}):
             undeclared = Scope.RAY_OBJECTS if name in selection.aggregated else Scope.PROCESS
@@ -185,10 +199,17 @@ class _Queries:
         """Return the query for histogram buckets."""
         return self._make_query(self._list_buckets(), "distribution of reconcile time, API time and limiter wait")
 
-    def get_all(self) -> Query:
-        """Return the query for all series of the operator itself."""
+    def list_raw(self) -> tuple[Query, ...]:
+        """Return queries for all series of the operator and its container.
+
+        Where the Pods' names select both, that is one query. It also brings other jobs of those Pods.
+        """
+        operator, purpose = self._operator, "the same as scraped, with distributions"
         names = (*self._list_plain(*_OWN), *self._list_buckets(), *self._list_native(*_OWN))
-        return self._make_query(names, "the same as scraped, with distributions")
+        if operator.further or not operator.pods:
+            return self._make_query(names, purpose), self.container()
+        matchers = (*operator.place(), Matcher.one_of("pod", operator.pods))
+        return (make_query((*names, *self._names[Scope.CONTAINER]), matchers, purpose),)
 
     def container(self) -> Query:
         """Return the query for kubelet's and kube-state-metrics' series on the container."""
@@ -212,22 +233,22 @@ class _Queries:
         own = equal([(OPERATOR_NAMESPACE_LABEL, operator.namespace)])
         if operator.pods:
             own += (Matcher.one_of(OPERATOR_POD_LABEL, operator.pods),)
-        matchers = (*_select_cluster(operator), *own)
+        matchers = (*operator.select_cluster(), *own)
         # Several sidecars, or copies of one, state the same of a Pod.
-        kept = f"__name__, {OPERATOR_POD_LABEL}, setting, version"
+        kept = self._format_kept((OPERATOR_POD_LABEL, "setting", "version"))
         names = self._names[Scope.OPERATOR_PODS] if own else ()
         return tuple(f"max by ({kept}) ({selector([name], matchers)})" for name in names)
 
     def api_server(self) -> Query:
         """Return the query for the API server's series, each with its declared matchers."""
-        cluster = _select_cluster(self._operator)
+        cluster = self._operator.select_cluster()
         texts, parts = [], []
         for family, group in groupby(self._names[Scope.API_SERVER], key=SERIES.__getitem__):
             names, matchers = list(group), [*starmap(Matcher.one_of, family.matchers), *cluster]
             texts.append(self._sum(Scope.API_SERVER, names, matchers))
             parts += [self._sum(Scope.API_SERVER, [name], matchers) for name in names]
         # Several watchers, or copies of one, state the same of a webhook.
-        kept = ", ".join(("__name__", *WEBHOOK_LABELS))
+        kept = self._format_kept(WEBHOOK_LABELS)
         webhooks = [f"min by ({kept}) ({selector([name], cluster)})" for name in self._names[Scope.WEBHOOKS]]
         texts += webhooks
         parts += webhooks
@@ -251,7 +272,11 @@ class _Queries:
         labels = {label for name in self._names[scope] for label in self._sum_by[name]}.union(
             self._operator.copy_labels
         )
-        return f"sum by (__name__, {', '.join(map(format_label, sorted(labels)))}) ({selector(names, matchers)})"
+        return f"sum by ({self._format_kept(sorted(labels))}) ({selector(names, matchers)})"
+
+    def _format_kept(self, labels: Iterable[str]) -> str:
+        """List the labels that an aggregation keeps: these, and those by which `select_nearest` chooses."""
+        return ", ".join(map(format_label, dict.fromkeys(("__name__", *labels, *self._shared_labels))))
 
 
 def select_spans(spans: Sequence[Window], points: int, interval: float, margin: float) -> tuple[Window, ...]:
@@ -298,6 +323,10 @@ def plan_queries(operator: Operator, selection: Selection, span: Window, interva
             requests = math.ceil(points / Limits().points)
             purpose = f"{planned.query.purpose}, step {planned.step:.0f} s"
             yield PlannedQuery("query_range", purpose, planned.query.text, points, requests)
-    if plan.fine is not None:
-        query = plan.fine.query
-        yield PlannedQuery("query", query.purpose, f"{query.text}[...]", plan.fine_points, MAX_SPANS)
+    for planned in plan.fine_passes:
+        query = planned.query
+        if planned.step is None:
+            yield PlannedQuery("query", query.purpose, f"{query.text}[...]", plan.fine_points, MAX_SPANS)
+        else:
+            purpose = f"{query.purpose}, step {planned.step:.0f} s"
+            yield PlannedQuery("query_range", purpose, query.text, plan.fine_points, MAX_SPANS)

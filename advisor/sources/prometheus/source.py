@@ -19,7 +19,7 @@ from advisor.signals.episodes import CutRules, cut_episodes
 from advisor.signals.metrics.controllers import ControllerSeries, controller_series
 from advisor.signals.metrics.process import OPERATOR_CONTAINERS
 from advisor.signals.samples.curves import get_usual_pause
-from advisor.signals.samples.instances import Instances, get_instance
+from advisor.signals.samples.instances import Instances, get_instance, is_foreign
 from advisor.signals.samples.server_targets import SERVER_SERIES
 from advisor.sources.prometheus.absences import read_absences
 from advisor.sources.prometheus.api_servers import is_shared, split_by_process
@@ -43,6 +43,7 @@ from advisor.sources.prometheus.query_plan import (
     probe_query,
     select_spans,
 )
+from advisor.sources.prometheus.surroundings import select_nearest
 
 
 def align_to_scrapes(series: Iterable[Series], computed: frozenset[str], step: float) -> list[Series]:
@@ -179,14 +180,17 @@ class PrometheusSource:
         # The index of a store may not cover the whole range, so its Pods are known only now.
         pods = {series.labels["pod"] for series in samples if series.name == CLOCK and "pod" in series.labels}
         self._operator = replace(self._operator, pods=tuple(sorted(pods.union(self._operator.pods))))
-        further = make_plan(self._operator, selection, self._span, interval, self._labels).further
-        samples += self._separate_api_servers(self._read(further, self._span), plan.coarse_step or plan.interval)
+        plan = make_plan(self._operator, selection, self._span, interval, self._labels)
+        samples += self._read(plan.further, self._span)
+        samples = align_to_scrapes(samples, _objects(selection), plan.coarse_step or plan.interval)
+        fine_spans: Sequence[Window] = ()
         if plan.fine is None:
             self._note_interval_change(samples, plan.interval)
         else:
-            samples = self._refine(samples, plan, plan.fine, selection)
+            fine_spans = self._choose_fine_spans(samples, plan, selection)
+            samples = self._refine(samples, plan, fine_spans, selection)
             self.is_coarse = True
-        samples = align_to_scrapes(samples, _objects(selection), plan.coarse_step or plan.interval)
+        samples = self._separate_api_servers(select_nearest(samples, self._operator.shared), plan, fine_spans)
         self._version = _version(samples)
         self.notes.extend(ReadNote(where=self._client.name, message=text) for text in self._client.warnings)
         return self._store((*samples, *absences))
@@ -234,14 +238,17 @@ class PrometheusSource:
             self._add_note(f"not known whether the operator was down where it has no samples: {error}")
             return []
 
-    def _separate_api_servers(self, samples: list[Series], step_seconds: float) -> list[Series]:
+    def _separate_api_servers(self, samples: list[Series], plan: Plan, fine_spans: Sequence[Window]) -> list[Series]:
         """Give each API server its own series, where a target has reached several."""
         targets = {get_instance(series.labels) for series in samples if series.name in SERVER_SERIES}
         if not targets or self._labels:  # a down-sampled value is of many scrapes
             return samples
         query = make_server_starts_query(self._operator, targets)
         try:
-            start_times = self._read((Pass(query, step_seconds),), self._span)
+            start_times = self._read((Pass(query, plan.coarse_step or plan.interval),), self._span)
+            # Each read of the counters needs its start time. Servers that answer in turn can hide between coarse steps.
+            for span in fine_spans:
+                start_times = splice(start_times, self._read((Pass(query, plan.interval),), span), span)
         except StoreError as error:
             self._add_note(f"not known whether several API servers answer at one address: {error}")
             return samples
@@ -340,7 +347,7 @@ class PrometheusSource:
             (series for result in results for series in result.series),
             (histogram for result in results for histogram in result.histograms),
             # As with classic histograms, buckets are read only from raw samples.
-            buckets=all(query_pass.step is None for query_pass in passes),
+            buckets=any(query_pass.step is None for query_pass in passes),
         )
         return self._copies.select(merged)
 
@@ -350,18 +357,26 @@ class PrometheusSource:
             return self._client.samples(query_pass.query, span.start, span.end)
         return self._client.range(query_pass.query, span.start, span.end, query_pass.step)
 
-    def _refine(self, samples: list[Series], plan: Plan, fine: Pass, selection: Selection) -> list[Series]:
-        """Replace the coarse samples of the busiest spans with raw ones."""
+    def _is_of_other_job(self, series: Series) -> bool:
+        """Whether a series is of another process in the operator's Pod, such as the watcher."""
+        job = self._operator.job
+        return bool(job) and not is_foreign(series.name) and series.labels.get("job", job) != job
+
+    def _choose_fine_spans(self, samples: Sequence[Series], plan: Plan, selection: Selection) -> Sequence[Window]:
+        """Return the busiest spans, or else the end of the range."""
         margin = 2 * max(plan.interval, plan.coarse_step or 0.0)
         computed = _objects(selection)
         ranked = find_busiest_spans(self._store(series for series in samples if series.name not in computed)) or (
             Window(plan.span.end - margin, plan.span.end),
         )
-        spans = select_spans(ranked[:MAX_SPANS], plan.fine_points, plan.interval, margin)
+        return select_spans(ranked[:MAX_SPANS], plan.fine_points, plan.interval, margin)
+
+    def _refine(self, samples: list[Series], plan: Plan, spans: Sequence[Window], selection: Selection) -> list[Series]:
+        """Replace the coarse samples of some spans with those that a short range would have."""
         for span in spans:
-            raw = self._read((fine,), span)
+            raw = [series for series in self._read(plan.fine_passes, span) if not self._is_of_other_job(series)]
             self._note_interval_change(raw, plan.interval)
-            samples = splice(samples, raw, span)
+            samples = splice(samples, align_to_scrapes(raw, _objects(selection), plan.interval), span)
         seconds = sum(span.seconds for span in spans)
         self._add_note(
             f"read at one sample in {plan.coarse_step:.0f} s, and {seconds / 3600:.1f} h in {len(spans)} "

@@ -39,7 +39,7 @@ class Limits:
     """How often a range that the store refuses as too large is halved."""
     in_flight: int = 2
     """Concurrent requests."""
-    requests: int = 200
+    requests: int = 300
     """Total number of requests, including retries."""
     series: int = 10_000
     """Label sets in one response of the series index."""
