@@ -46,7 +46,11 @@ _MAX_NAMED: Final = 10
 _INDEX_SECONDS: Final = 12 * 3600.0
 """Azure's index covers the last 12 hours of a range at most (MicrosoftDocs/azure-docs, articles/azure-monitor/
 essentials/prometheus-api-promql.md)."""
-_BY_CHART: Final = " (metrics.serviceMonitor.enabled in KubeRay's chart)"
+_BY_CHART: Final = (
+    " KubeRay's chart needs metrics.serviceMonitor.enabled=true. kube-prometheus-stack also needs the name of its Helm "
+    "release in metrics.serviceMonitor.additionalLabels.release, or before KubeRay 1.7 in "
+    "metrics.serviceMonitor.selector.release"
+)
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -183,8 +187,8 @@ def choose_operator(
         raise NothingToAnalyseError(
             f"no series {MARK} in this time, so no operator is scraped into this store",
             where=where,
-            hint=f"is the operator's /metrics scraped{_BY_CHART if wanted.is_kuberay else ''}, "
-            "by a Prometheus that this store belongs to, and in this time (--last, --until)?",
+            hint="is the operator's /metrics scraped, by a Prometheus that this store belongs to, "
+            f"and in this time (--last, --until)?{_BY_CHART if wanted.is_kuberay else ''}",
         )
     candidates = select_operators(operators, narrowed=narrowed, profile=profile)
     if len(candidates) == 1:

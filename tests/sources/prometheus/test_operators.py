@@ -73,7 +73,8 @@ def test_several_operators_are_listed_not_guessed() -> None:
 def test_no_operator_suggests_the_service_monitor() -> None:
     with pytest.raises(NothingToAnalyseError) as caught:
         choose_operator((), narrowed=False, where="store")
-    assert "metrics.serviceMonitor.enabled" in caught.value.hint
+    for value in ("enabled", "additionalLabels.release", "selector.release"):
+        assert f"metrics.serviceMonitor.{value}" in caught.value.hint
 
 
 def test_standby_replica_is_found_by_its_lease() -> None:
