@@ -12,12 +12,11 @@ One step goes only a bounded way (`step.py`). If that is too little, the rollout
 The workers from this calculation are rounded up, and QPS and CPU get room to spare. `size_for_backlog` has the details.
 """
 
-from collections.abc import Mapping
 from typing import Final
 
 from advisor.advice.bounds import list_allowed
-from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limits import Limits
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.backlog import Backlog, Demand
 from advisor.advice.search import choose_at_least, estimate_needs
@@ -32,7 +31,7 @@ advice. The recommended number can still be another one: a backlog that needs mo
 may cut the number."""
 
 
-def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> SettingValues:
+def size_for_backlog(inputs: AdviceInputs, limits: Limits) -> SettingValues:
     """Return the settings that have to rise for the present backlog, with their values.
 
     The result is empty without a backlog, and while the effect of a rollout on the backlog is still being measured.
@@ -52,7 +51,7 @@ def size_for_backlog(inputs: AdviceInputs, ceilings: Mapping[str, Ceiling]) -> S
         return SettingValues()
     present = inputs.present
     rulings = backlog.load.rulings
-    allowed = list_allowed([LoadModel(backlog.load, inputs)], ceilings, inputs)
+    allowed = list_allowed([LoadModel(backlog.load, inputs)], limits, inputs)
     demand = backlog.find_largest_demand(inputs.policy)
     needed_workers = demand.count_needed_workers(inputs.policy)
 

@@ -1,7 +1,7 @@
 """The values that each setting may have, and the search within those values.
 
 The search knows only what a setting gains, and a model never shows harm that was not measured. So everything that
-protects the cluster narrows the list of values before the search begins: the ceilings (`ceilings.py`), the policy's
+protects the cluster narrows the list of values before the search begins: the ceilings (`limits.py`), the policy's
 limits, and the size of one step (`step.py`). So the search cannot raise a setting beyond these bounds. `list_allowed`
 makes the lists.
 
@@ -15,8 +15,8 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from advisor.advice.changes import Ceiling
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.load_model import LoadModel
 from advisor.advice.patches import Target
 from advisor.advice.results.upgrade import find_qps_release
@@ -36,9 +36,7 @@ may show that the limit can stay, or that a smaller rise of QPS is enough. An un
 this multiple of the operator's use of CPU would reach the policy's limit."""
 
 
-def search_within(
-    models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], standing: Sizing, inputs: AdviceInputs
-) -> Sizing:
+def search_within(models: Sequence[LoadModel], limits: Limits, standing: Sizing, inputs: AdviceInputs) -> Sizing:
     """Return the settings for some loads.
 
     The present settings are preferred, and then the ``standing`` ones, which were recommended before. Other settings
@@ -49,7 +47,7 @@ def search_within(
     limit (an infinite one), although the search found one (`_drop_needless_limit`).
     """
     current = inputs.present.sizing
-    allowed = list_allowed(models, ceilings, inputs)
+    allowed = list_allowed(models, limits, inputs)
     preferred = [sizing for sizing in (current, standing) if _can_stay(sizing, allowed, models, current)]
     outcomes: list[Model] = [model.get_outcome for model in models]
     if inputs.planned is not None:
@@ -100,18 +98,18 @@ def _select_enough_for_polls(workers: Sequence[float], models: Sequence[LoadMode
     return [value for value in workers[1:] if value >= busy_workers] or workers[-1:]
 
 
-def step_within(model: LoadModel, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Sizing:
+def step_within(model: LoadModel, limits: Limits, inputs: AdviceInputs) -> Sizing:
     """Return the settings of one whole step below the ceilings, for a load that no model can size.
 
     `size_try` gives the values. If the present CPU limit is unknown, `_drop_needless_limit` may leave the new limit
     out.
     """
-    allowed = list_allowed([model], ceilings, inputs)
+    allowed = list_allowed([model], limits, inputs)
     return _drop_needless_limit(size_try(model, allowed, inputs), allowed, inputs)
 
 
 def list_allowed(
-    models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
+    models: Sequence[LoadModel], limits: Limits, inputs: AdviceInputs
 ) -> dict[SettingName, Sequence[float]]:
     """Return the values that the concurrency, QPS and CPU limit may each have, in rising order.
 
@@ -125,6 +123,7 @@ def list_allowed(
         name: inputs.candidates.get(name) or _list_values(name, models, inputs.target, inputs.policy)
         for name in SIZING_SETTINGS
     }
+    ceilings = limits.list_ceilings(Purpose.STEP)
     for name in allowed.keys() & ceilings.keys():
         highest = max(inputs.present.get_limit(name), min(allowed[name][-1], ceilings[name].value))
         lower_values = [value for value in allowed[name] if value < highest]

@@ -8,8 +8,9 @@ Pods skip a webhook instead, no later step undoes that, so the workers go straig
 import math
 from collections.abc import Sequence
 
-from advisor.advice.ceilings import bound_by_capacity, find_worker_ceiling
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limit_finding import count_capacity_workers
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.load_model import LoadModel
 from advisor.advice.server.rows import CLEAR_FACTOR, FAR_FACTOR, SAME_FACTOR
 from advisor.model.advice import Capacity
@@ -17,7 +18,7 @@ from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import Sizing
 
 
-def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> Sizing | None:
+def find_step_to_capacity(models: Sequence[LoadModel], limits: Limits, inputs: AdviceInputs) -> Sizing | None:
     """Return the present settings with other workers, if the API server's capacity calls for those; otherwise None."""
     capacity = inputs.capacity
     present = inputs.present
@@ -26,7 +27,8 @@ def find_step_to_capacity(models: Sequence[LoadModel], inputs: AdviceInputs) -> 
     fewer_workers = _choose_fewer_workers(capacity, inputs)
     if capacity.is_harmful and present.workers >= min(capacity.tried_workers, FAR_FACTOR * fewer_workers):
         return present.sizing.with_value(SettingName.CONCURRENCY, fewer_workers)
-    most_workers = min(find_worker_ceiling(inputs).value, max(capacity.workers, inputs.policy.first_step_workers))
+    ceiling = limits.get_ceiling(SettingName.CONCURRENCY, Purpose.STEP)
+    most_workers = min(ceiling.value, max(capacity.workers, inputs.policy.first_step_workers))
     has_room = SAME_FACTOR * present.workers < min(most_workers, capacity.workers)
     # A backlog is sized within the same ceiling, together with its QPS and CPU.
     if has_room and inputs.backlog is None and any(_has_gone_back_too_far(model, inputs) for model in models):
@@ -50,7 +52,7 @@ def _choose_fewer_workers(capacity: Capacity, inputs: AdviceInputs) -> float:
     Each analysis measures the capacity a little differently. If 6 workers are recommended and the capacity now seems to
     be 5, the 6 stay, so that the user is not sent a new value every few minutes.
     """
-    workers = bound_by_capacity(capacity, inputs).value
+    workers = count_capacity_workers(capacity, inputs)
     if capacity.has_failures and not capacity.lets_pods_skip:
         workers = max(workers, float(math.ceil(capacity.tried_workers / FAR_FACTOR)))
     recommended = inputs.unapplied.get(SettingName.CONCURRENCY, math.inf)

@@ -6,7 +6,7 @@ A change that made things worse sets a *ceiling*, so that the same values are no
 from 8 to 32 workers did worse. If 16 workers or more are wanted later, the concurrency is held at 8. (Settings act by
 their ratios, so 16 is halfway between 8 and 32.) The ceiling ends when a later rollout of such values does better, or
 when the change is forgotten (`ChangeRules.memory_seconds`). A change that also installed another release sets no
-ceiling. `find_ceilings` and `AdviceInputs.valid_changes` have the details.
+ceiling. `Limits.for_values` and `AdviceInputs.valid_changes` have the details.
 
 The errors of earlier predictions correct the next one. Suppose that a delay turned out three times as long as
 predicted. One noisy run should not count in full, so the correction is the geometric mean of the errors and of one
@@ -84,45 +84,28 @@ class HarmfulChange(NamedTuple):
         return lowered if others <= set(RESOURCE_LIMITS) else set()
 
 
-class Ceiling(NamedTuple):
-    """The highest value that may be recommended for a setting, and the reason that the user is given for this bound.
-
-    A setting that is above its ceiling already does not rise, but is not lowered for that reason alone.
-    """
-
-    value: float
-    reason: str
-    # If a webhook gives the bound: its name, and a sentence on its rate. Such a bound exists on quiet days too, so it
-    # is named only where it holds workers back.
-    webhook: str = ""
-    evidence: str = ""
-
-
-def find_ceilings(
+def list_repeated_changes(
     present: SettingValues, wanted: SettingValues, changes: Sequence[MeasuredChange]
-) -> dict[str, Ceiling]:
-    """Return the ceilings, by setting, that keep the `wanted` values from repeating an earlier change that did worse.
+) -> Iterator[MeasuredChange]:
+    """Yield the earlier changes that did worse, and that the `wanted` values would repeat.
 
-    The values repeat a change if they go at least halfway, by ratio, in every setting of that change. Each of these
-    settings then gets its value from before the change as its ceiling. So if going from 8 to 32 workers did worse,
-    wanting 16 workers gives a ceiling of 8, and wanting 12 gives an empty result.
+    The values repeat a change if they go at least halfway, by ratio, in every setting of that change. So if going from
+    8 to 32 workers did worse, 16 workers repeat that, and 12 do not.
 
     `wanted` has only the settings that are to change; the others are taken from `present`. `changes` has the newest
-    first. If the values repeat several changes of the same setting, the oldest change gives its ceiling.
-
-    A change gives no ceiling if none of its settings is in `wanted`, if it also installed another release, or if a
-    later change repeated it and did better.
+    first. A change does not count if it also installed another release, or if a later one repeated it and did better.
     """
     values_after = present.with_values(wanted)
-    ceilings: dict[str, Ceiling] = {}
     for change in _list_worse_changes(changes):
-        old_values = get_old_values(change.settings)
-        shares_a_setting = bool(old_values.keys() & wanted.keys())
+        shares_a_setting = bool(get_old_values(change.settings).keys() & wanted.keys())
         if shares_a_setting and _is_repeated_by(change, values_after):
-            date = format_instant(change.time)[:10]
-            reason = f"{format_changed(change.settings)} did worse here on {date}"
-            ceilings |= {name: Ceiling(old_values.get_limit(name), reason) for name in old_values}
-    return ceilings
+            yield change
+
+
+def describe_worse_change(change: MeasuredChange) -> str:
+    """Give a change as a reason, as in "concurrency 8 -> 32 did worse here on 2026-01-05"."""
+    date = format_instant(change.time)[:10]
+    return f"{format_changed(change.settings)} did worse here on {date}"
 
 
 def advise_going_back(

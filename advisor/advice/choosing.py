@@ -26,74 +26,73 @@ ceiling forbids the value, or the method `CAPACITY` or `MEASURED` replaces it. `
 
 import dataclasses
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
 from advisor.advice.backlog import size_for_backlog
 from advisor.advice.bounds import raise_to, search_within, step_within
 from advisor.advice.capacity_step import find_step_to_capacity
-from advisor.advice.ceilings import bound_by_capacity, list_forbidden, select_allowed
-from advisor.advice.changes import Ceiling, find_ceilings
 from advisor.advice.deciding_loads import is_worth_restart, select_deciding, select_sizable
 from advisor.advice.earlier_choice import add_earlier_forecasts, make_basis, reuse_choice
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import is_minor, list_serving
 from advisor.advice.results.choice import Choice, SizingMethod, make_choice
 from advisor.advice.results.upgrade import find_upgraded_target, upgrade_for_workers
 from advisor.advice.search import size_burst
+from advisor.advice.server.capacity import describe_capacity
 from advisor.advice.values import list_moves
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues, Sizing
 
 
-def choose_values(inputs: AdviceInputs, earlier: Choice | None) -> Choice:
+def choose_values(inputs: AdviceInputs, limits: Limits, earlier: Choice | None) -> Choice:
     """Return the values for the backlog and the loads. The ``earlier`` choice is used again if nothing has changed.
 
     It is also used again while the operator's settings cannot be seen, and in some quick analyses (`reuse_choice`).
     Without kept loads, only such a quick analysis uses it again.
     """
-    basis = make_basis(inputs)
+    basis = make_basis(inputs, limits)
     if earlier is None:
-        return replace(_choose(inputs), basis=basis)
+        return replace(_choose(inputs, limits), basis=basis)
     reused = reuse_choice(earlier, basis, inputs)
     if reused is not None:
         return reused
-    return add_earlier_forecasts(replace(_choose(inputs), basis=basis), earlier, inputs)
+    return add_earlier_forecasts(replace(_choose(inputs, limits), basis=basis), earlier, inputs)
 
 
-def _choose(inputs: AdviceInputs) -> Choice:
+def _choose(inputs: AdviceInputs, limits: Limits) -> Choice:
     models = [LoadModel(kept.model, inputs, kept) for kept in inputs.loads]
     deciding = select_deciding(models, inputs)
     sized = select_sizable(deciding)
-    ceilings = list_forbidden(inputs)
 
-    at_capacity = find_step_to_capacity(models, inputs)
+    at_capacity = find_step_to_capacity(models, limits, inputs)
     if at_capacity is not None and inputs.capacity is not None:
-        ceilings[SettingName.CONCURRENCY] = bound_by_capacity(inputs.capacity, inputs)  # it has the step's reason
-        return make_choice(models, sized, at_capacity, ceilings, inputs, SizingMethod.CAPACITY)
+        reasons = _list_reasons(limits) | {SettingName.CONCURRENCY: describe_capacity(inputs.capacity)}
+        return make_choice(models, sized, at_capacity, reasons, inputs, SizingMethod.CAPACITY)
 
-    method, chosen = _find_values(deciding, ceilings, inputs)
+    method, chosen = _find_values(deciding, limits, inputs)
     # If the values would repeat a change that did worse, the values before that change become ceilings too.
-    while lower_ceilings := _find_lower_ceilings(chosen, ceilings, inputs):
-        ceilings |= lower_ceilings
-        method, chosen = _find_values(deciding, ceilings, inputs)
+    while (narrower := limits.for_values(_list_wanted(chosen, inputs))) != limits:
+        limits = narrower
+        method, chosen = _find_values(deciding, limits, inputs)
     if method in (SizingMethod.MEASURED, SizingMethod.TRY):
         sized = deciding  # these two methods need no model of a load, so they hold for all deciding loads
-    choice = make_choice(models, sized, chosen, ceilings, inputs, method)
+    choice = make_choice(models, sized, chosen, _list_reasons(limits), inputs, method)
 
     has_found_new_values = method is SizingMethod.SEARCH and chosen != inputs.present.sizing
     if has_found_new_values and not is_worth_restart(choice, sized, inputs):
-        without_search = raise_to(inputs.present.sizing, _list_standing(deciding, ceilings, inputs))
-        without_search = raise_to(without_search, _size_backlog_unless_simulated(deciding, ceilings, inputs))
-        choice = make_choice(models, sized, without_search, ceilings, inputs, method)
+        without_search = raise_to(inputs.present.sizing, _list_standing(deciding, limits, inputs))
+        without_search = raise_to(without_search, _size_backlog_unless_simulated(deciding, limits, inputs))
+        choice = make_choice(models, sized, without_search, _list_reasons(limits), inputs, method)
     if list_moves(choice.advice) or not sized:
         return choice
-    return _consider_upgrade(choice, sized[0], inputs)
+    return _consider_upgrade(choice, sized[0], limits, inputs)
 
 
-def _consider_upgrade(choice: Choice, model: LoadModel, inputs: AdviceInputs) -> Choice:
+def _consider_upgrade(choice: Choice, model: LoadModel, limits: Limits, inputs: AdviceInputs) -> Choice:
     """Return the choice of an upgrade of KubeRay, if only a newer release can give a load the workers that it lacks.
 
     In some releases, the flag for the concurrency does not reach every controller. If the load is of such a controller,
@@ -103,37 +102,36 @@ def _consider_upgrade(choice: Choice, model: LoadModel, inputs: AdviceInputs) ->
     upgraded = find_upgraded_target(model.load, inputs.target)
     if not upgraded:
         return choice
-    after_upgrade = _choose(dataclasses.replace(inputs, target=upgraded))
+    after_upgrade = _choose(dataclasses.replace(inputs, target=upgraded), limits)
     if not after_upgrade.advice.concurrency.moves:
         return choice
     advice = upgrade_for_workers(choice.advice, after_upgrade.advice, model.load, inputs.target, upgraded)
     return replace(after_upgrade, advice=advice)
 
 
-def _find_lower_ceilings(chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> dict[str, Ceiling]:
-    """Return the new or lower ceilings that keep the chosen values from repeating a change that did worse."""
+def _list_wanted(chosen: Sizing, inputs: AdviceInputs) -> SettingValues:
+    """Return the chosen values that differ from the present ones, with the Burst that goes with a new QPS."""
     wanted = chosen.select_changed(inputs.present.sizing)
     if wanted.get(SettingName.QPS, math.inf) < math.inf:
         wanted[SettingName.BURST] = size_burst(wanted[SettingName.QPS], 0.0, inputs.policy)
-    of_changes = find_ceilings(inputs.present, wanted, inputs.valid_changes)
-    return {
-        name: ceiling
-        for name, ceiling in of_changes.items()
-        if name not in ceilings or ceiling.value < ceilings[name].value
-    }
+    return wanted
 
 
-def _find_values(
-    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
-) -> tuple[SizingMethod, Sizing]:
+def _list_reasons(limits: Limits) -> dict[str, str]:
+    """Return why each setting may not rise, if harm or a queue has given it a ceiling."""
+    ceilings = limits.list_ceilings(Purpose.STEP)
+    return {name: ceiling.reason for name, ceiling in ceilings.items() if not ceiling.is_permanent}
+
+
+def _find_values(deciding: Sequence[LoadModel], limits: Limits, inputs: AdviceInputs) -> tuple[SizingMethod, Sizing]:
     """Return the values for the kept loads and the backlog together, and the method that found them.
 
     Each setting gets the higher of the two values. If the backlog raises any value above that for the loads, the method
     is `FIRST_STEP`. If no value changes while the effect of a rollout on the backlog is being measured, the method is
     `WAIT`. Otherwise it is the method for the kept loads.
     """
-    method, for_loads = _find_values_for_loads(deciding, ceilings, inputs)
-    chosen = raise_to(for_loads, _size_backlog_unless_simulated(deciding, ceilings, inputs))
+    method, for_loads = _find_values_for_loads(deciding, limits, inputs)
+    chosen = raise_to(for_loads, _size_backlog_unless_simulated(deciding, limits, inputs))
     if chosen != for_loads:
         return SizingMethod.FIRST_STEP, chosen
     if inputs.is_measuring_rollout and chosen == inputs.present.sizing:
@@ -142,7 +140,7 @@ def _find_values(
 
 
 def _size_backlog_unless_simulated(
-    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
+    deciding: Sequence[LoadModel], limits: Limits, inputs: AdviceInputs
 ) -> SettingValues:
     """Return the values for the present backlog; none if the simulator has reproduced it up to its last scrape.
 
@@ -154,11 +152,11 @@ def _size_backlog_unless_simulated(
     now = inputs.backlog.load.window.end
     if any(model.load.window.end >= now and model.simulated for model in deciding):
         return SettingValues()
-    return size_for_backlog(inputs, ceilings)
+    return size_for_backlog(inputs, limits)
 
 
 def _find_values_for_loads(
-    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
+    deciding: Sequence[LoadModel], limits: Limits, inputs: AdviceInputs
 ) -> tuple[SizingMethod, Sizing]:
     """Return the values for the kept loads, and the method that found them. The first rule that applies decides.
 
@@ -176,7 +174,7 @@ def _find_values_for_loads(
     """
     current = inputs.present.sizing
     sized = select_sizable(deciding)
-    served = _find_settings_that_served(deciding, ceilings, inputs)
+    served = _find_settings_that_served(deciding, limits, inputs)
     if served is not None:
         # A trial does not show a CPU limit that cannot be seen. Such a limit is taken to have been applied together
         # with the other values, so it is recommended together with them again.
@@ -190,16 +188,16 @@ def _find_values_for_loads(
     if to_try is None and _awaits_result(awaited, inputs):
         return SizingMethod.WAIT, current
 
-    standing = _list_standing(deciding, ceilings, inputs)
+    standing = _list_standing(deciding, limits, inputs)
     chosen = raise_to(current, standing)
     if not inputs.is_quick:
-        chosen = raise_to(_search(finished, ceilings, chosen, inputs), standing)
+        chosen = raise_to(_search(finished, limits, chosen, inputs), standing)
     if chosen == current:
         missed_burst = _find_missed_burst(sized, inputs)
         if missed_burst is not None:
-            return SizingMethod.FIRST_STEP, step_within(missed_burst, ceilings, inputs)
+            return SizingMethod.FIRST_STEP, step_within(missed_burst, limits, inputs)
         if to_try is not None:
-            return SizingMethod.TRY, step_within(to_try, ceilings, inputs)
+            return SizingMethod.TRY, step_within(to_try, limits, inputs)
     has_unfinished_load = finished != sized
     has_only_backlog = inputs.backlog is not None and not finished
     if has_unfinished_load or has_only_backlog:
@@ -221,16 +219,14 @@ def _find_missed_burst(sized: Sequence[LoadModel], inputs: AdviceInputs) -> Load
     return next((model for model in sized if model.is_unfinished and model.is_late_now), None)
 
 
-def _list_standing(
-    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
-) -> SettingValues:
+def _list_standing(deciding: Sequence[LoadModel], limits: Limits, inputs: AdviceInputs) -> SettingValues:
     """Return the values that were recommended before, are not applied yet, and that no ceiling forbids.
 
     There are none once nothing waits, and none of the ``deciding`` loads may lack them.
     """
     is_anything_waiting = inputs.backlog is not None or inputs.findings.is_behind
     if is_anything_waiting or any(_may_lack_needed_values(model, inputs) for model in deciding):
-        return select_allowed(inputs.unapplied, ceilings)
+        return limits.select_allowed(inputs.unapplied, Purpose.STEP)
     return SettingValues()
 
 
@@ -249,9 +245,7 @@ def _may_lack_needed_values(model: LoadModel, inputs: AdviceInputs) -> bool:
     return not is_older or model.misses_objective
 
 
-def _find_settings_that_served(
-    deciding: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], inputs: AdviceInputs
-) -> Sizing | None:
+def _find_settings_that_served(deciding: Sequence[LoadModel], limits: Limits, inputs: AdviceInputs) -> Sizing | None:
     """Return the lowest settings above the present ones with which all loads that are now late have been in time.
 
     A load is now late if it was measured or is predicted to miss the objective with the present settings. It is left
@@ -269,7 +263,7 @@ def _find_settings_that_served(
     for values in list_serving(late_loads):
         raised = values.select_above(inputs.present)
         sizing = raise_to(inputs.present.sizing, raised)
-        if sizing != inputs.present.sizing and select_allowed(raised, ceilings) == raised:
+        if sizing != inputs.present.sizing and limits.select_allowed(raised, Purpose.STEP) == raised:
             return sizing
     return None
 
@@ -293,9 +287,7 @@ def _awaits_result(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
     return all(model.was_late and applied.is_at_least(model.measured) for model in models)
 
 
-def _search(
-    models: Sequence[LoadModel], ceilings: Mapping[str, Ceiling], standing: Sizing, inputs: AdviceInputs
-) -> Sizing:
+def _search(models: Sequence[LoadModel], limits: Limits, standing: Sizing, inputs: AdviceInputs) -> Sizing:
     """Return the result of the search; the ``standing`` settings if all loads were late once, and are in time now.
 
     A load is in time now if its runs, or else its model, say so for the present settings. ``standing`` is also returned
@@ -309,7 +301,7 @@ def _search(
     # load is small if a simulated load with the same settings lost much more time (`is_minor`).
     simulated_loads = [model.load for model in models if model.simulated]
     large = [model for model in models if not is_minor(model.load, simulated_loads)]
-    chosen = search_within(large, ceilings, standing, inputs)
+    chosen = search_within(large, limits, standing, inputs)
     if all(model.get_outcome(chosen).strain <= 1.0 for model in models if model not in large):
         return chosen
-    return search_within(models, ceilings, standing, inputs)
+    return search_within(models, limits, standing, inputs)

@@ -23,12 +23,14 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.advice.ceilings import find_worker_ceiling, list_forbidden, select_allowed
 from advisor.advice.choosing import choose_values
 from advisor.advice.going_back import make_way_back, must_go_back
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limit_finding import find_limits
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.kept import is_doubtful_with, is_late_with
+from advisor.advice.readiness.kept_costs import follow_costs
 from advisor.advice.readiness.preparation import prepare
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice
 from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
@@ -83,21 +85,23 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     """
     previous = previous or Previous()
     last = previous.recommendation
-    inputs = _limit_unapplied_workers(_add_needed_values(inputs, last))
+    inputs = _add_kept_costs(_add_needed_values(inputs, last), last)
     inputs = dataclasses.replace(inputs, backlog=_select_backlog(inputs))
+    limits = find_limits(inputs)
+    inputs = _cap_unapplied(inputs, limits)
 
-    choice = choose_values(inputs, previous.choice)
-    advice = make_advice(choice, inputs)
-    state = find_next_state(get_state(last), _find_triggers(choice, advice, last, inputs))
+    choice = choose_values(inputs, limits, previous.choice)
+    advice = make_advice(choice, limits, inputs)
+    state = find_next_state(get_state(last), _find_triggers(choice, advice, last, limits, inputs))
 
-    readiness, preparation = prepare(state, advice, last, inputs)
+    readiness, preparation = prepare(state, advice, last, limits, inputs)
     if preparation is not None and (inputs.policy.planned_burst or state is RecommendationState.OFFERED):
         state = RecommendationState.OFFERED
         advice = preparation = replace(preparation, actions=inputs.findings.actions)
 
     change = inputs.harmful
     if state is RecommendationState.GOING_BACK and change is not None:
-        advice = make_way_back(change, last, inputs)
+        advice = make_way_back(change, last, limits, inputs)
         recommendation = replace(recommend_going_back(advice, change, inputs), readiness=readiness)
         return Decision(assign_revision(recommendation, last, inputs), (), {}, choice)
     needed = _list_next_needed(state, advice, inputs)
@@ -145,16 +149,22 @@ def _add_needed_values(inputs: AdviceInputs, last: Recommendation | None) -> Adv
     return dataclasses.replace(inputs, applied=applied, unapplied=unapplied, needed_since=last.since)
 
 
-def _limit_unapplied_workers(inputs: AdviceInputs) -> AdviceInputs:
-    """Cut the workers that are recommended but not applied to a webhook's bound, which may have fallen since."""
-    ceiling = find_worker_ceiling(inputs)
-    workers = inputs.unapplied.get(SettingName.CONCURRENCY, 0.0)
-    if not ceiling.webhook or workers <= max(ceiling.value, inputs.present.workers):
+def _add_kept_costs(inputs: AdviceInputs, last: Recommendation | None) -> AdviceInputs:
+    """Return the inputs with what earlier analyses have measured of the usual object."""
+    if inputs.costs is None:
         return inputs
-    unapplied = inputs.unapplied.with_values({SettingName.CONCURRENCY: ceiling.value})
-    if ceiling.value <= inputs.present.workers:
-        del unapplied[SettingName.CONCURRENCY]
-    return dataclasses.replace(inputs, unapplied=unapplied)
+    earlier = None if last is None or last.readiness is None else last.readiness.costs
+    return dataclasses.replace(inputs, costs=follow_costs(earlier, inputs.costs))
+
+
+def _cap_unapplied(inputs: AdviceInputs, limits: Limits) -> AdviceInputs:
+    """Cut the values that are recommended but not applied to the permanent limits, which may have fallen since.
+
+    While a new Pod shows no settings, it is unknown whether those values would be a rise.
+    """
+    if not inputs.present.is_known(SettingName.CONCURRENCY):
+        return inputs
+    return dataclasses.replace(inputs, unapplied=limits.select_permanent().cap(inputs.unapplied, Purpose.STEP))
 
 
 def _list_unapplied(last: Recommendation, present: SettingValues) -> SettingValues:
@@ -201,17 +211,19 @@ def _select_backlog(inputs: AdviceInputs) -> Backlog | None:
     return backlog if calls_for_values else None
 
 
-def _find_triggers(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> set[Trigger]:
+def _find_triggers(
+    choice: Choice, advice: Advice, last: Recommendation | None, limits: Limits, inputs: AdviceInputs
+) -> set[Trigger]:
     """Return the triggers of this analysis. `Trigger` says what each of them means."""
     present = inputs.present
     is_in_time = inputs.is_in_time
     has_new_values = bool(list_moves(advice))
     needs_new_values = has_new_values and not _rests_on_forecast(choice, inputs)
-    is_forbidden = select_allowed(inputs.unapplied, list_forbidden(inputs)) != inputs.unapplied
+    is_forbidden = limits.select_allowed(inputs.unapplied, Purpose.STEP) != inputs.unapplied
     has_met_capacity = inputs.capacity is not None and SAME_FACTOR * present.workers >= inputs.capacity.workers
     is_found = {
         Trigger.OVERLOAD: choice.method is SizingMethod.CAPACITY and lowers_workers(advice),
-        Trigger.HARM: must_go_back(choice, advice, last, inputs),
+        Trigger.HARM: must_go_back(choice, advice, last, limits, inputs),
         Trigger.BLIND: not present.is_known(SettingName.CONCURRENCY),
         Trigger.FORBIDDEN: is_forbidden and not is_in_time and inputs.capacity is None,
         Trigger.BACKLOG: needs_new_values and choice.method is SizingMethod.FIRST_STEP,

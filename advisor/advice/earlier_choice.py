@@ -14,8 +14,8 @@ from hashlib import sha256
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.ceilings import list_forbidden
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.loads.kept import is_late_with, is_served_with
 from advisor.advice.results.choice import Choice
 from advisor.advice.values import get_values, list_moves
@@ -80,7 +80,7 @@ def _is_applied(choice: Choice, inputs: AdviceInputs) -> bool:
     return inputs.present.is_same(chosen_values)
 
 
-def make_basis(inputs: AdviceInputs) -> str:
+def make_basis(inputs: AdviceInputs, limits: Limits) -> str:
     """Return a digest of the inputs that a choice follows from.
 
     The digest leaves out what changes with each analysis, such as the time of the analysis. The exception is the time
@@ -93,7 +93,7 @@ def make_basis(inputs: AdviceInputs) -> str:
         for kept in inputs.loads
     ]
     models = [(kept.modelled.until, kept.model.has_just_begun, kept.load.capacity_rose_at) for kept in inputs.loads]
-    ceilings = {name: ceiling.value for name, ceiling in list_forbidden(inputs).items()}
+    ceilings = {name: ceiling.value for name, ceiling in limits.list_ceilings(Purpose.STEP).items()}
     changes = [(change.time, change.comparison.outcome, change.comparison.predictions) for change in inputs.changes]
     can_offer = inputs.findings.allows_offer and not any(kept.load.worst.is_late for kept in inputs.loads)
     basis = (

@@ -5,22 +5,22 @@ values come back together. Only failures at those values outrank that, and a web
 workers, the way back has 6 workers and one core.
 """
 
-import dataclasses
-
-from advisor.advice.ceilings import find_worker_ceiling, have_failed
 from advisor.advice.changes import HarmfulChange, advise_going_back
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.load_model import LoadModel
 from advisor.advice.results.choice import Choice
 from advisor.advice.results.webhook_wording import add_webhook_limit
 from advisor.advice.values import get_values, list_moves
 from advisor.model.advice import Advice, Recommendation, keep_setting, raise_setting
-from advisor.model.inputs.change import get_old_values
+from advisor.model.inputs.change import get_new_values, get_old_values
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import SettingValues
 
 
-def must_go_back(choice: Choice, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> bool:
+def must_go_back(
+    choice: Choice, advice: Advice, last: Recommendation | None, limits: Limits, inputs: AdviceInputs
+) -> bool:
     """Whether the last change of settings did harm, and undoing it is better than applying the chosen values.
 
     It is if the ongoing problem began with the change. A change that only did worse by some figure is undone only if
@@ -30,9 +30,10 @@ def must_go_back(choice: Choice, advice: Advice, last: Recommendation | None, in
     if change is None:
         return False
     old_values = get_old_values(change.settings)
-    if have_failed(old_values.select_above(inputs.present), inputs) or _has_fixed_shortage(change, inputs):
+    lost = old_values.select_above(inputs.present)
+    if limits.for_values(lost).has_veto(lost, Purpose.RESTORATION) or _has_fixed_shortage(change, inputs):
         return False
-    if not make_way_back(change, last, inputs).patches:
+    if not make_way_back(change, last, limits, inputs).patches:
         return False
     needed = SettingValues(inputs.applied)
     if not inputs.is_in_time:
@@ -42,22 +43,27 @@ def must_go_back(choice: Choice, advice: Advice, last: Recommendation | None, in
     return not _is_undone_by_standing_values(change, advice, needed, last)
 
 
-def make_way_back(change: HarmfulChange, last: Recommendation | None, inputs: AdviceInputs) -> Advice:
-    """Return the advice to undo a change, as far as the webhooks that fail open allow."""
-    inputs = dataclasses.replace(inputs, capacity=None)  # a queue never stands in the way, and failures forbid it
+def make_way_back(change: HarmfulChange, last: Recommendation | None, limits: Limits, inputs: AdviceInputs) -> Advice:
+    """Return the advice to undo a change, as far as the limits allow."""
     present = inputs.present
-    old_workers = get_old_values(change.settings).get(SettingName.CONCURRENCY, 0.0)
-    ceiling = find_worker_ceiling(inputs)
+    old_values = get_old_values(change.settings)
+    lost = old_values.select_above(get_new_values(change.settings).with_values(present))
     knobs = {}
-    if old_workers > ceiling.value > present.workers:
-        knobs[SettingName.CONCURRENCY] = raise_setting(present.workers, ceiling.value, ceiling.reason)
-    elif old_workers > present.workers >= ceiling.value:
-        knobs[SettingName.CONCURRENCY] = keep_setting(present.workers, ceiling.reason)
     cores = None if last is None else last.needed.get(SettingName.CPU)
-    if cores and old_workers > present.workers and not present.is_known(SettingName.CPU):
+    if cores and SettingName.CONCURRENCY in old_values.select_above(present) and not present.is_known(SettingName.CPU):
+        lost[SettingName.CPU] = cores
         knobs[SettingName.CPU] = raise_setting(None, cores, "it may have been lost together with the concurrency")
+
+    limits = limits.for_values(lost)
+    allowed = limits.cap(lost, Purpose.RESTORATION)
+    for name in map(SettingName, lost):
+        reason = limits.get_ceiling(name, Purpose.RESTORATION).reason
+        if name not in allowed:
+            knobs[name] = keep_setting(present.get(name), reason)
+        elif allowed[name] != lost[name]:
+            knobs[name] = raise_setting(present.get(name), allowed[name], reason)
     advice = advise_going_back(present, change.settings, inputs.target, inputs.findings.episode.subject, knobs)
-    return add_webhook_limit(advice, inputs)
+    return add_webhook_limit(advice, limits.get_ceiling(SettingName.CONCURRENCY, Purpose.RESTORATION), inputs)
 
 
 def _is_undone_by_standing_values(

@@ -20,7 +20,7 @@ from advisor.advice.values import list_likely_cpu_limits
 from advisor.model.advice import Capacity, Cut, Day, RolloutTrial
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Objective
-from advisor.model.inputs.change import has_added_workers
+from advisor.model.inputs.change import get_new_values, get_old_values, has_added_workers
 from advisor.model.inputs.policy import Policy
 from advisor.model.readiness import Costs
 from advisor.model.setting_table import SettingName
@@ -81,7 +81,8 @@ class AdviceInputs:
     trial: RolloutTrial | None = None
     # The capacity that the observations of the API server show (`advisor.advice.server`).
     capacity: Capacity | None = None
-    # What this observation shows of the platform's usual object; None if the operator is not KubeRay.
+    # What this observation shows of the platform's usual object; None if the operator is not KubeRay. `advise`
+    # adds what earlier analyses have measured.
     costs: Costs | None = None
     # The longest operator delay of the last minutes; None if the delay was not measured.
     recent_delay_seconds: float | None = None
@@ -128,7 +129,7 @@ class AdviceInputs:
     def valid_changes(self) -> list[MeasuredChange]:
         """The earlier changes of settings whose values are not recommended again if they made things worse.
 
-        Three kinds of change are left out:
+        A change to fewer workers always counts. Of the others, three kinds are left out:
 
         - A change from before the API server's capacity last rose. 32 workers that overloaded a webhook may do well
           once that webhook has more replicas.
@@ -136,11 +137,13 @@ class AdviceInputs:
           That measurement gives the API server's capacity, which is a more exact bound.
         - More workers that met a slow or full API server. Only its failures show whether they were too many.
         """
-        capacity_rose_at = max((kept.load.capacity_rose_at or 0.0 for kept in self.loads), default=0.0)
-        recent_changes = [change for change in self.changes if change.time >= capacity_rose_at]
-        return [change for change in recent_changes if not self._is_up_to_server(change)]
+        return [change for change in self.changes if not self._is_up_to_server(change)]
 
     def _is_up_to_server(self, change: MeasuredChange) -> bool:
+        if get_new_values(change.settings).workers < get_old_values(change.settings).workers:
+            return False
+        if change.time < max((kept.load.capacity_rose_at or 0.0 for kept in self.loads), default=0.0):
+            return True
         has_met_server = self.capacity is not None or change.comparison.after.primary is FindingCode.API_SERVER_SLOW
         return change.comparison.trial is not None or (has_met_server and has_added_workers(change.settings))
 

@@ -44,7 +44,7 @@ class Trigger(enum.StrEnum):
     Whether the other settings are known does not matter."""
     FORBIDDEN = "forbidden"
     """A finding forbids a needed value that is not applied yet, as an outage of the API server forbids more workers.
-    A value is forbidden if it is above its ceiling (`ceilings.list_forbidden`). This does not count if the operator is
+    A value is forbidden if it is above its ceiling (`limits.py`). This does not count if the operator is
     in time, or if the API server's capacity is known."""
     BACKLOG = "backlog"
     """Higher values were chosen for the backlog that is there now, or for a young burst that no model can predict yet.

@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice import bounds
-from advisor.advice import ceilings as forbidding
-from advisor.advice.changes import Ceiling
+from advisor.advice.limit_finding import find_limits
+from advisor.advice.limits import Bound, Limits, Purpose, Source
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
@@ -41,7 +41,12 @@ def forbid(workers, *, memory_bytes=None, **ruling):
 
 
 def list_forbidden(loads, **given):
-    return {name: ceiling.value for name, ceiling in forbidding.list_forbidden(make_inputs(loads, 4, **given)).items()}
+    ceilings = find_limits(make_inputs(loads, 4, **given)).list_ceilings(Purpose.STEP)
+    return {name: ceiling.value for name, ceiling in ceilings.items()}
+
+
+def make_limits(ceilings):
+    return Limits(tuple(Bound(name, value, Source.FINDING, "") for name, value in ceilings.items()))
 
 
 def test_lowest_of_all_harmful_values_is_the_ceiling():
@@ -94,8 +99,12 @@ def test_ceiling_of_the_findings_gives_way_to_a_load_that_knows_better(seen, rep
 
 def test_values_are_allowed_up_to_their_ceiling():
     values = {"concurrency": 8.0, "qps": 200.0, "cpu_cores": 1.0, "burst": 400.0}
-    ceilings = {"concurrency": Ceiling(8.0, ""), "qps": Ceiling(100.0, ""), "cpu_cores": Ceiling(2.0, "")}
-    assert forbidding.select_allowed(SettingValues(values), ceilings).keys() == {"concurrency", "cpu_cores", "burst"}
+    ceilings = {"concurrency": 8.0, "qps": 100.0, "cpu_cores": 2.0}
+    assert make_limits(ceilings).select_allowed(SettingValues(values), Purpose.STEP).keys() == {
+        "concurrency",
+        "cpu_cores",
+        "burst",
+    }
 
 
 @pytest.mark.parametrize(("cores", "then_cores"), [(0.25, 0.5), (1.0, 1.0), (INF, 0.5)])
@@ -106,7 +115,7 @@ def test_raising_lowers_nothing_but_sets_an_unknown_cpu_limit(cores, then_cores)
 
 def search(known, *, ceilings=None, standing=None, **given):
     models, inputs = make_models([known], **given)
-    chosen = bounds.search_within(models, ceilings or {}, standing or inputs.present.sizing, inputs)
+    chosen = bounds.search_within(models, make_limits(ceilings or {}), standing or inputs.present.sizing, inputs)
     return tuple(map(chosen.get, SIZING_SETTINGS))
 
 
@@ -195,7 +204,7 @@ def test_fixed_qps_rises_only_to_the_default_of_a_later_release(needs, qps):
 
 @pytest.mark.parametrize(("ceiling", "workers"), [(1.0, 2), (6.0, 6), (64.0, 10)])
 def test_ceiling_ends_the_values_but_lowers_nothing(ceiling, workers):
-    assert find_highest(make_kept(occur(2)), ceilings={"concurrency": Ceiling(ceiling, "")})[0] == workers
+    assert find_highest(make_kept(occur(2)), ceilings={"concurrency": ceiling})[0] == workers
 
 
 @pytest.mark.parametrize(
@@ -225,8 +234,8 @@ def test_unknown_cpu_limit_is_sized_only_where_that_of_the_chart_may_hold(profil
 def test_unknown_cpu_limit_is_set_only_for_what_other_settings_add(used_cores, effect, cores):
     fields = {"rates": Rates(cpu_cores=used_cores), "rulings": make_rulings(concurrency=effect)}
     (model,), inputs = make_models([make_kept(occur(1), queues=(make_queue(cores=used_cores),), **fields)])
-    ceilings = {"concurrency": Ceiling(1.0, "")} if effect is Effect.USELESS else {}
-    assert bounds.step_within(model, ceilings, inputs).cpu_cores == cores
+    ceilings = {"concurrency": 1.0} if effect is Effect.USELESS else {}
+    assert bounds.step_within(model, make_limits(ceilings), inputs).cpu_cores == cores
 
 
 def test_stated_candidate_sets_an_unknown_cpu_limit():
@@ -264,7 +273,7 @@ def test_simulated_limit_rises_only_with_a_gain_and_qps_only_as_far_as_needed(ne
 
 
 def test_values_below_a_ceiling_remain():
-    assert find_lowest(with_queue(wait_seconds=0.0), ceilings={"concurrency": Ceiling(6.0, "")})[0] == 4
+    assert find_lowest(with_queue(wait_seconds=0.0), ceilings={"concurrency": 6.0})[0] == 4
 
 
 def test_workers_that_are_short_rise_with_any_other_change():

@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice import changes
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.patches import Target
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import DAY_SECONDS, Direction, Prediction
@@ -18,7 +19,8 @@ MORE_WORKERS, LESS_QPS, UPGRADE = ("concurrency", 8, 32), ("qps", 200, 50), (REL
 
 
 def find_ceilings(wanted, *measured):
-    ceilings = changes.find_ceilings(SettingValues(concurrency=8.0, qps=200.0), wanted, measured)
+    limits = Limits(present=SettingValues(concurrency=8.0, qps=200.0), changes=measured)
+    ceilings = limits.for_values(SettingValues(wanted)).list_ceilings(Purpose.STEP)
     return {name: ceiling.value for name, ceiling in ceilings.items()}
 
 
@@ -80,9 +82,8 @@ def test_later_gain_with_the_same_values_lifts_the_ceiling(newest_first, has_cei
 
 
 def test_ceiling_names_the_day_of_the_change():
-    (ceiling,) = changes.find_ceilings(
-        SettingValues(), {"concurrency": 32}, [WORSE._replace(time=30.5 * DAY_SECONDS)]
-    ).values()
+    limits = Limits(changes=[WORSE._replace(time=30.5 * DAY_SECONDS)])
+    (ceiling,) = limits.list_repeated(SettingValues(concurrency=32))
     assert "1970-01-31" in ceiling.reason.split()
 
 

@@ -6,7 +6,8 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from advisor.advice.changes import Ceiling, MeasuredChange
+from advisor.advice.changes import MeasuredChange
+from advisor.advice.limit_finding import find_limits
 from advisor.advice.load_model import DELAY, QUEUE_WAIT, LoadModel
 from advisor.advice.loads.rulings import Ruling
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice, make_choice
@@ -51,12 +52,12 @@ FULL = keep("full", occur(2, day=6), hard={"capacity": build_capacity(8.0)})
 SLOW = keep("slow", occur(2, day=7), SHORT, {"concurrency": replace(USELESS, is_untried=True)})
 
 
-def choose(*loads, sized=None, ceilings=None, method=SizingMethod.SEARCH, given=None, **values):
+def choose(*loads, sized=None, reasons=None, method=SizingMethod.SEARCH, given=None, **values):
     inputs = build_inputs(*loads, **given or {})
     models = [LoadModel(known.model, inputs, known) for known in loads]
     sized = [model for model in models if sized is None or model.kept in sized]
     return make_choice(
-        models, sized, dataclasses.replace(inputs.present.sizing, **values), ceilings or {}, inputs, method
+        models, sized, dataclasses.replace(inputs.present.sizing, **values), reasons or {}, inputs, method
     )
 
 
@@ -90,8 +91,8 @@ def test_raised_values_have_predictions_a_curve_and_a_calculation():
 @pytest.mark.parametrize("workers", [3.0, 4.0])
 def test_values_that_stay_or_fall_have_no_predictions(workers):
     """The load was measured with two workers, so the laws would predict a gain."""
-    ceilings, given = {"concurrency": Ceiling(3.0, "")}, {"target": build_target(concurrency=4.0)}
-    assert choose(BURST, ceilings=ceilings, given=given, concurrency=workers).predictions == ()
+    reasons, given = {"concurrency": ""}, {"target": build_target(concurrency=4.0)}
+    assert choose(BURST, reasons=reasons, given=given, concurrency=workers).predictions == ()
 
 
 def measure_change(comparison, predicted=None):
@@ -142,8 +143,8 @@ def test_measured_values_give_their_trial_as_the_reason():
     [(8.0, 4.0, LOWER, True), (4.0, 4.0, KEEP, True), (2.0, 4.0, RAISE, False), (None, 4.0, RAISE, False)],
 )
 def test_ceiling_is_the_reason_of_a_value_that_does_not_rise(present, chosen, direction, has_its_reason):
-    ceilings, given = {"concurrency": Ceiling(4.0, "it did worse")}, {"target": build_target(concurrency=present)}
-    knob = choose(BURST, ceilings=ceilings, given=given, concurrency=chosen).advice.concurrency
+    reasons, given = {"concurrency": "it did worse"}, {"target": build_target(concurrency=present)}
+    knob = choose(BURST, reasons=reasons, given=given, concurrency=chosen).advice.concurrency
     assert (knob.direction, knob.value, knob.reason == "it did worse") == (direction, chosen, has_its_reason)
 
 
@@ -232,7 +233,7 @@ def test_capacity_is_the_next_limit_beyond_half_of_its_workers(workers, only_pol
     ("load", "workers", "is_step_back"), [(FULL, 1.0, True), (FULL, 4.0, False), (BURST, 1.0, False)]
 )
 def test_step_back_to_a_capacity_has_its_calculation(load, workers, is_step_back):
-    advice = choose(load, ceilings={"concurrency": Ceiling(workers, "")}, concurrency=workers).advice
+    advice = choose(load, reasons={"concurrency": ""}, concurrency=workers).advice
     assert (12 in list_figures(advice.arithmetic)) is is_step_back
 
 
@@ -241,7 +242,7 @@ def join(advice, episode, *loads, is_killed=False, chosen=None, **given):
     inputs = build_inputs(*loads, episode=episode, **given)
     findings = dataclasses.replace(inputs.findings, is_killed_for_memory=is_killed)
     choice = Choice(advice=advice, predictions=(), delays={}, headroom=None, **chosen or {})
-    return make_advice(choice, dataclasses.replace(inputs, findings=findings))
+    return make_advice(choice, find_limits(inputs), dataclasses.replace(inputs, findings=findings))
 
 
 @pytest.mark.parametrize(

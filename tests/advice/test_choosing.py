@@ -5,8 +5,9 @@ import dataclasses
 import pytest
 from msgspec.structs import replace
 
-from advisor.advice.choosing import choose_values
+from advisor.advice import choosing
 from advisor.advice.decision import advise
+from advisor.advice.limit_finding import find_limits
 from advisor.advice.loads.rulings import Effect, Ruling
 from advisor.advice.patches import Target
 from advisor.advice.results.choice import SizingMethod
@@ -28,6 +29,10 @@ from tests.advice.trials import (
     reproduce,
 )
 from tests.diagnosis.advising import get_changes
+
+
+def choose_values(inputs, earlier):
+    return choosing.choose_values(inputs, find_limits(inputs), earlier)
 
 
 def choose(loads, workers, earlier=None, **given):

@@ -6,7 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice import capacity_step, slow_writes, step
-from advisor.advice.ceilings import find_worker_ceiling
+from advisor.advice.limit_finding import find_limits
+from advisor.advice.limits import Purpose
 from advisor.advice.loads.queues import Rates
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.server.capacity import find_capacity
@@ -177,7 +178,8 @@ HARMLESS = occur(1, 0.01, delay_seconds=90.0), occur(32, 0.08, 1)
 )
 def test_step_to_a_capacity(occurrences, workers, advised, then):
     unapplied = {} if advised is None else {"concurrency": advised}
-    sizing = capacity_step.find_step_to_capacity(*make_models(keep(*occurrences), workers, unapplied=unapplied))
+    models, inputs = make_models(keep(*occurrences), workers, unapplied=unapplied)
+    sizing = capacity_step.find_step_to_capacity(models, find_limits(inputs), inputs)
     assert (sizing and sizing.concurrency) == then
 
 
@@ -193,7 +195,7 @@ def meet_capacity(*occurrences, is_harmful=True):
 )
 def test_lasting_polls_raise_the_ceiling_of_a_capacity_to_half_of_what_did_harm(is_harmful, polls, workers):
     _, inputs = make_models([meet_capacity(occur(32), is_harmful=is_harmful), polls])
-    assert find_worker_ceiling(inputs).value == workers
+    assert find_limits(inputs).get_ceiling("concurrency", Purpose.STEP).value == workers
 
 
 @pytest.mark.parametrize(
@@ -214,5 +216,6 @@ def test_lasting_polls_raise_the_ceiling_of_a_capacity_to_half_of_what_did_harm(
     ],
 )
 def test_trials_decide_whether_to_go_to_a_capacity(known, workers, then):
-    sizing = capacity_step.find_step_to_capacity(*make_models([known], workers))
+    models, inputs = make_models([known], workers)
+    sizing = capacity_step.find_step_to_capacity(models, find_limits(inputs), inputs)
     assert (sizing and sizing.concurrency) == then

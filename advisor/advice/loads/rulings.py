@@ -51,7 +51,7 @@ class Effect(enum.StrEnum):
     POSSIBLE = "possible"  # nothing shows that the setting is too low, but it may be once other settings are higher
     USELESS = "useless"  # this load would gain nothing, but the setting may still be raised for another load
     # No load may raise the setting above the value with which this load ran. A present value that is already higher is
-    # not lowered for that. `Ruling.is_for_memory` marks the rulings that can be lifted.
+    # not lowered for that. `limit_finding.py` says how long such a ruling holds.
     HARMFUL = "harmful"
     UNKNOWN = "unknown"  # the data allows no advice on the setting
 
@@ -69,6 +69,7 @@ class Ruling(msgspec.Struct, frozen=True, omit_defaults=True):
     # show whether these would help (`_is_worth_trying_workers`). Objects must have waited for a worker, except in the
     # load of the present backlog.
     is_untried: bool = False
+    is_for_refusals: bool = False  # whether a higher value is harmful only while the API server answers 429
 
     @property
     def may_help(self) -> bool:
@@ -428,6 +429,7 @@ def _find_objection(diagnosis: Diagnosis) -> Ruling | None:
             Effect.USELESS if is_only_slow else Effect.HARMFUL,
             rule.keep_workers or finding.summary,
             is_for_memory=rule.fixed_by == SettingName.MEMORY,
+            is_for_refusals=rule.is_about_capacity and not is_only_slow,
             is_untried=is_first_finding and case.backlogged and _is_worth_trying_workers(diagnosis),
         )
     return None
@@ -496,7 +498,9 @@ def _rule_on_qps(diagnosis: Diagnosis, policy: Policy) -> Ruling:
         )
     if causes.requests_refused(case, policy.refused_ratio):
         refused = f"{client.too_many_requests_ratio.or_else(0.0):.1%} of the API requests are answered with 429"
-        return Ruling(Effect.HARMFUL, f"{refused} already, so the server would refuse further ones too")
+        return Ruling(
+            Effect.HARMFUL, f"{refused} already, so the server would refuse further ones too", is_for_refusals=True
+        )
     if causes.writes_mostly_fail(case):
         return Ruling(Effect.USELESS, "the API requests are retries of failing writes, which would only fail faster")
     if _has_limiter_warning(diagnosis):

@@ -10,13 +10,11 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.advice.ceilings import find_worker_ceiling
-from advisor.advice.changes import Ceiling, find_ceilings
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.loads.rulings import Effect
+from advisor.advice.limits import Bound, Limits, Purpose
 from advisor.advice.patches import add_patches
 from advisor.advice.readiness.burst import estimate_capability, forecast_burst
-from advisor.advice.readiness.kept_costs import MIN_MEASURED_PODS, follow_costs
+from advisor.advice.readiness.kept_costs import MIN_MEASURED_PODS
 from advisor.advice.results.explanation import describe_risk
 from advisor.advice.results.knobs import make_memory_knob
 from advisor.advice.results.resources import advise_burst
@@ -53,12 +51,14 @@ class Prepared(NamedTuple):
     advice: Advice | None = None
 
 
-def prepare(state: RecommendationState, advice: Advice, last: Recommendation | None, inputs: AdviceInputs) -> Prepared:
+def prepare(
+    state: RecommendationState, advice: Advice, last: Recommendation | None, limits: Limits, inputs: AdviceInputs
+) -> Prepared:
     """Return the readiness and the preparation, given the ``state`` and the ``advice`` for the real loads."""
     earlier = None if last is None else last.readiness
     if inputs.costs is None or not inputs.present.has_limit(SettingName.CONCURRENCY):
         return Prepared(None if earlier is None else replace(earlier, prepared=None, bound="", limiting_webhook=""))
-    readiness = _assess(follow_costs(None if earlier is None else earlier.costs, inputs.costs), inputs)
+    readiness = _assess(inputs.costs, inputs)
     if inputs.policy.planned_burst == 0:
         return Prepared(readiness)
     if last is not None and earlier is not None and last.objective == inputs.objective:
@@ -66,7 +66,7 @@ def prepare(state: RecommendationState, advice: Advice, last: Recommendation | N
     if not _is_quiet(state, advice, readiness, inputs):
         return Prepared(readiness)
 
-    ceiling = find_worker_ceiling(inputs, readiness.costs)
+    ceiling = limits.get_ceiling(SettingName.CONCURRENCY, Purpose.PREPARATION)
     values = _choose_values(readiness, ceiling, inputs, was_bounded=bool(earlier and earlier.bound))
     is_measured = readiness.costs.measured_pods >= MIN_MEASURED_PODS
     readiness = replace(readiness, values=values, is_final=readiness.is_final or (is_measured and bool(values)))
@@ -74,7 +74,7 @@ def prepare(state: RecommendationState, advice: Advice, last: Recommendation | N
     workers = raised.get(SettingName.CONCURRENCY, inputs.present.workers)
     if _needs_preparation(readiness, inputs) and workers >= _round_down(ceiling.value):
         readiness = replace(readiness, bound=f"{capitalise(ceiling.reason)}.", limiting_webhook=ceiling.webhook)
-    if not raised or _is_forbidden(raised, inputs):
+    if not raised or limits.for_values(raised).has_veto(inputs.present.with_values(raised), Purpose.PREPARATION):
         return Prepared(readiness)
 
     for name, offered in get_values(list_moves(advice)).items():
@@ -125,7 +125,7 @@ def _round_down(workers: float) -> float:
     return max((value for value in _WORKERS if value <= workers), default=1.0)
 
 
-def _choose_values(readiness: Readiness, ceiling: Ceiling, inputs: AdviceInputs, *, was_bounded: bool) -> SettingValues:
+def _choose_values(readiness: Readiness, ceiling: Bound, inputs: AdviceInputs, *, was_bounded: bool) -> SettingValues:
     """Return the values that hold, with workers that fall and rise with their ceiling; or else new values."""
     held = SettingValues(readiness.values)
     if not held:
@@ -207,13 +207,6 @@ def _select_raised(values: SettingValues, inputs: AdviceInputs) -> SettingValues
     if not any(value >= CLEAR_FACTOR * inputs.present.get_limit(name) for name, value in raised.items()):
         return SettingValues()
     return raised.with_values({name: value for name, value in values.items() if not inputs.present.is_known(name)})
-
-
-def _is_forbidden(raised: SettingValues, inputs: AdviceInputs) -> bool:
-    """Whether a finding says that higher settings would do harm, or such a change has done worse before."""
-    loads = (inputs.findings.episode, *(kept.model for kept in inputs.loads))
-    is_harmful = any(load.rulings.get(name).effect is Effect.HARMFUL for load in loads for name in SIZING_SETTINGS)
-    return is_harmful or bool(find_ceilings(inputs.present, raised, inputs.valid_changes))
 
 
 def _make_advice(raised: SettingValues, readiness: Readiness, inputs: AdviceInputs) -> Advice:

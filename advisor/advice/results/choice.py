@@ -22,8 +22,9 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from advisor.advice.changes import Ceiling, find_factors, scale_prediction
+from advisor.advice.changes import find_factors, scale_prediction
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.load_model import DELAY, QUEUE_WAIT, Effects, LoadModel
 from advisor.advice.loads.queues import Queue
 from advisor.advice.patches import Target, add_patches
@@ -122,7 +123,7 @@ def make_choice(
     models: Sequence[LoadModel],
     sized: Sequence[LoadModel],
     chosen: Sizing,
-    ceilings: Mapping[str, Ceiling],
+    reasons: Mapping[str, str],
     inputs: AdviceInputs,
     method: SizingMethod,
 ) -> Choice:
@@ -136,7 +137,7 @@ def make_choice(
         models: all kept loads, the hardest first. Each load gets a forecast if its model can make one.
         sized: those of the loads for which the values were chosen.
         chosen: the values. They may be the current ones.
-        ceilings: the highest value that may be recommended for some settings, with the reason for that bound.
+        reasons: why some settings may not rise, or are lowered.
         inputs: the operator, its findings, and its earlier changes of settings.
         method: how the values were found.
     """
@@ -148,7 +149,7 @@ def make_choice(
         # backlog leads.
         leading = LoadModel(inputs.backlog.load, inputs)
 
-    advice = make_knobs(leading.load, chosen, ceilings, inputs)
+    advice = make_knobs(leading.load, chosen, reasons, inputs)
     if method is SizingMethod.MEASURED:
         advice = _give_trial_as_reason(advice)
     chosen = advice.sizing
@@ -379,7 +380,7 @@ def _explain_values(advice: Advice, predictions: Sequence[Prediction], leading: 
     return explain_value(leading, inputs.present.sizing, advice.sizing, delay)
 
 
-def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
+def make_advice(choice: Choice, limits: Limits, inputs: AdviceInputs) -> Advice:
     """Return the complete advice of one analysis, from a `choice` that an earlier analysis may have made.
 
     The values that the choice changes stay as they are. This function adds what each analysis sees anew: the memory
@@ -397,10 +398,10 @@ def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
         # finding about something else, such as failing writes, the load's reasons would answer another question.
         are_findings_about_waits = episode.can_size or bool(episode.queued_seconds)
         if not (choice.has_reasons and are_findings_about_waits):
-            advice = make_knobs(episode, inputs.present.sizing, _pin_settings_without_load(inputs), inputs)
+            advice = make_knobs(episode, inputs.present.sizing, _explain_settings_without_load(inputs), inputs)
             advice = replace(advice, next_limit=choice.advice.next_limit)
             subject = episode.subject
-        advice = _review_unchanged_workers(advice, inputs)
+        advice = _review_unchanged_workers(advice, limits, inputs)
 
     advice = replace(advice, timing=advise_timing(advice.sizing, inputs))
     advice = _drop_unknown_current_values(advice, inputs)
@@ -409,32 +410,30 @@ def make_advice(choice: Choice, inputs: AdviceInputs) -> Advice:
     if episode.is_at_server_capacity and not advice.changes_settings:
         limit = API_SERVER_IS_LIMIT if inputs.capacity is None else describe_full_server(inputs.capacity)
         advice = replace(advice, is_settled=True, next_limit=limit)
-    advice = add_webhook_limit(advice, inputs)
+    advice = add_webhook_limit(advice, limits.get_ceiling(SettingName.CONCURRENCY, Purpose.STEP), inputs)
     advice = add_webhook_risk(advice, inputs)
     return add_patches(advice, inputs.target, subject)
 
 
-def _pin_settings_without_load(inputs: AdviceInputs) -> dict[str, Ceiling]:
-    """Return a ceiling at the current value for each setting that the findings would raise although no load needs it.
+def _explain_settings_without_load(inputs: AdviceInputs) -> dict[str, str]:
+    """Return the reason to keep each setting that the findings would raise although no load needs it.
 
     After an outage, for example, objects queue, and a finding says that all workers are busy. Those waits are no load
-    to choose settings for. The ceilings give such settings the reason "no load calls for another value". The result is
-    empty if the findings call for no higher setting. Otherwise each of the concurrency, QPS and the CPU limit gets a
-    ceiling if the findings say that more of it is needed or may help.
+    to choose settings for.
     """
     episode = inputs.findings.episode
     if not episode.can_size:
         return {}
     names = [name for name in SIZING_SETTINGS if episode.rulings.get(name).may_help]
-    return {name: Ceiling(inputs.present.get_limit(name), "no load calls for another value") for name in names}
+    return dict.fromkeys(names, "no load calls for another value")
 
 
-def _review_unchanged_workers(advice: Advice, inputs: AdviceInputs) -> Advice:
+def _review_unchanged_workers(advice: Advice, limits: Limits, inputs: AdviceInputs) -> Advice:
     """Lower the concurrency of an advice that changes nothing, if the findings say that there are too many workers.
 
     While new settings are still showing their effect on a backlog, the concurrency stays in any case, with that reason.
     """
-    concurrency = lower_excess_workers(advice.concurrency, inputs)
+    concurrency = lower_excess_workers(advice.concurrency, limits, inputs)
     if inputs.backlog is not None:
         reason_to_wait = explain_staying(inputs.backlog)
         if reason_to_wait:

@@ -18,8 +18,8 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from advisor.advice.changes import Ceiling, find_ceilings
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limits import Limits
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.results.explanation import make_knob
@@ -29,15 +29,14 @@ from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import SettingValues, Sizing
 
 
-def make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inputs: AdviceInputs) -> Advice:
+def make_knobs(load: Load, chosen: Sizing, reasons: Mapping[str, str], inputs: AdviceInputs) -> Advice:
     """Return an advice with the chosen concurrency, QPS and CPU limit, their reasons from `load`, and a fitting Burst.
 
-    `ceilings` has the highest value that may be recommended for some settings, with the reason for that bound. Only
-    their reasons are used here: a chosen value is not cut to its ceiling. Burst is sized for the largest fan-out (the
-    most Pods that one reconcile creates) of all kept loads, and not for that of `load`. The memory limit is only a
-    placeholder in the result; `make_memory_knob` decides it later.
+    `reasons` says why some settings may not rise, or are lowered. Burst is sized for the largest fan-out (the most Pods
+    that one reconcile creates) of all kept loads, and not for that of `load`. The memory limit is only a placeholder in
+    the result; `make_memory_knob` decides it later.
     """
-    knobs = {name: _make_sized_knob(name, load, chosen, ceilings.get(name), inputs) for name in SIZING_SETTINGS}
+    knobs = {name: _make_sized_knob(name, load, chosen, reasons.get(name), inputs) for name in SIZING_SETTINGS}
     fanout_pods = max((kept.model.largest_fanout_pods for kept in inputs.loads), default=0.0)
     cpu = knobs[SettingName.CPU]
     # The unknown CPU limit may be higher than the recommended one already. The user must not lower it to that value.
@@ -53,11 +52,11 @@ def make_knobs(load: Load, chosen: Sizing, ceilings: Mapping[str, Ceiling], inpu
 
 
 def _make_sized_knob(
-    name: SettingName, load: Load, chosen: Sizing, ceiling: Ceiling | None, inputs: AdviceInputs
+    name: SettingName, load: Load, chosen: Sizing, ceiling_reason: str | None, inputs: AdviceInputs
 ) -> KnobAdvice:
     """Return the direction, the value and the reason for the concurrency, QPS or the CPU limit.
 
-    The reason usually comes from the load's findings. If the setting has a `ceiling`, and is lowered or stays, the
+    The reason usually comes from the load's findings. If the setting has a ceiling, and is lowered or stays, the
     ceiling gives the reason instead. A setting with a ceiling that gets no new value is always kept, even if the
     findings call for more or allow no recommendation. Only a setting with a ceiling can get the direction `LOWER`. If a
     setting without a ceiling stays, was too low for the load, and has been raised since the load came, the reason says
@@ -66,12 +65,12 @@ def _make_sized_knob(
     current_value = inputs.present.get_limit(name)
     ruling = load.rulings.get(name)
     knob = make_knob(name, ruling, load, chosen, inputs.target)
-    if ceiling is not None and inputs.present.has_limit(name) and chosen.get(name) < current_value:
-        return replace(knob, direction=Direction.LOWER, reason=ceiling.reason)
+    if ceiling_reason is not None and inputs.present.has_limit(name) and chosen.get(name) < current_value:
+        return replace(knob, direction=Direction.LOWER, reason=ceiling_reason)
     if knob.moves:
         return knob
-    if ceiling is not None and not ceiling.webhook:
-        return keep_setting(knob.current, ceiling.reason)
+    if ceiling_reason is not None:
+        return keep_setting(knob.current, ceiling_reason)
 
     value_during_load = load.settings.values.get_limit(name)
     was_raised_since = ruling.effect is Effect.NEEDED and value_during_load < current_value
@@ -103,7 +102,7 @@ def make_memory_knob(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
     return advise_memory(limit_bytes, [episode], inputs.policy, has_more_workers=has_more_workers)
 
 
-def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
+def lower_excess_workers(knob: KnobAdvice, limits: Limits, inputs: AdviceInputs) -> KnobAdvice:
     """Return a lower concurrency if the findings call for one. `knob` is a concurrency without a new value.
 
     The findings of the present analysis and of each kept load may name a number of workers to come down to. A value
@@ -135,8 +134,8 @@ def lower_excess_workers(knob: KnobAdvice, inputs: AdviceInputs) -> KnobAdvice:
             if current_workers <= policy.max_workers and not policy.cautious:
                 unchanged = keep_setting(knob.current, "idle reconcile workers cost nothing, and a burst needs them")
                 continue
-        worse_changes = find_ceilings(inputs.present, SettingValues(concurrency=lower_workers), inputs.changes)
+        worse_changes = limits.list_repeated(SettingValues(concurrency=lower_workers))
         if worse_changes:
-            return keep_setting(knob.current, worse_changes[SettingName.CONCURRENCY].reason)
+            return keep_setting(knob.current, worse_changes[-1].reason)
         return KnobAdvice(direction=Direction.LOWER, current=knob.current, value=lower_workers, reason=ruling.reason)
     return unchanged

@@ -4,8 +4,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.ceilings import find_worker_ceiling
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limits import Bound, Source
 from advisor.advice.load_model import LoadModel
 from advisor.model.advice import Advice, Direction, Recommendation, keep_setting
 from advisor.model.setting_table import SettingName
@@ -14,12 +14,11 @@ _FIX: Final = "Ask its owner for more replicas or CPU, quicker answers or a long
 _LOOK_UP: Final = "First look for Pod webhooks with failurePolicy Ignore: a timeout lets Pods skip them."
 
 
-def add_webhook_limit(advice: Advice, inputs: AdviceInputs) -> Advice:
+def add_webhook_limit(advice: Advice, ceiling: Bound, inputs: AdviceInputs) -> Advice:
     """Name a webhook as the limit, if the advice ends at its bound although the work needs more workers."""
-    ceiling = find_worker_ceiling(inputs)
     workers = max(ceiling.value, inputs.present.workers)
     is_waiting = inputs.is_measuring_rollout and not advice.concurrency.moves
-    if not ceiling.webhook or advice.sizing.concurrency != workers or is_waiting:
+    if ceiling.source is not Source.WEBHOOK or advice.sizing.concurrency != workers or is_waiting:
         return advice
     if not _needs_more_than(workers, inputs):
         return advice

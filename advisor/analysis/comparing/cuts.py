@@ -10,9 +10,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from advisor.advice.ceilings import have_failed
 from advisor.advice.changes import HarmfulChange
 from advisor.advice.inputs import AdviceInputs
+from advisor.advice.limit_finding import find_limits
+from advisor.advice.limits import Purpose
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.results.upgrade import find_qps_release
 from advisor.analysis.comparing.blame import list_own_problems
@@ -48,7 +49,9 @@ def follow_cut(report: Report, history: ChangeHistory, rollouts: Sequence[Rollou
     lost = get_old_values(cut.settings).select_above(present)
     unsettable = LIMITER_SETTINGS if find_qps_release(inputs.target.settings) else ()
     settings = tuple(changed for changed in cut.settings if changed.setting in lost.keys() - unsettable)
-    if not settings or have_failed(lost, inputs) or _ends_futile_step(cut, inputs):
+    if not settings or _ends_futile_step(cut, inputs):
+        return None
+    if find_limits(inputs).for_values(lost).has_veto(lost, Purpose.RESTORATION):
         return None
     return replace(cut, settings=settings)
 

@@ -5,7 +5,7 @@ Each function `describe_...` returns whole sentences, or "" if there is nothing 
 
 from typing import Final
 
-from advisor.advice.ceilings import ASSUMED_WEBHOOK
+from advisor.advice.limit_finding import ASSUMED_WEBHOOK
 from advisor.advice.readiness.burst import round_count
 from advisor.model.advice import Recommendation
 from advisor.model.formatting import format_setting, format_value, mention_setting

@@ -37,6 +37,19 @@ def make_failing_server(since):
     return FailingServer
 
 
+def make_refusing_server(since, until):
+    """Between two times, 8% of the API requests get a 429, however few are under way."""
+    random = Random(1)
+
+    class RefusingServer(ApiServer):
+        def admit(self, now_ns, request):
+            if to_ns(since) <= now_ns < to_ns(until) and random.random() < 0.08:
+                return now_ns, HTTPStatus.TOO_MANY_REQUESTS.value
+            return super().admit(now_ns, request)
+
+    return RefusingServer
+
+
 def add_cold_calls(story, until):
     """Return a story whose webhook needs 2 s for each call until some time."""
     return replace(story, webhook=replace(story.webhook, seconds=2.0), later_webhook=(until, story.webhook))

@@ -7,7 +7,9 @@ from unittest import mock
 
 import pytest
 
-from advisor.advice.ceilings import find_worker_ceiling
+from advisor.advice.limit_finding import find_limits
+from advisor.advice.limits import Purpose
+from advisor.analysis import pipeline
 from advisor.model.advice import RecommendationState as State
 from advisor.simulator.parameters import OperatorSettings
 from benchmarks.regret.admission import Webhook
@@ -15,7 +17,6 @@ from benchmarks.regret.closed_loop import run
 from benchmarks.regret.closed_loop.engineer import read_order
 from benchmarks.regret.closed_loop.service import ServedRun
 from benchmarks.regret.closed_loop.stories import BEGIN_SECONDS, Story, make_stream
-from tests.advice.trials import make_inputs
 from tests.service.standing import disturbances
 
 pytestmark = [pytest.mark.long, pytest.mark.untraced]
@@ -100,18 +101,22 @@ def draw_disturbances(seed):
     disturbed = {
         "slow spell": (story, disturbances.make_slow_server(since)),
         "outage": (story, disturbances.make_failing_server(since)),
+        "429s": (story, disturbances.make_refusing_server(0, since + disturbances.SPELL_SECONDS)),
         "cold calls": (disturbances.add_cold_calls(story, until=BEGIN_SECONDS + 30), run.ApiServer),
     }
     return story, disturbed, until
 
 
 def count_allowed_workers(story, server, until):
-    """Return the ceiling of the workers at a time."""
-    with serve(story, server) as served, mock.patch("benchmarks.regret.closed_loop.service._ANALYSIS_SECONDS", 150):
+    """Return the ceiling of the workers at a time, from the inputs of the service's last decision."""
+    with (
+        serve(story, server) as served,
+        mock.patch("benchmarks.regret.closed_loop.service._ANALYSIS_SECONDS", 150),
+        mock.patch.object(pipeline, "advise", wraps=pipeline.advise) as advise,
+    ):
         served.run_until(until)
-        made = served.report.recommendation
-    inputs = make_inputs((), story.settings.concurrency, capacity=made.capacity, webhooks=made.webhooks)
-    return find_worker_ceiling(inputs).value
+    inputs, _ = advise.call_args.args
+    return find_limits(inputs).get_ceiling("concurrency", Purpose.STEP).value
 
 
 @pytest.mark.parametrize("seed", range(8))
