@@ -3,13 +3,11 @@
 1. Of earlier decisions, only the last recommendation is remembered, and the last choice, which saves simulations. The
    recommendation has a state, and the values that the loads were found to *need*. A load is the work of one stretch of
    time, such as 60 RayJobs that were submitted together.
-2. `choosing.py` chooses values for the present backlog and for the kept loads. Its `SizingMethod` says how it did so.
-3. That choice, the trials of the loads and the last change of settings give the `Trigger`s of this analysis. From those
-   triggers, `states.py` finds the next `RecommendationState`.
-4. The state decides which values are needed from now on, and whether the user gets the chosen values or is told to go
-   back. For programs, the released `Status` sums the state up.
-5. If no real load needs anything, `readiness/preparation.py` gives values for a burst that has not come yet. They stand
-   beside the advice. They become the advice, as an offer, if the user has stated the burst or there is an offer anyway.
+2. `limit_finding.py` finds the limits, within which all later parts stay.
+3. `choosing.py` chooses values for the present backlog and for the kept loads. Its `SizingMethod` says how it did so.
+4. `_rank_proposals` decides between those values, fewer workers, the way back from a change, and a preparation. The
+   `Trigger`s of this analysis lead to the next `RecommendationState` (`states.py`).
+5. The state decides which values are needed from now on. The package `results` words the outcome.
 
 For example, a sweep is late with one worker, and ten workers are chosen. The recommendation now needs ten workers, and
 asks for them in every analysis until the operator has them, unless new data makes them needless or forbids them. If the
@@ -24,6 +22,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.advice.choosing import choose_values
+from advisor.advice.excess_workers import lower_excess_workers
 from advisor.advice.going_back import make_way_back, must_go_back
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.limit_finding import find_limits
@@ -33,7 +32,7 @@ from advisor.advice.loads.kept import is_doubtful_with, is_late_with
 from advisor.advice.readiness.kept_costs import follow_costs
 from advisor.advice.readiness.preparation import prepare
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice
-from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
+from advisor.advice.results.recommendation import Proposal, assign_revision, make_recommendation
 from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.states import Trigger, find_next_state
 from advisor.advice.values import (
@@ -91,25 +90,34 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     inputs = _cap_unapplied(inputs, limits)
 
     choice = choose_values(inputs, limits, previous.choice)
-    advice = make_advice(choice, limits, inputs)
-    state = find_next_state(get_state(last), _find_triggers(choice, advice, last, limits, inputs))
+    proposal = _rank_proposals(choice, last, limits, inputs)
+    needed = _list_next_needed(proposal.state, proposal.advice, inputs)
+    recommendation = assign_revision(make_recommendation(proposal, needed, inputs), last, inputs)
+    return Decision(recommendation, proposal.choice.predictions, proposal.choice.calibration, choice)
 
-    readiness, preparation = prepare(state, advice, last, limits, inputs)
+
+def _rank_proposals(choice: Choice, last: Recommendation | None, limits: Limits, inputs: AdviceInputs) -> Proposal:
+    """Return the proposal that the user gets, of all that this analysis can make."""
+    # Findings may call for fewer workers, unless a load calls for other values or a rollout is being measured.
+    can_lower = not list_moves(choice.advice) and not inputs.is_measuring_rollout
+    fewer_workers = lower_excess_workers(limits, inputs) if can_lower else None
+    for_loads = make_advice(choice, limits, inputs, fewer_workers)
+    state = find_next_state(get_state(last), _find_triggers(choice, for_loads, last, limits, inputs))
+    readiness, preparation = prepare(state, for_loads, last, limits, inputs)
+    without_forecasts = replace(choice, predictions=(), delays={}, curve=None, calibration={})
+
+    # A harmful change is undone first. Only a step back from an overloaded API server outranks that state.
+    if state is RecommendationState.GOING_BACK and inputs.harmful is not None:
+        way_back = make_way_back(inputs.harmful, last, limits, inputs)
+        return Proposal(state, way_back, replace(without_forecasts, headroom=None), readiness)
+
+    # There is a preparation only if no real load needs anything. It is offered for a stated burst, or joins an offer.
     if preparation is not None and (inputs.policy.planned_burst or state is RecommendationState.OFFERED):
-        state = RecommendationState.OFFERED
-        advice = preparation = replace(preparation, actions=inputs.findings.actions)
+        offer = replace(preparation, actions=inputs.findings.actions)
+        return Proposal(RecommendationState.OFFERED, offer, without_forecasts, readiness, offer)
 
-    change = inputs.harmful
-    if state is RecommendationState.GOING_BACK and change is not None:
-        advice = make_way_back(change, last, limits, inputs)
-        recommendation = replace(recommend_going_back(advice, change, inputs), readiness=readiness)
-        return Decision(assign_revision(recommendation, last, inputs), (), {}, choice)
-    needed = _list_next_needed(state, advice, inputs)
-    # The forecasts of the real loads are for the chosen values, not for those of a preparation.
-    shown = replace(choice, predictions=(), delays={}, curve=None, calibration={}) if advice is preparation else choice
-    recommendation = make_recommendation(state, advice, shown, needed, inputs)
-    recommendation = replace(recommendation, readiness=readiness, preparation=preparation)
-    return Decision(assign_revision(recommendation, last, inputs), shown.predictions, shown.calibration, choice)
+    # Otherwise the real loads decide, and a preparation only stands beside their values.
+    return Proposal(state, for_loads, choice, readiness, preparation)
 
 
 def get_state(recommendation: Recommendation | None) -> RecommendationState:
@@ -265,7 +273,8 @@ def _list_next_needed(state: RecommendationState, advice: Advice, inputs: Advice
     settings. The memory limit is never among the needed values.
     """
     needed = SettingValues(inputs.applied)
-    if state is RecommendationState.HELD or not inputs.present.is_known(SettingName.CONCURRENCY):
+    is_blind = not inputs.present.is_known(SettingName.CONCURRENCY) and state is not RecommendationState.GOING_BACK
+    if state is RecommendationState.HELD or is_blind:
         needed |= inputs.unapplied
     if state is not RecommendationState.OFFERED:
         needed |= get_values(list_moves(advice))

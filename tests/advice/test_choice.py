@@ -7,6 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.changes import MeasuredChange
+from advisor.advice.excess_workers import lower_excess_workers
 from advisor.advice.limit_finding import find_limits
 from advisor.advice.load_model import DELAY, QUEUE_WAIT, LoadModel
 from advisor.advice.loads.rulings import Ruling
@@ -242,7 +243,9 @@ def join(advice, episode, *loads, is_killed=False, chosen=None, **given):
     inputs = build_inputs(*loads, episode=episode, **given)
     findings = dataclasses.replace(inputs.findings, is_killed_for_memory=is_killed)
     choice = Choice(advice=advice, predictions=(), delays={}, headroom=None, **chosen or {})
-    return make_advice(choice, find_limits(inputs), dataclasses.replace(inputs, findings=findings))
+    inputs = dataclasses.replace(inputs, findings=findings)
+    limits = find_limits(inputs)
+    return make_advice(choice, limits, inputs, lower_excess_workers(limits, inputs))
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,9 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.changes import HarmfulChange
+from advisor.advice.decision import Previous, advise
 from advisor.advice.results.choice import Choice, SizingMethod
-from advisor.advice.results.recommendation import assign_revision, make_recommendation, recommend_going_back
+from advisor.advice.results.recommendation import Proposal, assign_revision, make_recommendation
 from advisor.advice.values import get_values, list_moves
 from advisor.model.advice import DAY_SECONDS, DelayForecast, Status
 from advisor.model.advice import RecommendationState as State
@@ -51,7 +52,7 @@ def recommend(advice, *loads, delays=(), state=State.STEADY, method=SizingMethod
     by_name = {known.name: delay for known, delay in zip(loads, delays, strict=False)}
     choice = Choice(advice=advice, predictions=(), delays=by_name, headroom=None, method=method)
     needed = get_values(list_moves(advice)) if needed is None else needed
-    return make_recommendation(state, advice, choice, needed, build_inputs(*loads, now=NOW, **given))
+    return make_recommendation(Proposal(state, advice, choice), needed, build_inputs(*loads, now=NOW, **given))
 
 
 @pytest.mark.parametrize(
@@ -135,9 +136,8 @@ def test_recommendation_dates_from_what_calls_for_it(advice, loads, since, fact)
 
 
 def test_going_back_needs_the_old_values_beside_those_that_are_applied():
-    made = recommend_going_back(
-        FEWER, HARM, build_inputs(LATE, now=NOW, applied=SettingValues(concurrency=2.0, qps=100.0))
-    )
+    last = recommend(build_advice(), needed=SettingValues(concurrency=2.0, qps=100.0))
+    made = advise(build_inputs(LATE, now=NOW, harmful=HARM), Previous(last)).recommendation
     assert (made.needed, made.since, made.loads) == ({"concurrency": 1.0, "qps": 100.0}, NOW, (LATE.load,))
 
 

@@ -39,11 +39,11 @@ from advisor.advice.results.explanation import (
     describe_risk,
     list_contributions,
 )
-from advisor.advice.results.knobs import lower_excess_workers, make_knobs, make_memory_knob
+from advisor.advice.results.knobs import make_knobs, make_memory_knob
 from advisor.advice.results.upgrade import upgrade_for_qps
 from advisor.advice.results.webhook_wording import add_webhook_limit, add_webhook_risk
 from advisor.advice.values import list_moves, lowers_workers
-from advisor.model.advice import Advice, DelayCurve, DelayForecast, Direction, Prediction, keep_setting
+from advisor.model.advice import Advice, DelayCurve, DelayForecast, Direction, KnobAdvice, Prediction, keep_setting
 from advisor.model.finding import FindingCode
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import Sizing
@@ -380,12 +380,12 @@ def _explain_values(advice: Advice, predictions: Sequence[Prediction], leading: 
     return explain_value(leading, inputs.present.sizing, advice.sizing, delay)
 
 
-def make_advice(choice: Choice, limits: Limits, inputs: AdviceInputs) -> Advice:
+def make_advice(choice: Choice, limits: Limits, inputs: AdviceInputs, workers: KnobAdvice | None = None) -> Advice:
     """Return the complete advice of one analysis, from a `choice` that an earlier analysis may have made.
 
     The values that the choice changes stay as they are. This function adds what each analysis sees anew: the memory
     limit, the instructions of the findings, whether to restart during a backlog, and the patches. If the choice changes
-    nothing, the present findings may also give the reasons for that, or call for fewer workers.
+    nothing, the present findings may also give the reasons for that, and `workers` replaces its concurrency.
 
     If the findings show that the operator fills the API server, and no setting changes, not even the memory limit, the
     advice is marked as settled. The API server is then named as its next limit.
@@ -401,7 +401,9 @@ def make_advice(choice: Choice, limits: Limits, inputs: AdviceInputs) -> Advice:
             advice = make_knobs(episode, inputs.present.sizing, _explain_settings_without_load(inputs), inputs)
             advice = replace(advice, next_limit=choice.advice.next_limit)
             subject = episode.subject
-        advice = _review_unchanged_workers(advice, limits, inputs)
+        advice = replace(advice, concurrency=workers or advice.concurrency)
+        if inputs.backlog is not None and (reason_to_wait := explain_staying(inputs.backlog)):
+            advice = replace(advice, concurrency=keep_setting(advice.concurrency.current, reason_to_wait))
 
     advice = replace(advice, timing=advise_timing(advice.sizing, inputs))
     advice = _drop_unknown_current_values(advice, inputs)
@@ -426,19 +428,6 @@ def _explain_settings_without_load(inputs: AdviceInputs) -> dict[str, str]:
         return {}
     names = [name for name in SIZING_SETTINGS if episode.rulings.get(name).may_help]
     return dict.fromkeys(names, "no load calls for another value")
-
-
-def _review_unchanged_workers(advice: Advice, limits: Limits, inputs: AdviceInputs) -> Advice:
-    """Lower the concurrency of an advice that changes nothing, if the findings say that there are too many workers.
-
-    While new settings are still showing their effect on a backlog, the concurrency stays in any case, with that reason.
-    """
-    concurrency = lower_excess_workers(advice.concurrency, limits, inputs)
-    if inputs.backlog is not None:
-        reason_to_wait = explain_staying(inputs.backlog)
-        if reason_to_wait:
-            concurrency = keep_setting(concurrency.current, reason_to_wait)
-    return replace(advice, concurrency=concurrency)
 
 
 def _drop_unknown_current_values(advice: Advice, inputs: AdviceInputs) -> Advice:

@@ -8,25 +8,21 @@ the concurrency is to go from 2 to 8. The knobs may then be:
     qps           keep 100      it has been raised from 20 since that load
     burst         keep 200      it has been raised from 20 since that load
 
-Two things are not a part of the stored choice, and are decided here anew. One is the memory limit (`make_memory_knob`).
-The other is a lower concurrency for an operator whose many workers do harm or are never used (`lower_excess_workers`).
-That is considered only if the choice changes no setting.
+The memory limit is not a part of the stored choice, since each analysis sees it anew (`make_memory_knob`).
 """
 
-import math
 from collections.abc import Mapping
 
 from msgspec.structs import replace
 
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.limits import Limits
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
 from advisor.advice.results.explanation import make_knob
 from advisor.advice.results.resources import advise_burst, advise_memory, advise_memory_after_kill
 from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
-from advisor.model.setting_values import SettingValues, Sizing
+from advisor.model.setting_values import Sizing
 
 
 def make_knobs(load: Load, chosen: Sizing, reasons: Mapping[str, str], inputs: AdviceInputs) -> Advice:
@@ -100,42 +96,3 @@ def make_memory_knob(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
         return make_knob(SettingName.MEMORY, ruling, episode, inputs.present.sizing, inputs.target)
     has_more_workers = advice.concurrency.moves and advice.concurrency.direction is Direction.RAISE
     return advise_memory(limit_bytes, [episode], inputs.policy, has_more_workers=has_more_workers)
-
-
-def lower_excess_workers(knob: KnobAdvice, limits: Limits, inputs: AdviceInputs) -> KnobAdvice:
-    """Return a lower concurrency if the findings call for one. `knob` is a concurrency without a new value.
-
-    The findings of the present analysis and of each kept load may name a number of workers to come down to. A value
-    that is not below the present concurrency is ignored. The concurrency is lowered to the highest value that counts:
-
-    - A value that is named because the present workers do harm always counts.
-    - A value that is named only because workers are unused counts on two conditions. The present analysis and every
-      kept load must name a value. And the concurrency must be above `policy.max_workers`, or the policy cautious. In
-      other cases idle workers stay, since a burst may need them.
-
-    If an earlier rollout of about that highest value did worse, the concurrency stays, and no lower value is tried. If
-    no value counts, `knob` is returned as it is. The exception is a value that fails only the second condition: the
-    concurrency then stays with the reason that idle workers cost nothing.
-    """
-    current_workers = knob.current or math.inf
-    policy = inputs.policy
-    loads = (inputs.findings.episode, *(kept.model for kept in inputs.loads))
-    rulings = [load.rulings.concurrency for load in loads]
-    do_all_loads_agree = all(ruling.lower_value is not None for ruling in rulings)
-    unchanged = knob
-
-    for ruling in sorted(rulings, key=lambda ruling: ruling.lower_value or 0.0, reverse=True):
-        lower_workers = ruling.lower_value
-        if lower_workers is None or lower_workers >= current_workers:
-            continue
-        if ruling.effect is not Effect.HARMFUL:
-            if not do_all_loads_agree:
-                continue
-            if current_workers <= policy.max_workers and not policy.cautious:
-                unchanged = keep_setting(knob.current, "idle reconcile workers cost nothing, and a burst needs them")
-                continue
-        worse_changes = limits.list_repeated(SettingValues(concurrency=lower_workers))
-        if worse_changes:
-            return keep_setting(knob.current, worse_changes[-1].reason)
-        return KnobAdvice(direction=Direction.LOWER, current=knob.current, value=lower_workers, reason=ruling.reason)
-    return unchanged

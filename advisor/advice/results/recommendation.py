@@ -15,11 +15,10 @@ change. `assign_revision` has the rules. For example:
 """
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.advice.changes import HarmfulChange
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_late_with, is_served_with
 from advisor.advice.loads.naming import describe_occurrence, format_time
@@ -43,6 +42,7 @@ from advisor.model.advice import (
     Status,
 )
 from advisor.model.inputs.change import format_changed
+from advisor.model.readiness import Readiness
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues
 
@@ -53,16 +53,32 @@ _NEVER_MISSED: Final = "No load has missed the objective."
 that are stored already."""
 
 
-def make_recommendation(
-    state: RecommendationState, advice: Advice, choice: Choice, needed: SettingValues, inputs: AdviceInputs
-) -> Recommendation:
+class Proposal(NamedTuple):
+    """The values that have won the decision, with the state to which they lead."""
+
+    state: RecommendationState
+    advice: Advice
+    choice: Choice  # it has forecasts only if they are for the values of `advice`
+    readiness: Readiness | None = None
+    preparation: Advice | None = None
+
+
+def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: AdviceInputs) -> Recommendation:
     """Return the recommendation of one analysis, with its status, its loads and their forecasts.
 
     `needed` are the values that the loads were found to need, whether or not the operator has them already. The result
     always has revision 0; `assign_revision` compares it with the previous recommendation afterwards.
     """
-    loads = tuple(_add_forecast(kept, choice, inputs) for kept in inputs.loads)
-    meets_objective = _judge_all_loads(loads, state, inputs)
+    state, advice, choice = proposal.state, proposal.advice, proposal.choice
+    if state is RecommendationState.GOING_BACK:  # the earlier values are known to work, so nothing is forecast
+        loads = tuple(kept.load for kept in inputs.loads)
+        meets_objective = None
+        assumes: tuple[str, ...] = ()
+    else:
+        loads = tuple(_add_forecast(kept, choice, inputs) for kept in inputs.loads)
+        meets_objective = _judge_all_loads(loads, state, inputs)
+        assumes = _list_assumed_settings(advice)
+    backlog = None if state is RecommendationState.GOING_BACK else inputs.backlog
     status = _get_status(state, advice, inputs, meets_objective=meets_objective)
     since, why = _find_origin(state, advice, inputs)
     curve = choice.curve
@@ -83,37 +99,16 @@ def make_recommendation(
         days=inputs.days,
         condition=_find_condition(loads, choice, inputs),
         is_provisional=state is RecommendationState.FIRST_STEP,
-        has_backlog=inputs.backlog is not None and inputs.backlog.is_late,
-        awaits_backlog=inputs.backlog is not None and inputs.backlog.awaits_effect,
+        has_backlog=backlog is not None and backlog.is_late,
+        awaits_backlog=backlog is not None and backlog.awaits_effect,
         trial=inputs.trial,
         capacity=inputs.capacity,
         cut=inputs.cut,
         pod_forecast=forecast_pods(inputs.backlog, inputs.present.sizing, advice.sizing, inputs.capacity),
         curve=curve,
-        assumes=_list_assumed_settings(advice),
-    )
-
-
-def recommend_going_back(advice: Advice, change: HarmfulChange, inputs: AdviceInputs) -> Recommendation:
-    """Return the recommendation to undo a change of settings that did harm. Its status is always `CHANGE`.
-
-    `advice` has the values from before the change. They are known to work, so no delay is simulated for them.
-    """
-    return Recommendation(
-        state=RecommendationState.GOING_BACK,
-        status=Status.CHANGE,
-        advice=advice,
-        needed={**inputs.applied, **get_values(list_moves(advice))},
-        since=inputs.findings.window.end,
-        why=f"A change of settings did harm: {format_changed(change.settings)}.",
-        webhooks=inputs.webhooks,
-        objective=inputs.objective,
-        loads=tuple(kept.load for kept in inputs.loads),
-        trial=inputs.trial,
-        capacity=inputs.capacity,
-        cut=inputs.cut,
-        pod_forecast=forecast_pods(inputs.backlog, inputs.present.sizing, advice.sizing, inputs.capacity),
-        days=inputs.days,
+        assumes=assumes,
+        readiness=proposal.readiness,
+        preparation=proposal.preparation,
     )
 
 
@@ -274,7 +269,7 @@ def _get_status(
 ) -> Status:
     """Return the `Status`: the coarse summary of a recommendation that programs read. The first that applies counts.
 
-    - `CHANGE`: a setting gets a new value, now or together with an upgrade.
+    - `CHANGE`: a setting gets a new value, now or together with an upgrade, or a change is to be undone.
     - `PENDING`: a setting has to change, but no value can be given.
     - `NEAREST`: a load misses the objective (`meets_objective` is False), although nothing is to be changed. If the
       data allows no recommendation for some setting, the status is `UNKNOWN` instead, because that setting may be too
@@ -284,7 +279,7 @@ def _get_status(
       is `HELD`).
     - `SUFFICES`: in all other cases.
     """
-    if advice.after_upgrade().changes_settings:
+    if advice.after_upgrade().changes_settings or state is RecommendationState.GOING_BACK:
         return Status.CHANGE
     if any(knob.should_change for _, knob in advice.knobs()):
         return Status.PENDING
@@ -299,7 +294,7 @@ def _get_status(
 def _find_origin(state: RecommendationState, advice: Advice, inputs: AdviceInputs) -> tuple[float, str]:
     """Return the Unix time of the event that calls for a recommendation, and a sentence that describes the event.
 
-    The first of these that applies is the event:
+    If a change is to be undone, that change is the event. Otherwise it is the first of these that applies:
 
     1. The API server's capacity, if it is known and fewer workers are recommended. The time is when it was met.
     2. The present backlog, if no request is late yet or the state is `FIRST_STEP`. The time is the end of the data.
@@ -310,6 +305,9 @@ def _find_origin(state: RecommendationState, advice: Advice, inputs: AdviceInput
     If there is no such event, the result is the start of the analysed time and "No load has missed the objective."
     """
     now = inputs.findings.window.end
+    if state is RecommendationState.GOING_BACK and inputs.harmful is not None:
+        return now, f"A change of settings did harm: {format_changed(inputs.harmful.settings)}."
+
     capacity = inputs.capacity
     if capacity is not None and lowers_workers(advice):
         return capacity.time, f"A load has met the API server's capacity: {describe_capacity(capacity)}."
