@@ -178,8 +178,10 @@ class Scraper:
         clock: Clock | None = None,
         pods: OperatorPods | None = None,
         scrapes_pods: bool = False,
+        access: ScrapeAccess | None = None,
     ) -> None:
         self._endpoint = endpoint
+        self._access = access or ScrapeAccess()
         self._pods = pods or OperatorPods()
         self._scrapes_pods = scrapes_pods
         self._last_time: float | None = None
@@ -296,7 +298,7 @@ class Scraper:
         began, cpu_began = self._clock.monotonic(), time.thread_time()
         exposition, error = None, ""
         try:
-            kind = fetch(endpoint, ScrapeAccess(), _TIMEOUT_SECONDS, response.receive)
+            kind = fetch(endpoint, self._access, _TIMEOUT_SECONDS, response.receive)
             seconds = self._clock.monotonic() - began
             response.pass_on()
             exposition = parser.finish(is_openmetrics=kind == OPENMETRICS)

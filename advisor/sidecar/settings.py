@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import Final, Self
 
 from advisor.model.incident import Objective
-from advisor.sources.net.endpoint import Endpoint
+from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
+from advisor.sources.net.tls import tls_context
 
 _NAMESPACE: Final = re.compile(r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?")
 _NAME: Final = re.compile(r"[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?")
@@ -139,13 +140,25 @@ class Settings:
     """Whether to read the API server's metrics."""
     objective: Objective = field(default_factory=Objective)
     """Operator delay beyond which a request counts as late."""
+    operator_token_file: Path | None = None
+    """File with a bearer token for the operator's metrics; it is sent only over verified HTTPS."""
+    operator_ca_file: Path | None = None
+    """The authorities that may have signed the operator's certificate; None for those of the system."""
+    operator_server_name: str = ""
+    """The name in that certificate, if it is not the scraped address."""
 
     def __post_init__(self) -> None:
         """Reject invalid and contradicting settings."""
         try:
-            Endpoint.parse(self.operator_metrics)
+            endpoint = Endpoint.parse(self.operator_metrics)
         except ValueError as error:
             raise ValueError(f"--operator-metrics: {error}") from None
+        needs_https = self.operator_token_file or self.operator_ca_file or self.operator_server_name
+        if needs_https and endpoint.scheme != "https":
+            raise ValueError(
+                "--operator-token-file, --operator-ca-file and --operator-server-name need HTTPS: "
+                "begin --operator-metrics with https://"
+            )
         try:
             self.pacing()
         except ValueError as error:
@@ -164,6 +177,11 @@ class Settings:
     def is_injected(self) -> bool:
         """Whether it runs in the operator's Pod, and not as the chart's watcher."""
         return self.log_file is not None
+
+    def load_operator_access(self) -> ScrapeAccess:
+        """Return the token and the trust for the operator's metrics; an InputNotFoundError for an unusable CA file."""
+        tls = None if self.operator_ca_file is None else tls_context(self.operator_ca_file, insecure=False)
+        return ScrapeAccess(token_file=self.operator_token_file, tls=tls, server_name=self.operator_server_name)
 
     def pacing(self) -> PacingRules:
         """Return the limits of the scrape interval."""

@@ -100,6 +100,7 @@ class Sidecar:
             on_failure=self._data.add_failed_scrape,
             pods=self._data.pods,
             scrapes_pods=settings.scrape_pods,
+            access=settings.load_operator_access(),
         )
         life.on_share.append(self._data.resize)
         life.on_tick.append(self._data.observer.advance)

@@ -11,6 +11,7 @@ import msgspec
 
 from advisor.delay.measure import CALM_SECONDS
 from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
+from advisor.knowledge.openshift_ai import adapt_to_build
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
 from advisor.model.advice import PodSpan
 from advisor.model.handover import USUAL_HANDOVER_SECONDS, Handover, StartKind
@@ -107,7 +108,8 @@ class Observations:
         self.controllers, self.controllers_left_out = controller_series(store, self._instances)
         self.seen = observe_operator(store, [controller.name for controller in self.controllers])
         is_about_ray = bool(timeline.changes or digest.records or setup.container)
-        self.choice = chosen or recognise_profile(self.seen, is_about_ray=is_about_ray)
+        chosen = chosen or recognise_profile(self.seen, is_about_ray=is_about_ray)
+        self.choice = adapt_to_build(chosen, self.seen.controllers)
         """The operator's profile and the reason for its choice."""
         self._profile = self.choice.profile
         self._client = ClientSeries(store, self._instances, is_kuberay=self._profile.is_kuberay)

@@ -93,6 +93,10 @@ class KubernetesSpec(LiveSpec, frozen=True, kw_only=True):
     operator: Text | None = None
     seconds: float | None = None
     interval: float | None = None
+    # With any of these, the operator's metrics are read over HTTPS. They are not for the API server.
+    bearer_token_file: Text | None = None
+    ca_file: Text | None = None
+    operator_server_name: Text | None = None
 
 
 @dataclass(frozen=True, slots=True)

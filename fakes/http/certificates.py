@@ -26,6 +26,10 @@ subjectAltName = IP:127.0.0.1
 basicConstraints = critical,CA:false
 keyUsage = critical,digitalSignature
 subjectAltName = DNS:elsewhere.example
+[operator]
+basicConstraints = critical,CA:false
+keyUsage = critical,digitalSignature
+subjectAltName = DNS:kuberay-operator.kuberay.svc
 [req]
 distinguished_name = name
 x509_extensions = authority

@@ -19,7 +19,7 @@ from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, co
 from advisor.sources.kubernetes.installation import monitors, prometheus
 from advisor.sources.kubernetes.installation.objects import CLAIMS, LEASES, NAMESPACES, STORAGE_CLASSES
 from advisor.sources.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, PULL_EVENTS, WORKLOADS
-from fakes.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward
+from fakes.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward, relay_port_forward
 
 TOKEN: Final = "a-made-up-token"
 _CHECKED_KINDS: Final = (
@@ -85,6 +85,7 @@ class ApiServer:
         cuts: how often all streams have been cut.
         proxied: responses of Pods and nodes behind the proxy, by path.
         forwarded: responses of Pods through a port-forward, by ``namespace/name``.
+        relayed: likewise, the port of a server on loopback that answers for a Pod.
         previous_logs: like ``logs``, for the container before the last restart.
         hangs: blocks a request for as long as it returns True.
         stalled: plurals whose watches stay open, but deliver nothing.
@@ -99,6 +100,7 @@ class ApiServer:
         self.metrics_bytes = 0  # sent of the server's own metrics
         self.proxied: dict[str, Callable[[], bytes]] = {}
         self.forwarded: dict[str, Callable[[], bytes]] = {}
+        self.relayed: dict[str, int] = {}
         self.previous_logs: dict[str, list[tuple[str, str]]] = {}
         self.hangs: Callable[[ReceivedRequest], bool] = lambda _: False
         self.stalled: set[str] = set()
@@ -378,6 +380,9 @@ class _Handler(BaseHTTPRequestHandler):
             self._stream((text[at : at + 4096] for at in range(0, len(text), 4096)), "text/plain")
 
     def _forward(self, request: ReceivedRequest, pod: str) -> None:
+        if pod in self.server.api.relayed:
+            relay_port_forward(self, int(request.query["ports"]), self.server.api.relayed[pod])
+            return
         send, _ = accept_port_forward(self, int(request.query["ports"]))
         if (read := self.server.api.forwarded.get(pod)) is None:
             send(BytesMessage(ERROR + b"error forwarding port: connection refused"))

@@ -45,6 +45,26 @@ operator:
   selectorLabels: {}
   # Name of the operator's container port with its metrics, for the operator's monitor.
   metricsPortName: http
+  # Name of that port in the operator's Service. If set, a ServiceMonitor uses it instead, for a container that does not declare the port.
+  metricsServicePortName: ""
+  # For an operator whose metrics need HTTPS and a token, as in OpenShift AI 3.5. Its certificate is always verified.
+  secureMetrics:
+    # The watcher sends the token of its service account, which gets the right to read /metrics.
+    enabled: false
+    # The name in the operator's certificate; defaults to the host of operator.metricsUrl, or NAME.NAMESPACE.svc.
+    serverName: ""
+    # The authority that has signed that certificate.
+    ca:
+      # A ConfigMap in the namespaces of the watcher and of the operator's monitor. OpenShift puts this one into each namespace.
+      existingConfigMap: openshift-service-ca.crt
+      # Its key.
+      key: service-ca.crt
+    # The token that Prometheus sends, if this chart monitors the operator. Its account needs the verb get on the URL /metrics.
+    monitorToken:
+      # A Secret in the namespace of the operator's monitor.
+      existingSecret: ""
+      # Its key.
+      key: token
   # The operator's service account; used only by sidecar.rbac.create.
   serviceAccountName: kuberay-operator
   # URL of the operator's metrics, for an operator with one replica. If empty, the watcher scrapes the operator's Pods and follows the

@@ -312,6 +312,13 @@ def _operator() -> Shape:
         selectorLabels=TEXT_MAP,
         metricsPortName=text(r"^[a-z0-9]([-a-z0-9]{0,13}[a-z0-9])?$"),
         serviceAccountName=text(r"^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$"),
+        metricsServicePortName=NAME,
+        secureMetrics=section(
+            enabled=BOOLEAN,
+            serverName=text("^[A-Za-z0-9.:-]*$"),
+            ca=section(existingConfigMap=NAME, key=TEXT),
+            monitorToken=_SECRET,
+        ),
         metricsUrl=URL,
         watchNamespaces=NAMES,
         cpuLimit=CPU_CORES,

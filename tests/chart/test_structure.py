@@ -130,8 +130,9 @@ def test_monitors_select_existing_services_or_pods(helm: Helm, name: str) -> Non
     ]
     for manifest in manifests:
         if manifest["kind"] == "ServiceMonitor" and selects(manifest["spec"]["selector"]["matchLabels"], _OPERATOR):
-            # The Service is that of KubeRay's chart, whose Pod has a port of this name.
-            assert manifest["spec"]["endpoints"][0]["targetPort"] == "http"
+            # The Pod of KubeRay's chart has the port http, and the Service of its plain manifests the other.
+            key, port = ("port", "monitoring-port") if name == "secure" else ("targetPort", "http")
+            assert manifest["spec"]["endpoints"][0][key] == port
         elif manifest["kind"] == "ServiceMonitor":
             (endpoint,) = manifest["spec"]["endpoints"]
             found = [

@@ -16,8 +16,10 @@ from advisor.model.inputs.source_data import Selection, Setup
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.files.profiles import select_profile
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
-from advisor.sources.kubernetes.operators import find_operator
+from advisor.sources.kubernetes.operators import InstalledOperator, find_operator
 from advisor.sources.metrics.scraping import Reporter, ScrapePlan
+from advisor.sources.net.endpoint import ScrapeAccess
+from advisor.sources.net.tls import tls_context
 from advisor.sources.recordings.live_recording import LiveRecording, PartialRecording
 from advisor.sources.recordings.recorder import Recorder, RecordingDetails, ScrapingRun
 from advisor.sources.recordings.recording import RecordingSource
@@ -57,9 +59,21 @@ def open_cluster(
             f"found {operator.profile.title} {operator.setup.version or ''}: {operator.namespace}/{operator.name}"
         )
         with TemporaryDirectory(prefix="kuberay-advisor-") as folder:
-            yield LiveRecording(client, operator, Path(folder), make_plan(spec), selection, reporter)
+            access = _make_metrics_access(spec, operator)
+            yield LiveRecording(client, operator, Path(folder), make_plan(spec), selection, reporter, access=access)
     finally:
         client.close()
+
+
+def _make_metrics_access(spec: KubernetesSpec, operator: InstalledOperator) -> ScrapeAccess | None:
+    """Return how to read the operator's metrics over HTTPS; None for plain HTTP."""
+    if not (spec.bearer_token_file or spec.ca_file or spec.operator_server_name):
+        return None
+    return ScrapeAccess(
+        token_file=Path(spec.bearer_token_file) if spec.bearer_token_file else None,
+        tls=tls_context(Path(spec.ca_file) if spec.ca_file else None, insecure=False),
+        server_name=spec.operator_server_name or f"{operator.name}.{operator.namespace}.svc",
+    )
 
 
 def load_cluster(

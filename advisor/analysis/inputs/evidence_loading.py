@@ -17,6 +17,7 @@ from advisor.analysis.inputs.loading import (
     stated_profile,
 )
 from advisor.errors import InputError, InputFormatError, NothingToAnalyseError
+from advisor.knowledge.openshift_ai import adapt_to_build
 from advisor.knowledge.profiles import GENERIC
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import find_controller
@@ -228,7 +229,8 @@ def _read_scrapes(
 def _arguments(facts: Facts, chosen: ProfileChoice | None, setup: Setup) -> tuple[Evidence, Evidence]:
     """Return the settings that the arguments state, and assumed ones that only fill gaps."""
     names = tuple(facts.controllers)
-    profile = (chosen or recognise_profile(SeenOperator(operator=facts.operator.name, controllers=names))).profile
+    chosen = chosen or recognise_profile(SeenOperator(operator=facts.operator.name, controllers=names))
+    profile = adapt_to_build(chosen, names).profile
     settings = resolve_arguments(setup, facts.operator.version, profile)
     flags = {name: get_flag_concurrency(setup, profile, name) for name in names if name not in profile.fixed_workers}
     # A default is only assumed, so stated facts override it.

@@ -6,7 +6,14 @@ from typing import Any, Final
 import click
 
 INPUT_SECTIONS: Final = {
-    "Read a cluster": ("--kubernetes", "--kubeconfig", "--context", "--namespace", "--operator"),
+    "Read a cluster": (
+        "--kubernetes",
+        "--kubeconfig",
+        "--context",
+        "--namespace",
+        "--operator",
+        "--operator-server-name",
+    ),
     "Read files": ("--recording", "--log", "--facts"),
     "Read a Prometheus": (
         *("--prometheus", "--last", "--until", "--cluster", "--cluster-label", "--job", "--match"),

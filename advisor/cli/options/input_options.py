@@ -187,17 +187,22 @@ sidecar_options = option_group(
 
 
 def _take_kubernetes(values: dict[str, Any]) -> KubernetesSpec | None:
-    given = {name: values.pop(name) for name in ("use_kubernetes", "kubeconfig", "context", "operator")}
+    given = {
+        name: values.pop(name)
+        for name in ("use_kubernetes", "kubeconfig", "context", "operator", "operator_server_name")
+    }
     is_plugin = click.get_current_context().find_root().info_name == KUBECTL_PLUGIN
     if not given.pop("use_kubernetes") and not (is_plugin and not has_input()):
         reject_stray_options(given, "--kubernetes")
         return None
     from advisor.analysis.inputs.cluster_source import make_plan
 
-    # These three also belong to --prometheus and --scrape, whose groups would reject them without a URL.
-    shared = {name: values[name] for name in ("namespace", "seconds", "interval")}
+    # These also belong to --prometheus and --scrape, whose groups would reject them without a URL.
+    shared = {name: values[name] for name in ("namespace", "seconds", "interval", "bearer_token_file", "ca_file")}
     values.update(dict.fromkeys(shared))
-    spec = KubernetesSpec(**given | shared | {"kubeconfig": given["kubeconfig"] and str(given["kubeconfig"])})
+    fields = given | shared
+    fields |= {name: str(fields[name]) for name in ("kubeconfig", "bearer_token_file", "ca_file") if fields[name]}
+    spec = KubernetesSpec(**fields)
     try:
         make_plan(spec)
     except ValueError as error:
@@ -220,6 +225,12 @@ kubernetes_options = option_group(
         ),
         click.option("--context", metavar="NAME", help="A context of the kubeconfig.  [default: the current one]"),
         click.option("--operator", metavar="NAME", help="The operator's Deployment, if it is not found automatically."),
+        click.option(
+            "--operator-server-name",
+            metavar="NAME",
+            help="The name in the operator's certificate. With this, --ca-file or --bearer-token-file, its metrics are "
+            "read over HTTPS.  [default: DEPLOYMENT.NAMESPACE.svc]",
+        ),
     ),
     _take_kubernetes,
 )

@@ -33,6 +33,19 @@ _option = functools.partial(click.option, show_default=True)
     "--operator-metrics", default="http://127.0.0.1:8080/metrics", metavar="URL", help="The operator's own metrics."
 )
 @_option(
+    "--operator-token-file",
+    type=PATH,
+    metavar="FILE",
+    help="A bearer token for those metrics. It is sent only over HTTPS, after the certificate is verified.",
+)
+@_option("--operator-ca-file", type=PATH, metavar="FILE", help="CA certificates to trust for those metrics, as PEM.")
+@click.option(
+    "--operator-server-name",
+    default="",
+    metavar="NAME",
+    help="The name in the operator's certificate, if it is not the scraped address, as with --scrape-pods.",
+)
+@_option(
     "--scrape-pods",
     is_flag=True,
     help="Scrape each of the operator's Pods at its own address, and follow the leader. --operator-metrics then gives "

@@ -23,7 +23,10 @@ def check_metrics(url: str, error: str) -> Check:
     """Check the last scrape of the operator; ``error`` is "" if it succeeded."""
     if not error:
         return Check(Link.METRICS, Outcome.OK, f"The operator's metrics are read from {url}.")
-    fix = "Check that the operator runs and that no NetworkPolicy blocks this port; operator.metricsUrl sets another."
+    fix = (
+        "Check that the operator runs and that no NetworkPolicy blocks this port; operator.metricsUrl sets another. "
+        "Metrics behind HTTPS and a token need operator.secureMetrics."
+    )
     return Check(Link.METRICS, Outcome.FAILED, f"The operator cannot be scraped at {url}: {error}.", fix)
 
 

@@ -13,6 +13,7 @@ import msgspec
 
 from advisor.knowledge.defaults import ZERO_BURST_MEANS, ZERO_QPS_MEANS
 from advisor.knowledge.metrics.controller import QUEUE_BUCKETS_SECONDS
+from advisor.knowledge.openshift_ai import adapt_to_build
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import find_controller, lookup, treated_as
@@ -87,7 +88,7 @@ class FactsObservation:
         self.window = details.window
         """The time that counts are about."""
         seen = SeenOperator(operator=facts.operator.name, controllers=tuple(facts.controllers))
-        self.choice = chosen or recognise_profile(seen)
+        self.choice = adapt_to_build(chosen or recognise_profile(seen), seen.controllers)
         """The operator's profile and the reason for its choice."""
         objects = {
             kind: _signal(origins, count, "objects", f"demand.objects.{kind}")
@@ -300,8 +301,8 @@ def _settings(facts: Facts, profile: Profile) -> Settings:
     stated = SettingSource.STATED
     workers = [
         controller.max_concurrent_reconciles
-        for controller in facts.controllers.values()
-        if controller.max_concurrent_reconciles is not None
+        for name, controller in facts.controllers.items()
+        if controller.max_concurrent_reconciles is not None and name not in profile.fixed_workers
     ]
     stated_version = facts.operator.version if profile.is_kuberay else None
     version = lookup(stated_version)

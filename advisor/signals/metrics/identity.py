@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from advisor.knowledge.openshift_ai import list_added_controllers
 from advisor.knowledge.recognition import SeenOperator
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore
@@ -32,9 +33,10 @@ def list_compatible_releases(store: SeriesStore, controllers: Sequence[Controlle
     if not controllers:
         return ()
     queue = store.get("workqueue_adds_total")
+    names = {controller.name for controller in controllers}
     return infer_releases(
         series=store.names(),
         depth_priorities={priority for controller in controllers for priority in controller.depths} or None,
         queue_has_controller_label=any("controller" in series.labels for series in queue) if queue else None,
-        controllers=[controller.name for controller in controllers],
+        controllers=names.difference(list_added_controllers(names)),
     )

@@ -101,6 +101,7 @@ class ScrapeAccess:
     token_file: Path | None = None
     tls: ssl.SSLContext | None = None
     use_proxy: bool = False
+    server_name: str = ""  # that the certificate must have, if it is not the URL's host
 
     @staticmethod
     def header(text: str) -> tuple[str, str]:
@@ -169,7 +170,9 @@ def _get(
 ) -> "str | Endpoint":
     """Send one request; return the content type, or the target of a redirect."""
     url, headers = HttpUrl.parse(endpoint.request_url), access.all_headers()
-    with send_request("GET", url, headers, deadline, tls=access.tls, use_proxy=access.use_proxy) as response:
+    with send_request(
+        "GET", url, headers, deadline, tls=access.tls, use_proxy=access.use_proxy, server_name=access.server_name
+    ) as response:
         if response.status in REDIRECTS:
             return endpoint.redirect(response.headers.get("Location", ""))
         if response.status != _OK:

@@ -9,6 +9,7 @@ import weakref
 import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from advisor.sources.net.http_url import HttpUrl
@@ -93,9 +94,11 @@ def send_request(
     tls: ssl.SSLContext | None = None,
     body: bytes | None = None,
     use_proxy: bool = False,
+    server_name: str = "",
 ) -> Iterator[Response]:
     """Send one request over a new connection, if asked through the environment's proxy; see `HttpClient.send`."""
     route = find_route(url, tls, os.environ) if use_proxy else Route(tls)
+    route = replace(route, server_name=server_name)
     all_headers = list({"Connection": "close", **headers}.items())
     with closing(HttpClient().send(method, url, all_headers, deadline, route, body)) as response:
         yield response

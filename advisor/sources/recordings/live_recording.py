@@ -14,6 +14,7 @@ from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.operators import InstalledOperator
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.scraping import Reporter, ScrapePlan, ScrapeSummary
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.net.interruption import first_signal
 from advisor.sources.recordings.live.container_log import merge_logs
 from advisor.sources.recordings.live.object_changes import ObjectChanges
@@ -112,7 +113,10 @@ class LiveRecording:
         plan: ScrapePlan,
         selection: Selection | None,
         reporter: Reporter,
+        *,
+        access: ScrapeAccess | None = None,
     ) -> None:
+        self._access = access
         self._client = client
         self._operator = operator
         self._folder = folder
@@ -169,6 +173,7 @@ class LiveRecording:
                     start_monotonic=time.monotonic(),
                     start_time=round(self._client.now(), 3),
                     deliver=self._delivered.put,
+                    access=self._access,
                 )
                 self._tasks.start(
                     lambda: follow_server_metrics(self._client, self._tasks, self._plan, self._server_scrapes.put)

@@ -95,7 +95,18 @@ annotations:
 {{- end }}
 
 {{- define "kuberay-advisor.operatorMetrics" -}}
-{{- default (printf "http://%s.%s.svc:8080/metrics" .Values.operator.name (include "kuberay-advisor.operatorNamespace" .)) .Values.operator.metricsUrl }}
+{{- $scheme := ternary "http" "https" (empty (.Values.operator.secureMetrics).enabled) }}
+{{- default (printf "%s://%s.%s.svc:8080/metrics" $scheme .Values.operator.name (include "kuberay-advisor.operatorNamespace" .)) .Values.operator.metricsUrl }}
+{{- end }}
+
+{{/* operator.secureMetrics as JSON, with its defaults, which the values of earlier releases lack; {} unless it is enabled. */}}
+{{- define "kuberay-advisor.secureMetrics" -}}
+{{- if (.Values.operator.secureMetrics).enabled }}
+{{- $host := (urlParse (include "kuberay-advisor.operatorMetrics" .)).hostname }}
+{{- $ca := dict "existingConfigMap" "openshift-service-ca.crt" "key" "service-ca.crt" }}
+{{- mustMerge (deepCopy .Values.operator.secureMetrics) (dict "serverName" $host "ca" $ca "monitorToken" (dict "key" "token")) | toJson }}
+{{- else }}{}
+{{- end }}
 {{- end }}
 
 {{- define "kuberay-advisor.operatorLabels" -}}

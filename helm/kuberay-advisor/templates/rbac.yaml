@@ -96,7 +96,7 @@ subjects:
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" $operatorNamespace "name" (include "kuberay-advisor.foreignName" (list . "operator")) "rules" (include "kuberay-advisor.operatorRules" .)) $base) }}
 {{- end }}
 {{- /* An existing role is not bound here, since that would extend all its rules to the whole cluster. */}}
-{{- if and (.Values.watcher.apiServerMetrics).enabled .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
+{{- if and (or (.Values.watcher.apiServerMetrics).enabled (.Values.operator.secureMetrics).enabled) .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" "" "name" (include "kuberay-advisor.foreignName" (list . "metrics")) "rules" (include "kuberay-advisor.serverMetricsRule" .)) $base) }}
 {{- end }}
 {{- if and (.Values.watcher.webhookConfigurations).enabled .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}

@@ -24,6 +24,19 @@
 {{- fail "monitoring.platform=google has monitors of its own kind; leave serviceMonitor.enabled and podMonitor.enabled unset" }}
 {{- end }}
 {{- end }}
+{{- with include "kuberay-advisor.secureMetrics" . | fromJson }}
+{{- if not (hasPrefix "https://" (include "kuberay-advisor.operatorMetrics" $)) }}
+{{- fail "operator.secureMetrics sends a token only over HTTPS: begin operator.metricsUrl with https://, or leave it empty" }}
+{{- end }}
+{{- if include "kuberay-advisor.monitorsOperator" $ }}
+{{- if eq (include "kuberay-advisor.monitorKind" $) "PodMonitoring" }}
+{{- fail "operator.secureMetrics has no monitor for monitoring.platform=google: set monitoring.operatorMonitor=false, and write your own" }}
+{{- end }}
+{{- if not .monitorToken.existingSecret }}
+{{- fail "operator.secureMetrics.monitorToken.existingSecret must name the token with which Prometheus reads the operator; or set monitoring.operatorMonitor=false" }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- if and .Values.serviceMonitor.bearerTokenFile .Values.serviceMonitor.authorization }}
 {{- fail "serviceMonitor.bearerTokenFile and serviceMonitor.authorization: Prometheus takes one of them" }}
 {{- end }}

@@ -1,6 +1,12 @@
 {{- if .Values.watcher.enabled }}
 {{- $watcher := .Values.watcher }}
 {{- $login := include "kuberay-advisor.watcherLogin" . | fromJson }}
+{{- $secure := include "kuberay-advisor.secureMetrics" . | fromJson }}
+{{- $authority := dict }}
+{{- with $secure.ca }}
+{{- $authority = dict "name" "operator-ca" "kind" "configMap" "from" .existingConfigMap "items" (list (dict "key" .key "path" "ca.crt")) }}
+{{- end }}
+{{- $files := compact (list $login $authority) }}
 {{- $common := dict "root" . "component" "watcher" "part" $watcher "port" "metrics" "recreate" "true" }}
 apiVersion: apps/v1
 kind: Deployment
@@ -24,6 +30,11 @@ spec:
             - --login-token-file={{ include "kuberay-advisor.secrets" $ }}/{{ .name }}/token
             {{- end }}
             - --operator-metrics={{ include "kuberay-advisor.operatorMetrics" . }}
+            {{- with $secure }}
+            - --operator-token-file=/var/run/secrets/kubernetes.io/serviceaccount/token
+            - --operator-ca-file={{ include "kuberay-advisor.secrets" $ }}/{{ $authority.name }}/ca.crt
+            - --operator-server-name={{ .serverName }}
+            {{- end }}
             {{- if and (not .Values.operator.metricsUrl) (or $watcher.log.enabled (include "kuberay-advisor.watches" .)) }}
             - --scrape-pods
             {{- end }}
@@ -70,7 +81,7 @@ spec:
           volumeMounts:
             - name: tmp
               mountPath: /tmp
-            {{- with $login }}
+            {{- range $files }}
             {{- include "kuberay-advisor.fileMount" . | nindent 12 }}
             {{- end }}
             {{- with $watcher.extraVolumeMounts }}
@@ -83,7 +94,7 @@ spec:
         - name: tmp
           emptyDir:
             sizeLimit: {{ .Values.tmpSizeLimit }}
-        {{- with $login }}
+        {{- range $files }}
         {{- include "kuberay-advisor.fileVolume" . | nindent 8 }}
         {{- end }}
         {{- with $watcher.extraVolumes }}

@@ -34,6 +34,7 @@ from advisor.sources.kubernetes.api.reader import (
 from advisor.sources.kubernetes.api.server_clock import ServerClock
 from advisor.sources.kubernetes.api.transport import Transport
 from advisor.sources.kubernetes.kinds import PODS, Selection
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.net.failures import FAILURES
 from advisor.sources.net.http_client import read_body
 from advisor.sources.net.transport.deadline import Deadline
@@ -242,8 +243,20 @@ class KubeClient:
         """Stream what `get_text` would return, for a text that is too large to keep or to send uncompressed."""
         return self._stream((kind, "get"), path, {}, {"Accept": "*/*", "Accept-Encoding": "gzip"}, timeout_seconds)
 
-    def get_forwarded(self, namespace: str, pod: str, port: int, path: str, *, timeout_seconds: float) -> bytes:
-        """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`."""
+    def get_forwarded(
+        self,
+        namespace: str,
+        pod: str,
+        port: int,
+        path: str,
+        *,
+        timeout_seconds: float,
+        access: ScrapeAccess | None = None,
+    ) -> bytes:
+        """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`.
+
+        With ``access``, the request is one of HTTPS.
+        """
         try:
             from advisor.sources.kubernetes.api.port_forward import fetch_forwarded, make_upgrade_headers
         except ImportError as error:
@@ -256,7 +269,7 @@ class KubeClient:
         with self._open(request) as response, response:
             if response.status != HTTPStatus.SWITCHING_PROTOCOLS:
                 raise KubeError(f"{response.status}: the response is not a WebSocket", where=request.where)
-            return fetch_forwarded(response, port, path, request.where)
+            return fetch_forwarded(response, port, path, request.where, access)
 
     def counts(self) -> RequestCounts:
         """Return the requests so far."""

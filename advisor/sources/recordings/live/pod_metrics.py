@@ -13,6 +13,7 @@ from advisor.sources.kubernetes.deployment import Pod
 from advisor.sources.kubernetes.kinds import PODS, Kind, Selection
 from advisor.sources.kubernetes.operators import InstalledOperator
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.text.json_text import decode_json
 
 _PROXY, _PORT_FORWARD = "pods/proxy", "port-forward"
@@ -43,13 +44,20 @@ class PodMetrics:
     """The metrics of one Pod, and those of its container from the kubelet."""
 
     def __init__(
-        self, client: KubeClient, operator: InstalledOperator, pod: str, selection: SeriesSelection | None
+        self,
+        client: KubeClient,
+        operator: InstalledOperator,
+        pod: str,
+        selection: SeriesSelection | None,
+        access: ScrapeAccess | None = None,
     ) -> None:
         self._client = client
         self._operator = operator
         self._pod = pod
         self._selection = selection
-        self._routes = [_PROXY, _PORT_FORWARD]  # in the order in which they are tried
+        self._access = access
+        # In the order in which they are tried. The proxy neither verifies a Pod's certificate nor passes a token on.
+        self._routes = [_PROXY, _PORT_FORWARD] if access is None else [_PORT_FORWARD]
         self._errors: dict[str, KubeError] = {}  # the last one of each route
         self._node = ""
         self._container_lines: list[bytes] = []  # not yet added to a scrape
@@ -113,8 +121,8 @@ class PodMetrics:
 
     def _describe_errors(self, *, is_ready: bool) -> str:
         errors = dict(self._errors)
-        proxy = errors[_PROXY]
-        if not is_ready and not is_forbidden(proxy) and proxy.status:
+        proxy = errors.get(_PROXY)
+        if not is_ready and proxy is not None and not is_forbidden(proxy) and proxy.status:
             # The proxy has answered, so no permission would help.
             return f"the Pod is not ready ({proxy.message})"
         return "; ".join(
@@ -127,7 +135,9 @@ class PodMetrics:
     def _fetch(self, route: str) -> bytes:
         namespace, port = self._operator.namespace, self._operator.metrics_port
         if route == _PORT_FORWARD:
-            return self._client.get_forwarded(namespace, self._pod, port, "/metrics", timeout_seconds=_TIMEOUT_SECONDS)
+            return self._client.get_forwarded(
+                namespace, self._pod, port, "/metrics", timeout_seconds=_TIMEOUT_SECONDS, access=self._access
+            )
         path = f"{PODS.path(namespace, self._pod)}:{port}/proxy/metrics"
         seconds = _TIMEOUT_SECONDS if self.succeeded or self.failed else _FIRST_TIMEOUT_SECONDS
         return self._client.get_text(path, "Pod/proxy", timeout_seconds=seconds)

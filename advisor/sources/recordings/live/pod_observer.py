@@ -14,6 +14,7 @@ from advisor.sources.kubernetes.operators import InstalledOperator, read_again
 from advisor.sources.kubernetes.pod_log import LogSource
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.scraping import ScrapePlan
+from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.live.container_log import ContainerLog
 from advisor.sources.recordings.live.pod_metrics import PodMetrics, make_target_samples
 from advisor.sources.recordings.live.tasks import Tasks
@@ -42,6 +43,7 @@ class ScrapeSchedule:
     start_monotonic: float
     start_time: float  # Unix time by the API server's clock
     deliver: Callable[[Scrape], None]
+    access: ScrapeAccess | None = None  # for metrics behind HTTPS
 
     def align(self, at: float) -> float:
         """Return the nearest tick if a scrape was on time, else the scrape's own time."""
@@ -92,7 +94,9 @@ class PodObserver:
     def _scrape(self, schedule: ScrapeSchedule, *, is_replacement: bool) -> None:
         if is_replacement:
             self.operator = read_again(self._client, self.operator)
-        metrics = self._metrics = PodMetrics(self._client, self.operator, self.pod.name, schedule.selection)
+        metrics = self._metrics = PodMetrics(
+            self._client, self.operator, self.pod.name, schedule.selection, schedule.access
+        )
         self._tasks.start(lambda: self._follow_container(metrics))
         pause_seconds: float | None = 0.0
         while pause_seconds is not None and not self._wait(pause_seconds):
