@@ -17,7 +17,7 @@ from advisor.advice.patches import Target
 from advisor.advice.search import Model
 from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.values import list_likely_cpu_limits
-from advisor.model.advice import Capacity, Cut, Day, RolloutTrial
+from advisor.model.advice import Capacity, Cut, Day, JobRisk, RolloutTrial
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Objective
 from advisor.model.inputs.change import get_new_values, get_old_values, has_added_workers
@@ -84,6 +84,8 @@ class AdviceInputs:
     # What this observation shows of the platform's usual object; None if the operator is not KubeRay. `advise`
     # adds what earlier analyses have measured.
     costs: Costs | None = None
+    # Whether a late or restarting operator can fail jobs. It is only passed on, and decides nothing.
+    job_risk: JobRisk | None = None
     # The longest operator delay of the last minutes; None if the delay was not measured.
     recent_delay_seconds: float | None = None
     # Whether to skip all simulations and searches. They take seconds, which would hold up the report of an incident. A

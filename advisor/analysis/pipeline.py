@@ -85,6 +85,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     inputs = _add_backlog(inputs, loaded.observed, diagnosed, options, past)
     report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)
     inputs = _add_webhooks(inputs, loaded.observed, past)
+    inputs = _add_job_risk(inputs, loaded.observed, past)
     inputs = _add_usual_work(inputs, loaded.observed, diagnosed, report)
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
@@ -137,6 +138,16 @@ def _add_webhooks(inputs: AdviceInputs, observed: "Observations", past: Past | N
         follow_webhook(webhook, observed.list_webhook_loads(webhook, spans), earlier, now) for webhook in webhooks
     )
     return dataclasses.replace(inputs, webhooks=tuple(measured))
+
+
+def _add_job_risk(inputs: AdviceInputs, observed: "Observations", past: Past | None) -> AdviceInputs:
+    from advisor.analysis.job_risk import find_job_risk  # facts load faster without
+
+    if not inputs.target.profile.is_kuberay:
+        return inputs
+    last = None if past is None else past.changes.recommendation
+    risk = find_job_risk(observed, inputs.target.settings.version, None if last is None else last.job_risk)
+    return dataclasses.replace(inputs, job_risk=risk)
 
 
 def _add_usual_work(

@@ -155,6 +155,14 @@ class Risk(msgspec.Struct, frozen=True, kw_only=True):
     rollback: dict[str, float]
 
 
+class JobRisk(msgspec.Struct, frozen=True, kw_only=True):
+    """Says that this operator can fail successful RayJobs, if it is late or restarts when their submitters end."""
+
+    is_release_known: bool  # if false, the risk exists only from KubeRay 1.5 on
+    # From the last observed start of the operator's process to the first scrape that showed it serving requests.
+    handover_seconds: float | None = None
+
+
 class Patch(msgspec.Struct, frozen=True, kw_only=True):
     """A change that a user can apply; this program never applies it.
 
@@ -538,6 +546,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     preparation: Advice | None = None
     cut: Cut | None = None  # until it is undone, or the lower values have served a similar load in time
     pod_forecast: PodForecast | None = None  # null unless the advice speeds up a late backlog of Pods
+    job_risk: JobRisk | None = None  # null if the release has no such deadline, or the objects show no submitter
 
     @property
     def restored_load(self) -> LoadDelay | None:

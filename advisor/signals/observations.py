@@ -101,6 +101,7 @@ class Observations:
         self._digest = digest
         self._objects = timeline
         self.objects_since = timeline.complete_since
+        self.may_have_submitters = timeline.may_have_submitters
         self._setup = setup
         self._stated_cpu_limit: Setting | None = None
         self.traces = traces or TraceBuilder()

@@ -336,7 +336,8 @@ _ALERTS: Final = (
         summary="Requests wait for the operator longer than the objective allows, or fail.",
         description=(
             f"{WHO}: starts, repairs or clean-ups of Ray objects have recently been late for "
-            "{{ $value | humanizeDuration }}. Running clusters keep running."
+            "{{ $value | humanizeDuration }}. Running clusters keep running, but from KubeRay 1.5 on, a RayJob whose "
+            "end waits over 30 s can be marked Failed."
         ),
         runbook=(
             "First open the advisor's web page Incidents, or run `kubectl kuberay-advisor analyze`: it names the "
@@ -361,7 +362,8 @@ _ALERTS: Final = (
         summary="The operator is down, crashes repeatedly, or has no leader.",
         description=(
             f"{WHO}: for {{{{ $value | humanizeDuration }}}} of the last half hour, no replica answered scrapes and "
-            "held the lease. RayClusters keep running, but nothing is created, scaled or repaired."
+            "held the lease. RayClusters keep running, but nothing is created, scaled or repaired. From KubeRay 1.5 "
+            "on, RayJobs that end meanwhile can be marked Failed."
         ),
         runbook=(
             "First look at its Pods and its lease: `kubectl --namespace {{ $labels.namespace }} get "

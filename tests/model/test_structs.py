@@ -21,6 +21,7 @@ from advisor.model.advice import (
     DelayCurve,
     DelayForecast,
     HardLoad,
+    JobRisk,
     Knob,
     LoadKind,
     MeasuredDelay,
@@ -227,6 +228,7 @@ COMPARISON: Final = Comparison(
 )
 
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
+    JobRisk(is_release_known=True, handover_seconds=21.0),
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
     Cut(time=1.0, settings=(ChangedSetting("qps", 9.0, 5.0),), load=LOAD_DELAY),
     UncheckedCalls(webhook="policy", since=1.0, until=9.0, count=7, is_over=True, own_count=5),

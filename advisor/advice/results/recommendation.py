@@ -104,6 +104,7 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         trial=inputs.trial,
         capacity=inputs.capacity,
         cut=inputs.cut,
+        job_risk=inputs.job_risk,
         pod_forecast=forecast_pods(inputs.backlog, inputs.present.sizing, advice.sizing, inputs.capacity),
         curve=curve,
         assumes=assumes,

@@ -57,6 +57,7 @@ from advisor.report.summary.entry_parts import (
 )
 from advisor.report.summary.headline import describe_affected, get_stuck_clusters
 from advisor.report.summary.incident_wording import describe_delay
+from advisor.report.summary.job_risk_wording import describe_restart_risk
 from advisor.report.summary.other_problems import make_past_problems, make_simultaneous_problems
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.report.summary.recommendation_wording import (
@@ -380,11 +381,13 @@ def describe_risk(report: Report) -> str:
     the earlier values are unknown. Return "" if the report has no risk, as when it recommends no change.
     """
     risk = report.advice.risk
+    restart_risk = describe_restart_risk(report.recommendation) if report.advice.changes_settings else ""
     if risk is None:
-        return ""
+        return restart_risk
+    summary = f"{make_sentence(risk.summary)} {restart_risk}".strip()
     earlier_values = describe_values(report, risk.rollback)
     going_back = f"; to go back, set {earlier_values}" if earlier_values else ""
-    return f"{make_sentence(risk.summary)} Watch {risk.watch}{going_back}."
+    return f"{summary} Watch {risk.watch}{going_back}."
 
 
 def _make_patch_blocks(patches: Sequence[Patch]) -> list[Block]:

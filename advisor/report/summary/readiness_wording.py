@@ -14,6 +14,7 @@ from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.report.forecast_wording import BURST_ERROR_FACTOR, format_forecast, format_roughly, make_burst_forecast
 from advisor.report.summary.action_wording import describe_setting_changes, join_with_and
+from advisor.report.summary.job_risk_wording import describe_backlog_risk, describe_restart_risk
 
 _LIMITS: Final = {
     SettingName.CONCURRENCY: "the number of reconcile workers",
@@ -41,13 +42,14 @@ def describe_capability(recommendation: Recommendation) -> str:
 
 
 def describe_burst(recommendation: Recommendation) -> str:
-    """Say how long the reference burst would wait with the present settings."""
+    """Say how long the reference burst would wait with the present settings, and what a late one does to jobs."""
     readiness = recommendation.readiness
     if readiness is None:
         return ""
     opening = "With assumed costs, " if readiness.is_assumed else ""
     delay = format_delay(readiness.present.delay_seconds, readiness.costs)
-    return f"{opening}{_name_burst(readiness)} would wait {delay} on average."
+    risk = "" if recommendation.preparation is None else describe_backlog_risk(recommendation)
+    return f"{opening}{_name_burst(readiness)} would wait {delay} on average. {risk}".strip()
 
 
 def describe_preparation(recommendation: Recommendation) -> str:
@@ -80,10 +82,11 @@ def describe_cost(recommendation: Recommendation) -> str:
     if recommendation.preparation is None:
         return ""
     cpu = recommendation.preparation.cpu_cores
-    if not cpu.moves or cpu.value is None:
-        return "The change costs one restart of the operator."
-    cores = format_setting(SettingName.CPU, round(cpu.value - (cpu.current or 0.0), 3))
-    return f"The change costs one restart of the operator, and up to {cores} more on its node and in its quota."
+    cost = "one restart of the operator"
+    if cpu.moves and cpu.value is not None:
+        cores = format_setting(SettingName.CPU, round(cpu.value - (cpu.current or 0.0), 3))
+        cost += f", and up to {cores} more on its node and in its quota"
+    return f"The change costs {cost}. {describe_restart_risk(recommendation)}".strip()
 
 
 def describe_assumptions(recommendation: Recommendation) -> str:

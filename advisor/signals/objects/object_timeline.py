@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from advisor.knowledge.deadlines import SUBMITTER_MODES
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.signal import Window
 from advisor.model.start import MIN_USUAL_START_SECONDS, ClusterStart, UnreadyClusters
@@ -55,6 +56,13 @@ class ObjectTimeline:
         self._has_ready_workers = False
         self._index: _Index | None = None
         self.changes = 0
+        self._has_ray_objects = False
+        self._has_submitters = False
+
+    @property
+    def may_have_submitters(self) -> bool:
+        """False only if Ray objects were seen, and no RayJob among them has a submitter."""
+        return self._has_submitters or not self._has_ray_objects
 
     def add(self, change: ObjectChange) -> None:
         """Add one change; changes must be in order of time."""
@@ -63,6 +71,9 @@ class ObjectTimeline:
         name = (change.namespace, change.name)
         if change.event == "MODIFIED" and change.details and change.details.written_by:
             self._writes.setdefault((change.kind.lower(), *name), Counter())[change.details.written_by] += 1
+        self._has_ray_objects |= change.kind in ("RayCluster", "RayJob", "RayService")
+        if change.kind == "RayJob" and change.event != "DELETED":
+            self._has_submitters |= not change.details or change.details.submission_mode in SUBMITTER_MODES
         if change.kind == "RayCluster":
             self._add_cluster(name, change)
         elif change.kind == "Pod":

@@ -366,7 +366,7 @@ groups:
           severity: critical
         annotations:
           summary: Requests wait for the operator longer than the objective allows, or fail.
-          description: '{{ $labels.job }} in {{ $labels.namespace }}: starts, repairs or clean-ups of Ray objects have recently been late for {{ $value | humanizeDuration }}. Running clusters keep running. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          description: '{{ $labels.job }} in {{ $labels.namespace }}: starts, repairs or clean-ups of Ray objects have recently been late for {{ $value | humanizeDuration }}. Running clusters keep running, but from KubeRay 1.5 on, a RayJob whose end waits over 30 s can be marked Failed. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
           runbook: 'First open the advisor''s web page Incidents, or run `kubectl kuberay-advisor analyze`: it names the cause of the incident, the objects that wait, and the next step. If writes failed, the message of the API server or webhook is quoted there. After such an outage, objects can wait up to 1000 s for their next retry; the report says how to end that sooner.'
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayrequestslate'
       - alert: KubeRayOperatorDown
@@ -379,7 +379,7 @@ groups:
           severity: critical
         annotations:
           summary: The operator is down, crashes repeatedly, or has no leader.
-          description: '{{ $labels.job }} in {{ $labels.namespace }}: for {{ $value | humanizeDuration }} of the last half hour, no replica answered scrapes and held the lease. RayClusters keep running, but nothing is created, scaled or repaired.'
+          description: '{{ $labels.job }} in {{ $labels.namespace }}: for {{ $value | humanizeDuration }} of the last half hour, no replica answered scrapes and held the lease. RayClusters keep running, but nothing is created, scaled or repaired. From KubeRay 1.5 on, RayJobs that end meanwhile can be marked Failed.'
           runbook: 'First look at its Pods and its lease: `kubectl --namespace {{ $labels.namespace }} get deployments,pods,leases`. `kubectl kuberay-advisor analyze` quotes why its container exits or its Pod does not start. If a Pod runs and holds the lease, Prometheus cannot reach it: see the error on its page of targets.'
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayoperatordown'
   - name: kuberay-advisor.alerts.queue

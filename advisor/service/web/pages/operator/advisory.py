@@ -30,6 +30,7 @@ from advisor.report.document_model import Block, Bullets, Fold, Headline, Paragr
 from advisor.report.documents import recommendation as document
 from advisor.report.summary import recommendation_wording
 from advisor.report.summary.incident_wording import describe_objective
+from advisor.report.summary.job_risk_wording import describe_restart_risk
 from advisor.report.summary.load_wording import format_load_delay
 from advisor.report.summary.readiness_wording import describe_assumptions
 from advisor.report.summary.server_failures import describe_own_failures
@@ -179,7 +180,7 @@ def _describe_risk(recommendation: Recommendation) -> tuple[str, str]:
         return "Larger loads", "The recommendation covers only the loads that were seen."
     advice = recommendation.preparation or recommendation.advice
     if advice.risk is None:
-        return "None is known", ""
+        return ("Only the restart", "") if describe_restart_risk(recommendation) else ("None is known", "")
     if (readiness := recommendation.quiet_readiness) is not None and readiness.is_assumed:
         return (
             "The costs are assumed",
@@ -283,6 +284,7 @@ def _list_settings(name: str, recommendation: Recommendation) -> Iterator[Sectio
     values = [
         Table("Recommended settings", ("setting", "now", "recommended"), rows, (1, 2)),
         Paragraph(_describe_cost(advice) if advice.changes_settings else "", is_note=True),
+        Paragraph(describe_restart_risk(recommendation), is_note=True),
         Paragraph(advice.timing),
         Paragraph(Span("Try other values", href=url_for("pages.whatif", name=name))),
     ]
