@@ -68,6 +68,7 @@ def diagnose_input(loaded: LoadedInput, options: Options, recorded: Sequence[Kno
         loaded.reasons,
         loaded.all_clear,
         remedy=loaded.remedy,
+        hints=loaded.hints,
         measure=measure,
         incidents=incidents,
         recorded=is_fixed.keys(),

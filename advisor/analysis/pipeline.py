@@ -22,6 +22,7 @@ from advisor.analysis.recovery import mark_recovery
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.advice import Day
 from advisor.model.incident import LoadDelay
+from advisor.model.inputs.source_data import ReadNote
 from advisor.model.plain_names import with_plain_names
 from advisor.model.readiness import Costs
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
@@ -291,10 +292,11 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
     if verdict.case.scrapes is None:  # nobody counted the reconciles of the nominal hour
         figures = {name: figure for name, figure in figures.items() if not name.endswith(".reconciles")}
     is_open = present.findings[0].code is verdict.primary.code and present.reason is None and not present.is_all_clear
+    hinted_causes = tuple(hint.cause for hint in loaded.hints) if present.is_all_clear else ()
     return Report(
         operator=loaded.operator,
         verdict="",
-        source=loaded.info,
+        source=replace(loaded.info, notes=(*_note_hints(loaded, diagnosed), *loaded.info.notes)),
         findings=present.findings,
         advice=keep_settings(target.settings.values, ""),
         predictions=(),
@@ -320,7 +322,7 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
         profile=ProfileUsed(
             name=choice.profile.name, title=choice.profile.title, why=choice.why, is_assumed=choice.is_assumed
         ),
-        candidates=verdict.candidates if is_open else (),
+        candidates=verdict.candidates if is_open else hinted_causes,
         ask=verdict.questions if is_open else (),
         reasons=present.reasons,
         chains=loaded.chains,
@@ -330,6 +332,17 @@ def _describe(loaded: LoadedInput, diagnosed: Diagnosed, target: Target, options
         poll_loads=list_poll_loads(diagnosed.diagnoses[-1].case.signals),
         load_delays=_list_load_delays(loaded.observed, diagnosed, options),
     )
+
+
+def _note_hints(loaded: LoadedInput, diagnosed: Diagnosed) -> list[ReadNote]:
+    """Return a note for each hint that neither leads the report nor is proven by one of its findings."""
+    proven = {finding.code for finding in diagnosed.present.findings}
+    hints = loaded.hints[1:] if diagnosed.present.is_all_clear else loaded.hints
+    return [
+        ReadNote(where=hint.where, message=f"{hint.seen}; {hint.suggestion}; {hint.next_step}")
+        for hint in hints
+        if hint.code not in proven
+    ]
 
 
 def _conclude(report: Report, decision: Decision, loaded: LoadedInput, diagnosed: Diagnosed) -> Report:

@@ -47,7 +47,8 @@ from advisor.diagnosis.incidents import (
 from advisor.diagnosis.rating import Grounds, rate
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
-from advisor.model.formatting import format_instant
+from advisor.model.formatting import capitalise, format_instant
+from advisor.model.hint import Hint
 from advisor.model.incident import Incident
 from advisor.model.reason import Reason, ReasonKind, State
 from advisor.model.start import MIN_USUAL_START_SECONDS
@@ -95,6 +96,7 @@ def diagnose_observation(
     all_clear: str = "",
     *,
     remedy: str = "",
+    hints: Sequence[Hint] = (),
     measure: "Measure | None" = None,
     incidents: Sequence[Incident] = (),
     recorded: Container[float] = (),
@@ -107,6 +109,7 @@ def diagnose_observation(
         reasons: The failures that Kubernetes or the operator has stated.
         all_clear: For a log or pasted text, the title to use if it shows nothing wrong. Otherwise "".
         remedy: The instruction to give with that title, if the usual instructions do not fit.
+        hints: What that text suggests without proof. The first takes the place of that title and instruction.
         measure: The operator delay; None if the input has no course over time.
         incidents: The times in which too many jobs waited too long, in order of time.
         recorded: The start times of those incidents that a service follows, and that only the service may end.
@@ -134,6 +137,8 @@ def diagnose_observation(
     has_ongoing_incident = bool(explained_incidents) and explained_incidents[-1].incident.until is None
     if all_clear and has_nothing_to_report:
         finding = _make_all_clear(all_clear, remedy, verdict.case)
+        if hints:
+            finding = _add_hint(finding, hints[0])
         present = Present((rate(finding, grounds),), None, verdict, is_all_clear=True)
     elif has_ongoing_incident:
         ongoing = explained_incidents[-1]
@@ -245,6 +250,14 @@ def _make_all_clear(title: str, remedy: str, case: Case) -> Finding:
         evidence=(),
         next_steps=instructions,
         refuses=True,
+    )
+
+
+def _add_hint(all_clear: Finding, hint: Hint) -> Finding:
+    """Return the finding of `_make_all_clear` in the words of a hint. It still names no cause, and allows no advice."""
+    summary = f"{capitalise(hint.suggestion)}."
+    return msgspec.structs.replace(
+        all_clear, title=capitalise(hint.seen), summary=summary, next_steps=(hint.next_step,)
     )
 
 

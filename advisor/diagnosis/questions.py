@@ -13,12 +13,15 @@ If the figures show no delay, the first question is always about the likeliest c
 """
 
 import json
+import math
 import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.case import Case
+from advisor.knowledge.logs import THROTTLE_LINE_MIN_WAIT_SECONDS
+from advisor.knowledge.versions import lookup
 from advisor.model.finding import FindingCode, Question
 from advisor.signals.facts.facts_signals import CONTROLLER_KEYS
 from advisor.signals.operator_signals import SavedMetrics
@@ -40,6 +43,10 @@ _SAVE_METRICS: Final = (
 """A shell command that saves two scrapes of the operator's metrics, 60 s apart, each with its time. It saves all useful
 metrics and not only the missing one, because an analysis does not combine scrapes that have different metrics."""
 _OPERATOR_METRIC: Final = re.compile(r"\b(?:workqueue|controller_runtime|rest_client)_\w+")
+_CLIENT_HISTOGRAMS: Final = ("rest_client_rate_limiter_duration_seconds", "rest_client_request_duration_seconds")
+_SERIES_SUFFIX: Final = re.compile(r"(?:_bucket|_sum|_count|\*)$")
+_CLIENT_GO_QPS: Final = 5.0
+"""The default of client-go, which is the lowest QPS that operators commonly have."""
 
 
 class _FigureGuide(NamedTuple):
@@ -48,11 +55,12 @@ class _FigureGuide(NamedTuple):
     meaning: str
     query: str = ""  # a Prometheus query of the operator's queue, controller or client metrics, if they give the figure
     other_way: str = ""  # a way to the figure that does not need those metrics, if there is one
+    pod_query: str = ""  # a query of the metrics of the operator's process or container, if they give the figure
 
     @property
     def all_ways(self) -> str:
-        """The query and the other way as one instruction, or only the one that exists."""
-        return "; or ".join(way for way in (self.query, self.other_way) if way)
+        """The ways that exist as one instruction; "" if there is none."""
+        return "; or ".join(way for way in (self.query, self.pod_query, self.other_way) if way)
 
 
 _OBJECTS: Final = _FigureGuide(
@@ -135,16 +143,14 @@ _GUIDES: Final = {
     ),
     "cpu_throttled_ratio": _FigureGuide(
         "whether the operator's CPU is throttled",
-        other_way=(
-            "rate(container_cpu_cfs_throttled_periods_total[5m]) / rate(container_cpu_cfs_periods_total[5m]); "
-            "or nr_throttled and nr_periods in /sys/fs/cgroup/cpu.stat of the container"
-        ),
+        pod_query="rate(container_cpu_cfs_throttled_periods_total[5m]) / rate(container_cpu_cfs_periods_total[5m])",
+        other_way="nr_throttled and nr_periods in /sys/fs/cgroup/cpu.stat of the container",
     ),
     "cpu_cores": _FigureGuide(
-        "how much CPU the operator uses", other_way="rate(process_cpu_seconds_total[5m]), or kubectl top pod"
+        "how much CPU the operator uses", pod_query="rate(process_cpu_seconds_total[5m])", other_way="kubectl top pod"
     ),
     "memory_bytes": _FigureGuide(
-        "how much memory the operator uses", other_way="container_memory_working_set_bytes, or kubectl top pod"
+        "how much memory the operator uses", pod_query="container_memory_working_set_bytes", other_way="kubectl top pod"
     ),
     "oom_kills": _FigureGuide(
         "why the operator's last container ended",
@@ -154,7 +160,9 @@ _GUIDES: Final = {
         "whether the operator loses its lease", other_way="kubectl logs --previous POD: 'leader election lost'"
     ),
     "leader": _FigureGuide(
-        "whether this replica leads", other_way="leader_election_master_status of this Pod, or kubectl get lease"
+        "whether this replica leads",
+        pod_query="leader_election_master_status of this Pod",
+        other_way="kubectl get lease",
     ),
 }
 """The guide to each figure, by the last part of the figure's name."""
@@ -166,12 +174,13 @@ def best_questions(candidates: Sequence[Candidate], case: Case) -> tuple[Questio
     The best figure is the one that settles closest to half of the total weight of ``candidates``, which are ordered the
     likeliest first. If the figures show no delay, the first question is instead the one that would confirm the
     likeliest cause: the first unknown figure of the first candidate that has any. The result is empty if there are no
-    candidates, or if all their figures are known.
+    candidates, or if all their figures are known or cannot be had.
     """
     settled_weights: dict[str, float] = {}
     for candidate in candidates:
         unknown_figures = [figure for figure in candidate.figures if not _is_known(figure, case)]
-        for position, figure in enumerate(unknown_figures, start=1):
+        obtainable_figures = [figure for figure in unknown_figures if _find_guide(figure, case).all_ways]
+        for position, figure in enumerate(obtainable_figures, start=1):
             settled_weights[figure] = settled_weights.get(figure, 0.0) + candidate.weight / position
 
     half_weight = sum(candidate.weight for candidate in candidates) / 2.0
@@ -182,8 +191,7 @@ def best_questions(candidates: Sequence[Candidate], case: Case) -> tuple[Questio
         ranked_figures.remove(figure_of_likeliest)
         ranked_figures.insert(0, figure_of_likeliest)
 
-    saved_metrics = case.signals.saved_metrics
-    return tuple(_make_question(figure, candidates, saved_metrics) for figure in ranked_figures[:_MAX_QUESTIONS])
+    return tuple(_make_question(figure, candidates, case) for figure in ranked_figures[:_MAX_QUESTIONS])
 
 
 def _is_known(figure: str, case: Case) -> bool:
@@ -199,24 +207,16 @@ def _is_known(figure: str, case: Case) -> bool:
     return not case.ranges[f"{section}.{signal_name}"].is_open
 
 
-def _make_question(figure: str, candidates: Sequence[Candidate], saved_metrics: SavedMetrics | None) -> Question:
+def _make_question(figure: str, candidates: Sequence[Candidate], case: Case) -> Question:
     """Return the question for one figure: what it means, how to get it, and between which causes it decides.
 
     A user who has saved the operator's metrics in a file may have no Prometheus. So instead of a query, that user gets
-    a command that saves two scrapes. If the operator does not expose the metrics of the query, the user gets the other
-    way to the figure, or the query after all if there is no other way. Without saved metrics, the user gets both the
-    query and the other way. For a figure that has no query, every user gets the other way.
+    a command that saves two scrapes.
     """
-    controller, key = _split_figure_name(figure)
-    guide = _GUIDES.get(key, _FigureGuide(figure, other_way="measure it, and state it in a facts file"))
-    is_scrape = False
-    if saved_metrics is None or not guide.query:
-        how = guide.all_ways
-    elif _can_scrape_give(guide.query, saved_metrics):
-        how = _SAVE_METRICS
-        is_scrape = True
-    else:
-        how = guide.other_way or guide.query
+    controller, _ = _split_figure_name(figure)
+    guide = _find_guide(figure, case)
+    is_scrape = case.signals.saved_metrics is not None and bool(guide.query)
+    how = _SAVE_METRICS if is_scrape else guide.all_ways
     return Question(
         figure=figure,
         tells_apart=_list_decided_causes(figure, candidates),
@@ -224,6 +224,43 @@ def _make_question(figure: str, candidates: Sequence[Candidate], saved_metrics: 
         text=guide.meaning.replace("NAME", controller),
         is_scrape=is_scrape,
     )
+
+
+def _find_guide(figure: str, case: Case) -> _FigureGuide:
+    """Return the guide to a figure, without the ways that are known not to work for this operator."""
+    _, key = _split_figure_name(figure)
+    guide = _GUIDES.get(key, _FigureGuide(figure, other_way="measure it, and state it in a facts file"))
+    saved_metrics = case.signals.saved_metrics
+    is_unexposed = saved_metrics is not None and not _can_scrape_give(guide.query, saved_metrics)
+    if is_unexposed or _needs_absent_metric(guide.query, case):
+        guide = guide._replace(query="")
+    if _needs_absent_metric(guide.pod_query, case):
+        guide = guide._replace(pod_query="")
+    if key == "limiter_wait_seconds_mean" and not _can_log_limiter_waits(case):
+        guide = guide._replace(other_way="")
+    return guide
+
+
+def _needs_absent_metric(query: str, case: Case) -> bool:
+    """Whether a query has a metric that the input says is missing, or that this release of KubeRay does not expose."""
+    absent = [_SERIES_SUFFIX.sub("", name) for name in case.signals.absent_series]
+    release = lookup(case.signals.settings.version) if case.signals.profile.is_kuberay else None
+    if release is not None and not release.has_client_histograms:
+        absent += _CLIENT_HISTOGRAMS
+    return any(name in query for name in absent if name)
+
+
+def _can_log_limiter_waits(case: Case) -> bool:
+    """Whether a wait in the limiter may be long enough for client-go to log it.
+
+    Each of KubeRay's workers sends one request at a time, so ten workers at QPS 100 wait 0.1 s at most. Other operators
+    may send many at the same time.
+    """
+    if not case.signals.profile.is_kuberay or not case.signals.controllers:
+        return True
+    workers = sum(controller.max_concurrent_reconciles.or_else(math.inf) for controller in case.signals.controllers)
+    qps = case.signals.settings.qps.value or _CLIENT_GO_QPS
+    return workers / qps >= THROTTLE_LINE_MIN_WAIT_SECONDS
 
 
 def _split_figure_name(figure: str) -> tuple[str, str]:

@@ -130,10 +130,11 @@ VERBOSE_QUEUE_MESSAGE: Final = "workqueue_items"
 THROTTLE_LINE_MIN_WAIT_SECONDS: Final = 1.0
 THROTTLE_LINE_INTERVAL_SECONDS: Final = 10.0
 """At most one line in this time for the whole process."""
-LIMITER_REFUSAL_PATTERN: Final = r"client rate limiter Wait returned an error: .{0,40}would exceed context deadline"
+LIMITER_ERROR_TEXT: Final = "client rate limiter Wait returned an error: "
+LIMITER_REFUSAL_PATTERN: Final = LIMITER_ERROR_TEXT + r".{0,40}would exceed context deadline"
 """The limiter refuses a request whose turn would come after its deadline (golang.org/x/time, rate/rate.go).
 
-Its other errors, "context canceled" and "context deadline exceeded", only say that the deadline had passed before.
+Its other errors, "context canceled" and "context deadline exceeded", do not say where the request has spent its time.
 """
 DISCOVERY_QUERY: Final = "?timeout=32s"
 """Ends each request of the discovery client, which has a limiter of its own and runs at the start."""

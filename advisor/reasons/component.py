@@ -18,6 +18,7 @@ HEAD_ITSELF: Final = "the head's own Ray container"
 OTHER_CONTAINER: Final = "a container with a name of the user's"
 EMPTY_LOG: Final = "its log was read, and is empty"
 LOG_WITHOUT_ERROR: Final = "its log was read, and has no error"
+OTHER_SENDER: Final = "nothing shows that the operator has sent the request"
 WITH_ADDRESS: Final = "the message names an address"
 
 
@@ -74,7 +75,8 @@ class Wording(NamedTuple):
     """What a fault means, what fixes it, and commands that show more; an empty part is taken from the kind.
 
     Each may name values in braces: a pattern's groups, and ``kind``, ``name``, ``namespace``, ``pod``, ``container``;
-    ``address`` is the host and port in the message. The next step is the first command whose values are all known.
+    ``address`` is the host and port in the message. ``reporter`` is the program that states it, and ``request`` is
+    "a request", with that program if it is known. The next step is the first command whose values are all known.
     """
 
     meaning: str = ""

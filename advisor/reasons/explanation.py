@@ -10,8 +10,18 @@ from msgspec import structs
 
 from advisor.model.formatting import format_age
 from advisor.model.inputs.ray_state import INIT_CONTAINER
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, ObjectId, Owner, Reason, ReasonKind, StatementSource
-from advisor.reasons.component import HEAD_ITSELF, OTHER_CONTAINER, WITH_ADDRESS, Stage, Wording
+from advisor.model.reason import (
+    OPERATOR_KIND,
+    WORKLOAD_KIND,
+    ObjectId,
+    Owner,
+    Reason,
+    ReasonKind,
+    Statement,
+    StatementSource,
+)
+from advisor.reasons.component import HEAD_ITSELF, OTHER_CONTAINER, OTHER_SENDER, WITH_ADDRESS, Stage, Wording
+from advisor.reasons.components.operator import REPORTERS
 from advisor.reasons.holds import Hold
 from advisor.reasons.kinds import PAGES
 
@@ -105,6 +115,8 @@ def list_places(hold: Hold, top: ObjectId, log_place: str = "") -> Iterator[str]
     """Yield where a fault is, the most specific first: "autoscaler", "RayService worker", "worker", "RayService"."""
     if hold.circumstance is not None:
         yield hold.circumstance
+    if _may_have_other_sender(hold.statement):
+        yield OTHER_SENDER
     container = _PLACE_BY_CONTAINER.get(hold.container, hold.container and OTHER_CONTAINER)
     if hold.container == INIT_CONTAINER:
         yield INIT_CONTAINER
@@ -116,6 +128,13 @@ def list_places(hold: Hold, top: ObjectId, log_place: str = "") -> Iterator[str]
     if top.kind != OPERATOR_KIND:
         yield container
     yield from (hold.role, top.kind, WITH_ADDRESS)
+
+
+def _may_have_other_sender(statement: Statement) -> bool:
+    """Whether another program reports a failure, or its message was quoted without the log that it came from."""
+    if statement.reporter:
+        return re.search(REPORTERS, statement.reporter) is None
+    return statement.source is StatementSource.LOG and statement.at is None
 
 
 def reword_for_other_operator(reason: Reason, pod: ObjectId | None = None) -> Reason:
@@ -156,6 +175,8 @@ def _get_values(hold: Hold, top: ObjectId) -> dict[str, str]:
         kind, _, name = statement.subject.partition("/")
     role = {"Pod": "pod", OPERATOR_KIND: "pod", WORKLOAD_KIND: "workload"}.get(kind, "name")
     values = {"namespace": namespace, role: name, "kind": kind.lower(), "container": hold.container}
+    values["reporter"] = statement.reporter or "a client"
+    values["request"] = f"a request of {statement.reporter}" if statement.reporter else "a request"
     if top.kind == "RayJob" and top.name:
         values["job"] = f"job/{top.name}"
     if top.kind == "RayService":

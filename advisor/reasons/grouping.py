@@ -151,7 +151,9 @@ def _get_predicate(group: Sequence[Blocked], *, is_several: bool) -> str:
     is_one_line = blocked.hold.statement.source is StatementSource.LOG and blocked.count == 1
     if blocked.loops:
         return (" never settle" if is_several else " never settles") if blocked.is_ongoing else " did not settle"
-    if stage is Stage.CHANGE or (stage is Stage.UNKNOWN and is_one_line):
+    # If kubectl or the like was refused, the object need not even exist.
+    is_of_client = is_one_line and bool(blocked.hold.statement.reporter)
+    if stage is Stage.CHANGE or is_of_client or (stage is Stage.UNKNOWN and is_one_line):
         return ""
     if blocked.hold.match.has_failed:
         return " have failed" if is_several else " has failed"

@@ -5,11 +5,13 @@ immediately. A statement that also occurs in healthy starts counts unless the pa
 """
 
 import math
+import re
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from msgspec import structs
 
+from advisor.knowledge.logs import LIMITER_REFUSAL_PATTERN
 from advisor.model.inputs.ray_state import AUTOSCALER_CONTAINER
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import Reason, ReasonKind, Statement
@@ -18,11 +20,13 @@ from advisor.reasons.endings.evidence import add_submitter
 from advisor.reasons.grouping import UNNAMED
 from advisor.reasons.holds import Hold, get_owner_id
 from advisor.reasons.judge import Judge
-from advisor.reasons.kinds import PAGES
+from advisor.reasons.kinds import PAGES, is_failed_request
 from advisor.reasons.matching import find_explanation
 from advisor.reasons.ranking import rank_reason
 
 _YOUNG_SECONDS: Final = 120.0
+_BARE_API_ERROR: Final = re.compile(r"kubernetes[\w.]*\.\w+(?:Exception|Error): \(?\d{3}\)?")
+"""Python's client has the API server's message in a later line."""
 
 
 def judge_log(
@@ -104,13 +108,19 @@ def lacks_cause(reasons: Iterable[Reason]) -> bool:
 
 def join_reasons(found: Iterable[Reason]) -> tuple[Reason, ...]:
     """Return the reasons of all parts in the order of a report, without repetitions and explained symptoms."""
-    reasons = sorted(found, key=lambda reason: rank_reason(reason, are_objects_linked=False))
+    reasons = sorted(map(_name_limiter, found), key=lambda reason: rank_reason(reason, are_objects_linked=False))
     joined: list[Reason] = []
     for reason in reasons:
         named = structs.replace(reason, kind=ReasonKind.CONTAINER_CRASHES) if _is_crash(reason, reasons) else reason
         if not _is_explained(named, reasons) and not any(_is_repeated(named, other) for other in joined):
             joined.append(named)
     return tuple(joined)
+
+
+def _name_limiter(reason: Reason) -> Reason:
+    """Give the refusal of any client's limiter its kind. In a cluster, that kind is kept for the observed operator."""
+    is_refusal = reason.kind is ReasonKind.OTHER and re.search(LIMITER_REFUSAL_PATTERN, reason.message)
+    return structs.replace(reason, kind=ReasonKind.CLIENT_LIMITED, is_recognised=False) if is_refusal else reason
 
 
 def _is_crash(reason: Reason, reasons: Sequence[Reason]) -> bool:
@@ -131,6 +141,8 @@ def _is_explained(reason: Reason, reasons: Sequence[Reason]) -> bool:
         ]
     if reason.kind is ReasonKind.OPERATOR_CRASHES or (reason.kind is ReasonKind.OTHER and reason.objects == (UNNAMED,)):
         return any(cause.is_operator for cause in causes)
+    if reason.kind is ReasonKind.RAY_ERROR and _BARE_API_ERROR.fullmatch(reason.message):
+        return any(map(is_failed_request, causes))
     is_bare_state = reason.kind is ReasonKind.CLUSTER_NOT_READY or reason.message == "failed"
     return is_bare_state and reason.is_vague and bool(causes)
 

@@ -63,7 +63,7 @@ def test_every_pattern_has_a_source_and_a_message(component):
 
 def test_wordings_name_only_known_values():
     of_place = {"namespace", "kind", "name", "pod", "container", "workload", "job", "ray_service"}
-    known = of_place | {"restarted_pod", "restarted_container"}
+    known = of_place | {"restarted_pod", "restarted_container", "reporter", "request"}
     for pattern in list_patterns():
         texts = (pattern.meaning, pattern.fix, *pattern.commands)
         named = {field for text in texts for _, field, _, _ in Formatter().parse(text) if field}

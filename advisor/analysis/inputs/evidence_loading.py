@@ -165,7 +165,7 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
 
         reasons = tuple(reword_for_other_operator(reason, pasted.other_operator) for reason in reasons)
     loaded = LoadedInput(name, observed, setup.args, info, reasons=reasons, signs=pasted.signs)
-    return replace(loaded, all_clear=all_clear, remedy=pasted.remedy)
+    return replace(loaded, all_clear=all_clear, remedy=pasted.remedy, hints=pasted.hints)
 
 
 def _collect_details(excerpts: "Collection[LogExcerpt]", scraped: "ScrapeEvidence | None") -> Details:

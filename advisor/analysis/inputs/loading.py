@@ -14,6 +14,7 @@ from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, describe_other_program
 from advisor.model.chain import Chain
 from advisor.model.formatting import format_clock, format_instant, format_names
+from advisor.model.hint import Hint
 from advisor.model.inputs.facts import Facts
 from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
@@ -107,6 +108,7 @@ class LoadedInput:
     signs: Mapping[str, str] = field(default_factory=dict)  # of known bugs, by object
     list_all_chains: Callable[[], tuple[Chain, ...]] = tuple  # of every Ray object; only the service needs them
     read_closely: "Callable[[Window], LoadedInput] | None" = None  # reads a part again, if the samples are coarse
+    hints: tuple[Hint, ...] = ()  # the first takes the place of ``all_clear``
 
 
 def ignore_progress(_: str) -> None:

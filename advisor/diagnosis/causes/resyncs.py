@@ -125,11 +125,11 @@ def describe_timer_demand(case: Case) -> str:
     slow. The sentences are about the first controller whose resync needs at least `_MAX_DRAINING_UTILISATION` of its
     workers; an unknown number of workers counts as one. A controller is passed over if the number of its own objects or
     the duration of its reconciles is unknown. Without such a controller, the sentences only say whether the resync is
-    most of the load. The result is "" if it is not, or if the user has stated no period.
+    most of the load. The result is "" if it is not. Without a stated period, they can only suspect the timers.
     """
     period_seconds = case.signals.demand.resync_seconds.value
     if not period_seconds:
-        return ""
+        return _suspect_timers(case)
     for controller in case.signals.controllers:
         objects = case.signals.demand.objects.get(controller.controller)
         work_seconds = controller.work_seconds_mean.value
@@ -148,6 +148,27 @@ def describe_timer_demand(case: Case) -> str:
             f"{period_seconds:g} s){present_workers}. A longer period needs fewer."
         )
     return _describe_timer_share(case, period_seconds)
+
+
+def _suspect_timers(case: Case) -> str:
+    """Say that timers may fill a queue, and ask for their period; "" if the figures do not suggest that.
+
+    They do if most reconciles of a controller with a backlog set a timer, unless a batch explains the backlog or most
+    objects are not in it. KubeRay sets a timer in nearly every reconcile, so its share says nothing.
+    """
+    if case.signals.profile.is_kuberay or case.signals.demand.items_in_burst.known:
+        return ""
+    for controller in case.signals.controllers:
+        has_waits = case.has_backlog(controller) or case.harm_of(controller) is not Severity.INFO
+        timer_share = controller.requeue_after_ratio.or_else(0.0)
+        are_few_queued = controller.depth_mean.below(_MIN_WAVE_SHARE * (case.count_objects(controller) or 0.0))
+        if has_waits and timer_share >= _MIN_RESYNC_SHARE and not are_few_queued:
+            return (
+                f"{timer_share:.0%} of the reconciles of {controller.controller} set a timer, so timers may be most of "
+                "its load, and a longer period would lower that. To see how many reconcile workers they need, state "
+                "their period as demand.resync_seconds in a facts file."
+            )
+    return ""
 
 
 def _describe_timer_share(case: Case, period_seconds: float) -> str:

@@ -6,6 +6,7 @@ from advisor.reasons.component import Component
 from advisor.reasons.components import (
     api_server,
     batch_schedulers,
+    clients,
     kubelet,
     kueue,
     node_autoscalers,
@@ -31,4 +32,5 @@ COMPONENTS: Final[list[Component]] = [
     rayservice.COMPONENT,
     scheduler.COMPONENT,
     spec.COMPONENT,
+    clients.COMPONENT,  # last, since it shares some patterns with the operator
 ]

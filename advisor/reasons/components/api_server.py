@@ -8,7 +8,7 @@ from advisor.knowledge.logs import CONFLICT_TEXT, QUOTA_CONFLICT
 from advisor.model.finding import FindingCode
 from advisor.model.reason import Owner
 from advisor.model.reason import ReasonKind as Kind
-from advisor.reasons.component import Component, KindPage, Pattern, Stage
+from advisor.reasons.component import OTHER_SENDER, Component, KindPage, Pattern, Stage, Wording
 from advisor.reasons.components import webhooks
 
 _BINDING: Final = r"(?: with binding '(?P<binding>[^']+)')?"
@@ -23,6 +23,7 @@ _KINDS: Final = {
         Stage.REQUEST,
         Owner.WORKLOAD,
         commands=("kubectl describe resourcequota {quota} --namespace {namespace}",),
+        places={OTHER_SENDER: Wording("a ResourceQuota refuses {request}")},
         finding=_FAILS,
     ),
     Kind.ADMISSION_DENIED: KindPage(
@@ -31,6 +32,7 @@ _KINDS: Final = {
         Stage.REQUEST,
         Owner.WORKLOAD,
         commands=("kubectl describe validatingadmissionpolicy {policy}",),
+        places={OTHER_SENDER: Wording("an admission check refuses {request}")},
         finding=_FAILS,
     ),
     Kind.WEBHOOK_UNREACHABLE: KindPage(
@@ -128,6 +130,7 @@ _PATTERNS: Final = {
             fix="If the message is about one of the policy's expressions, correct that, or give the object the field "
             "that it reads.",
             commands=("kubectl describe mutatingadmissionpolicy {policy}",),
+            places={OTHER_SENDER: Wording("a MutatingAdmissionPolicy fails on {request}")},
         ),
     ),
     "kubernetes/apiserver pkg/endpoints/handlers/responsewriters/errors.go": (
@@ -176,6 +179,14 @@ _PATTERNS: Final = {
             r'(?:strict decoding error|ValidationError\(Ray\S+): unknown field "(?P<field>[^"]+)"',
             meaning="the installed CRD has no field {field}",
             fix="Correct its name or indentation. If it is right, apply newer CRDs; `helm upgrade` does not.",
+        ),
+        Pattern(
+            Kind.INVALID_SPEC,
+            r"\bis invalid: \[?(?:metadata\.(?:name|generateName)|[\w.]+\.labels|spec\.selector): "
+            r"Invalid value: \S+: must be no more than \d+ (?:characters|bytes)",
+            meaning="a name or a label is too long",
+            fix="If that value is in your manifest, shorten it. Otherwise it was built from the name of your object or "
+            "of its worker group, so create the object again with a shorter name.",
         ),
         Pattern(
             Kind.INVALID_SPEC,

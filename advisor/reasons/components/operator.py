@@ -26,11 +26,11 @@ DISCOVERY: Final = "the discovery of APIs only delays the start, unless a probe 
 """That holds only if it does not repeat, which sources/pastes/log_errors.py checks."""
 _OWN_USER: Final = r'User "(?!system:node:|system:serviceaccount:kube-system:(?![^"]*ray))(?P<user>[^"]+)"'
 _FAILS: Final = FindingCode.ERROR_RETRIES
-_UNREACHABLE: Final = (
+UNREACHABLE: Final = (
     r"connection refused|connection reset|connection lost|no route to host|network is unreachable|no such host|"
     r"i/o timeout|TLS handshake timeout|deadline exceeded|Timeout exceeded|EOF|server misbehaving|connection timed out"
 )
-_SERVER_FAILS: Final = (
+SERVER_FAILS: Final = (
     r"the server is currently unable to handle the request|etcdserver: (?:request timed out|leader changed)"
     r"|the server was unable to return a response in the time allotted"
 )
@@ -294,7 +294,7 @@ _PATTERNS: Final = {
         Pattern(
             Kind.DASHBOARD_UNREACHABLE,
             r"(?:/api/(?:jobs|serve)\b|:8265\b|:52365\b|(?i:get (?:job info|serve details|serve application statuses)))"
-            rf".*(?:{_UNREACHABLE})",
+            rf".*(?:{UNREACHABLE})",
             usual_seconds=60.0,
             is_symptom=True,
         ),
@@ -328,7 +328,7 @@ _PATTERNS: Final = {
             fix="Check the CA that its Pod has mounted, the node's clock, and that no proxy stands in between.",
         ),
         _make_api_failure(
-            _SERVER_FAILS,
+            SERVER_FAILS,
             meaning="the API server is reached, but fails to serve requests",
             fix="Check the load and health of the API server and of etcd.",
         ),
@@ -338,7 +338,7 @@ _PATTERNS: Final = {
             fix="Check the API server's load and health, the operator's CPU limit, and the network between them.",
         ),
         _make_api_failure(
-            rf"https://\S+/(?:apis?|version)\b.*(?:{_UNREACHABLE})",
+            rf"https://\S+/(?:apis?|version)\b.*(?:{UNREACHABLE})",
             meaning="requests do not reach the API server",
             fix="Check the API server's health, and the network policies and DNS of the operator's Pod.",
         ),
@@ -374,7 +374,8 @@ _PATTERNS: Final = {
             r"|batch scheduler configs validation failed|flag provided but not defined|exec /manager: )"
         ),
     ),
-    **standard_errors.PATTERNS,
+    **standard_errors.OF_KUBERNETES,
+    **standard_errors.OF_OTHER_SERVERS,
     # The last resort for a failed step, whatever error it quotes.
     "ray-project/kuberay ray-operator/controllers/ray/utils/constant.go": (
         Pattern(

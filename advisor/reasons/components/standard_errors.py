@@ -8,6 +8,7 @@ webhook ...: context deadline exceeded" is about the webhook. The errors that pr
 from functools import partial
 from typing import Final
 
+from advisor.knowledge.logs import LIMITER_ERROR_TEXT
 from advisor.model.reason import ReasonKind
 from advisor.reasons.component import Pattern
 
@@ -20,13 +21,16 @@ _make_server_error: Final = partial(
     commands=("kubectl get --raw '/readyz?verbose'",),
 )
 _FIND_SERVER: Final = "Find the server in the message or in the log's lines before it"
+LIMITER_DOUBT: Final = "that suggests too low a QPS, but a slow step before the request gives the same error"
+CHECK_LIMITER: Final = "compare that client's QPS with its rate of requests (rest_client_requests_total)"
+"""The one reading of a request that is canceled or runs out of time in the limiter. Only a refusal there is proof."""
 
-PATTERNS: Final = {
+OF_KUBERNETES: Final = {
     "kubernetes/apimachinery pkg/api/errors; kubernetes/apiserver pkg/{server,storage}; etcd-io/etcd api/v3rpc": (
         _make_error(
             r"the server has received too many requests|Too many requests(?:: |, please try again later)",
             meaning="the API server refuses requests with 429, because it gets too many",
-            fix="Check the API server's load, and the priority level (API Priority and Fairness) that the operator's "
+            fix="Check the API server's load, and the priority level (API Priority and Fairness) that the client's "
             "FlowSchema selects. More reconcile workers or a higher QPS would not help.",
             commands=("kubectl get --raw /debug/api_priority_and_fairness/dump_priority_levels",),
         ),
@@ -75,9 +79,9 @@ PATTERNS: Final = {
     ),
     "kubernetes/client-go rest/{request,config}.go, tools/clientcmd; kubernetes-sigs/controller-runtime pkg/cache": (
         _make_error(
-            r"client rate limiter Wait returned an error: context deadline exceeded",
-            meaning="the deadline of an API request had passed before it was sent",
-            fix="Look in the log for the slow step before it. The limiter only noticed the deadline.",
+            f"{LIMITER_ERROR_TEXT}context deadline exceeded",
+            meaning="an API request ran out of time before it was sent, and ended in the client's own limiter",
+            fix=f"If it repeats, {LIMITER_DOUBT}. To tell which, {CHECK_LIMITER}.",
         ),
         _make_server_error(
             r"(?:stream|[Uu]nexpected) error when reading response body",
@@ -91,16 +95,18 @@ PATTERNS: Final = {
         ),
         _make_error(
             r"failed waiting for \S+ Informer to sync",
-            meaning="a cache of the operator is not filled in time",
+            meaning="a controller's cache is not filled in time",
             fix="Look for earlier lines about a failed list or watch of that kind. Without any, the objects are too "
-            "many, the API server is too slow, or the operator was stopping.",
+            "many, the API server is too slow, or the controller was stopping.",
         ),
         _make_error(
             r"because of unknown namespace for the cache",
-            meaning="the operator reads an object in a namespace that it does not watch",
-            fix="Add that namespace to those that the operator watches, or move the object.",
+            meaning="a controller reads an object in a namespace that it does not watch",
+            fix="Add that namespace to those that the controller watches, or move the object.",
         ),
     ),
+}
+OF_OTHER_SERVERS: Final = {
     "aws/aws-sdk-go-v2 aws/retry/standard.go; googleapis/google-api-go-client googleapi": (
         # AWS also retries LimitExceededException and TransactionInProgressException, which need not be about a rate.
         _make_error(

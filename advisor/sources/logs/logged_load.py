@@ -10,7 +10,6 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from advisor.model.formatting import format_age
 from advisor.model.inputs.facts import ControllerFacts
 from advisor.model.inputs.work import HotKeyLimits
 from advisor.model.signal import Window
@@ -19,7 +18,7 @@ from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.work.history import KeyTotals
 
 _MIN_SECONDS: Final = 60.0
-_MIN_LOOP_SECONDS: Final = 10.0
+MIN_LOOP_SECONDS: Final = 10.0
 """The events of many Pods cause reconciles as dense as those of a loop, but only for a few seconds. Assumed."""
 _MAX_SECONDS: Final = 24 * 3600.0
 """Means over a longer time say nothing about any load."""
@@ -29,12 +28,11 @@ _LIMITS: Final = HotKeyLimits()
 
 
 class LoggedLoad(NamedTuple):
-    """The reconciles in a log; ``controllers`` is empty if they give no rates, and ``note`` may say why."""
+    """The reconciles in a log; ``controllers`` is empty if they give no rates."""
 
     window: Window
     controllers: dict[str, ControllerFacts]
     keys: tuple[KeyLoad, ...] = ()  # the busiest first
-    note: str = ""
 
 
 def measure_load(digest: LogDigest, window: Window, *, has_every_reconcile: bool) -> LoggedLoad:
@@ -46,8 +44,8 @@ def measure_load(digest: LogDigest, window: Window, *, has_every_reconcile: bool
     totals = digest.totals(window)
     keys = digest.work.list_keys(totals, window, _MAX_KEYS)
     looping = [key for key in keys if _is_looping(key, window)]
-    if looping and window.seconds < _MIN_LOOP_SECONDS:
-        return LoggedLoad(window, {}, note=_describe_short_loop(looping[0], window))
+    if looping and window.seconds < MIN_LOOP_SECONDS:
+        return LoggedLoad(window, {})
     has_rates = has_every_reconcile and _MIN_SECONDS <= window.seconds <= _MAX_SECONDS
     if not has_rates and not looping:
         return LoggedLoad(window, {})
@@ -67,15 +65,8 @@ def _is_looping(key: KeyLoad, window: Window) -> bool:
     """Whether an object is reconciled more often than timers and its own new Pods explain."""
     if window.seconds >= _MIN_SECONDS:
         return key.hot_share is not None or key.reconciles >= _LIMITS.hot_key_per_second * window.seconds
-    min_reconciles = _LIMITS.hot_key_loop_per_second * max(window.seconds, _MIN_LOOP_SECONDS)
+    min_reconciles = _LIMITS.hot_key_loop_per_second * max(window.seconds, MIN_LOOP_SECONDS)
     return key.reconciles >= min_reconciles and not key.pods_created
-
-
-def _describe_short_loop(key: KeyLoad, window: Window) -> str:
-    return (
-        f"{key.controller} {key.full_name} is reconciled {key.reconciles:,} times in {format_age(window.seconds)}; "
-        "a log of a minute would show whether that goes on"
-    )
 
 
 def _count_reconciles(keys: Sequence[KeyTotals], window: Window) -> ControllerFacts:

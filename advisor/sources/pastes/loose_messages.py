@@ -24,6 +24,17 @@ _NAMED: Final = re.compile(rf'\b((?i:ray(?:cluster|job|service)s?)|pods?)(?:\.ra
 _IN_POD: Final = re.compile(rf"\bpod[ =]({NAME})_")
 """The kubelet writes a Pod as NAME_NAMESPACE(UID)."""
 _OTHER_ACCOUNT: Final = re.compile(r'User "system:serviceaccount:[\w-]+:(?![\w-]*(?:operator|kuberay))[\w.-]+" cannot ')
+_CLIENTS: Final = {
+    "Argo CD": re.compile(r"one or more objects failed to apply"),  # first, since it quotes kubectl
+    "kubectl": re.compile(
+        r'Error from server|error when (?:creating|patching|applying|deleting)|^The \w+ "\S+" is invalid'
+        r"|You must be logged in"
+    ),
+    "Helm": re.compile(r"(?:INSTALLATION|UPGRADE) FAILED: |Kubernetes cluster unreachable: "),
+    "Flux": re.compile(r" dry-run failed"),
+    "a Python client": re.compile(r"HTTP response body: |ApiException"),
+}
+"""The words that these programs put around the error of their own request."""
 _STATUS: Final = re.compile(rf"\b(?:{'|'.join(FAILURES)})\b", re.IGNORECASE)
 _CLAUSE_END: Final = re.compile(r"(?<=[.,;!?])\s|\s(?:but|so|because)\s")
 _DOUBT: Final = re.compile(
@@ -61,7 +72,7 @@ def list_loose_messages(
         if match is None or _is_about_user(match):
             mentioned.update(_list_mentions(text, shown_pods))
             continue
-        is_operator = (match.stops_operator and not _is_other_account(text)) or names.is_operator(given.name)
+        is_operator = (match.stops_operator and not _find_other_sender(text)) or names.is_operator(given.name)
         subject = ObjectId(OPERATOR_KIND, "", "") if is_operator else _find_subject(text, given)
         if (subject, match.kind) not in best or match.rank < best[subject, match.kind][0].rank:
             best[subject, match.kind] = match, text
@@ -179,13 +190,22 @@ def _find_subject(text: str, subject: ObjectId) -> ObjectId:
     return subject if named is None else subject._replace(kind=parse_kind(named[1]), name=named[2])
 
 
-def _is_other_account(text: str) -> bool:
-    return _OTHER_ACCOUNT.search(text) is not None
+def _find_other_sender(text: str) -> str:
+    """Return the program whose request has failed, if the message shows that it is not the operator; else ""."""
+    if _OTHER_ACCOUNT.search(text):
+        return "another program"
+    client = next((name for name, words in _CLIENTS.items() if words.search(text)), "")
+    if not client:
+        return ""
+    # kubectl also passes on what the kubelet states, and can act under the operator's account.
+    match = match_statement(Statement(source=StatementSource.LOG, message=text, reporter=client))
+    is_own_error = match is not None and match.is_known and "user" not in dict(match.values)
+    return client if is_own_error else ""
 
 
 def _make_statement(text: str, subject: ObjectId) -> Statement:
     """Return a message; another program's reporter keeps the operator's patterns from it."""
-    reporter = "other" if subject.kind != OPERATOR_KIND and _is_other_account(text) else ""
+    reporter = "" if subject.kind == OPERATOR_KIND else _find_other_sender(text)
     return Statement(source=StatementSource.LOG, message=cut_message(text), reporter=reporter)
 
 

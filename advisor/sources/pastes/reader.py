@@ -11,9 +11,10 @@ from typing import Final, NamedTuple
 from advisor.errors import InputFormatError
 from advisor.knowledge.logs import is_control_flow_error
 from advisor.model.formatting import format_age, format_names, format_value
+from advisor.model.hint import Hint
 from advisor.model.inputs.facts import Facts, ProcessFacts
 from advisor.model.inputs.ray_state import RayReason
-from advisor.model.inputs.source_data import ReadNote
+from advisor.model.inputs.source_data import LogRecord, ReadNote
 from advisor.model.reason import RAY_KINDS, ObjectId, Reason, ReasonKind, Statement, StatementSource
 from advisor.model.signal import Unit
 from advisor.reasons import pasted
@@ -27,6 +28,7 @@ from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_new
 from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
 from advisor.sources.logs.ray.log_lines import quote_line
 from advisor.sources.logs.ray.pasted_logs import MAX_LINES
+from advisor.sources.pastes.cancellations import find_event_hint
 from advisor.sources.pastes.head_services import add_head_services
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
@@ -50,6 +52,7 @@ from advisor.sources.pastes.ray_texts import (
 from advisor.sources.pastes.reason_times import add_logged_times, add_stated_times
 from advisor.sources.pastes.splitter import FIRST_BYTES, LAST_BYTES, Splitter
 from advisor.sources.pastes.standard_fields import OtherReconciles
+from advisor.sources.pastes.streaks import Streaks
 from advisor.sources.pastes.text import clean_line
 from advisor.sources.text.log_time import STAMP, LogClock
 from advisor.sources.text.text_stream import LineReader
@@ -103,6 +106,7 @@ class Pasted(NamedTuple):
     other_operator: ObjectId | None = None  # the Pod or Deployment of the log, if nothing in the texts is about Ray
     remedy: str = ""  # what to do if there is no reason
     is_about_ray: bool = False  # whether any text names Ray, its objects or its Pods
+    hints: tuple[Hint, ...] = ()
 
 
 class _Harmless(NamedTuple):
@@ -125,6 +129,7 @@ class PasteReader:
         self._routine_errors: list[Reason] = []
         self._ray_texts: list[RayText] = []
         self._notes: list[ReadNote] = []
+        self._hints: list[Hint] = []
         self._names: list[str] = []
         self._unread_names: list[str] = []  # of files with lines of no known form
         self._last_lines: list[str] = []  # of each file, as one text
@@ -158,7 +163,8 @@ class PasteReader:
         cleaned = (clean_line(line).encode() for line in head)  # the log's own times count more than a prefix
         reference = _find_first_time(cleaned) or _find_first_time(head) or self._saved_at
         errors = LogErrors(tracker, reference)
-        excerpt = _summarise(errors.scan(EnvelopeRemover().remove(entries)), errors, reference)
+        streaks = Streaks()
+        excerpt = _summarise(errors.scan(EnvelopeRemover().remove(entries)), errors, streaks, reference)
         others = output.other_lines[other_lines:]
         ray_texts = list(list_ray_texts(others, output.containers))
         self._ray_texts += ray_texts
@@ -179,7 +185,8 @@ class PasteReader:
         of_states = pasted.judge_log(errors.judge_states(), errors.end, is_excerpt=is_excerpt)
         self._state_reasons += add_logged_times(of_states, is_dated=errors.has_dates)
         messages = [reader.problem, *_describe_other_errors(errors, reasons), *cuts]
-        messages += [] if excerpt.load is None else [excerpt.load.note]
+        loop_hint = None if any(reason.loops for reason in reasons) else streaks.find_hint(path.name, errors.end)
+        self._hints += filter(None, (loop_hint, errors.cancellations.find_hint(path.name)))
         if is_other_program(self._last_lines[-1]):
             messages += [f"{_OTHER_PROGRAM}: {_quote(reason.message)}" for reason in reasons if reason.is_operator]
             reasons = tuple(reason for reason in reasons if not reason.is_operator)
@@ -258,7 +265,13 @@ class PasteReader:
             notes.insert(0, ReadNote(where=where, message=_CHECK_MANIFEST))
         notes = [*_describe_harmless(self._harmless, joined), *self._notes, *notes]
         remedy = self._choose_remedy()
-        return Pasted(joined, tuple(notes), facts, self._log_lines, all_clear, signs, other, remedy, is_about_ray)
+        event_hint = find_event_hint(where, (stated for change in snapshot.changes for stated in change.statements))
+        hints = tuple(filter(None, (*self._hints, event_hint)))
+        if hints and find_known_bugs(signs):
+            hints = ()  # the bug is the better explanation, and leads only a report without candidates
+        return Pasted(
+            joined, tuple(notes), facts, self._log_lines, all_clear, signs, other, remedy, is_about_ray, hints
+        )
 
     def _choose_remedy(self) -> str:
         """Return what to do if no cause is found; "" if the usual request for descriptions of the objects fits."""
@@ -288,10 +301,15 @@ class PasteReader:
         return f"The errors in the input are {'usually harmless' if may_explain else 'harmless'}"
 
 
-def _summarise(lines: Iterable[bytes], errors: LogErrors, reference: float) -> LogExcerpt:
+def _summarise(lines: Iterable[bytes], errors: LogErrors, streaks: Streaks, reference: float) -> LogExcerpt:
     """Return the figures of a log: with the load of KubeRay's controllers, or else with that of others."""
-    others = OtherReconciles(reference)
-    excerpt = summarise_log(others.scan(lines), errors.add_record)
+
+    def add_record(record: LogRecord) -> None:
+        errors.add_record(record)
+        streaks.add_record(record)
+
+    others = OtherReconciles(reference, streaks)
+    excerpt = summarise_log(others.scan(lines), add_record)
     if excerpt.facts.controllers or not others.controllers:
         return excerpt
     return excerpt.with_load(others.measure_load())._replace(other_controllers=frozenset(others.controllers))

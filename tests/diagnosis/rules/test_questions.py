@@ -53,7 +53,6 @@ def test_question_tells_its_causes_from_the_likeliest_other():
         "filtered": (WAIT, WHOLE[1:], "for pause"),
         "exposed": ("client.requests_per_second", WHOLE, "for pause"),
         "not exposed": (WAIT, WHOLE, "'Waited"),
-        "not exposed without another way": (REQUEST, WHOLE, "sum("),
         "no query": (CALLS, WHOLE[1:], "its log"),
     },
 )
@@ -61,3 +60,8 @@ def test_way_to_a_figure_fits_the_saved_metrics(figure, names, start):
     case = sparse_case(saved_metrics=names and SavedMetrics(names=names))
     (question,) = best_questions([suspect(CPU, 0.5, figure)], case)
     assert (question.how.startswith(start), question.is_scrape) == (True, start == "for pause")
+
+
+def test_figure_that_is_not_exposed_gives_way_to_the_next():
+    case = sparse_case(saved_metrics=SavedMetrics(names=WHOLE))
+    assert [question.figure for question in best_questions([suspect(CPU, 0.5, REQUEST, CALLS)], case)] == [CALLS]
