@@ -216,6 +216,13 @@ class OperatorActivity:
         has_kept_up = self.health.has_kept_up(wait.owed.actor.kind, wait.since, now)
         return has_kept_up and not self.has_missed_event(wait, now)
 
+    def is_operators_failure(self, reconcile: Reconcile) -> bool:
+        """Whether a reconcile failed for a lagging cache, or with an error that is known to be the operator's."""
+        if self._lacks_known_failure(reconcile):
+            return False
+        fault = self._find_logged_fault(reconcile)
+        return fault is None or fault.blame is Blame.OPERATOR
+
     def _find_last_failure(self, wait: Wait, now: float) -> Attribution | None:
         """Return whose fault the last failed attempt was; None if neither the log nor the object shows that.
 

@@ -14,7 +14,7 @@ forgotten, so the memory depends only on the objects that exist.
 from advisor.delay.state import Cluster, Family
 from advisor.delay.steps.owed import get_details
 from advisor.delay.steps.raycluster import count_wanted_pods
-from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.inputs.source_data import ObjectChange, SubmitterEnd
 from advisor.model.reason import FINISHED_STATES, ObjectId
 
 
@@ -26,6 +26,7 @@ class Families:
         self._clusters: dict[ObjectId, Cluster] = {}
         # For each RayCluster, the RayJobs and RayServices that need it by name. The inner dict is an ordered set.
         self._dependents: dict[ObjectId, dict[ObjectId, None]] = {}
+        self._submitter_ends: dict[ObjectId, SubmitterEnd] = {}  # of the submitter Jobs that exist, by their RayJob
 
     def list_tops(self) -> list[ObjectId]:
         """Return the top object of each family."""
@@ -34,16 +35,29 @@ class Families:
     def get(self, top: ObjectId) -> Family | None:
         """Return the family of a top object; None if neither that object nor any RayCluster of it exists.
 
-        `Family.selected` of the result is brought up to date, since that RayCluster may belong to another family.
+        `Family.selected` of the result is brought up to date, since that RayCluster may belong to another family. So is
+        `Family.submitter_end`, since a submitter may be seen before its RayJob.
         """
         family = self._families.get(top)
         if family is None:
             return None
         needed_id = _find_needed_cluster(family.owner)
+        sidecar_end = None
         if needed_id is not None:
             needed = self._clusters.get(needed_id)
             family.selected = None if needed is None else needed.latest
+            sidecar_end = None if needed is None else needed.submitter_end
+        family.submitter_end = self._submitter_ends.get(top, sidecar_end)
         return family
+
+    def update_submitter(self, job: ObjectChange) -> ObjectId:
+        """Store the latest version of a submitter Job, and return its RayJob, which has the same name."""
+        top = ObjectId("RayJob", job.namespace, job.name)
+        if job.submitter_end and job.event != "DELETED":
+            self._submitter_ends[top] = job.submitter_end
+        else:
+            self._submitter_ends.pop(top, None)
+        return top
 
     def get_cluster(self, change: ObjectChange) -> Cluster:
         """Return the state of a RayCluster, given that RayCluster or one of its Pods; an empty state if unknown."""
@@ -161,7 +175,7 @@ def _update_pod(cluster: Cluster, pod: ObjectChange) -> list[ObjectId]:
     cluster.update_pod(pod)
     if cluster.latest is None:
         return []
-    if was_known and group.outline == outline_before:
+    if was_known and group.outline == outline_before and not pod.submitter_end:
         return []
     return [_get_top(cluster.latest)]
 

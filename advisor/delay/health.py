@@ -9,7 +9,7 @@ For example, at 100 s a queue has handed out 1,000 keys and holds 50, so a key t
 105 s, the queue has handed out 1,050 keys. That key has waited 5 s, and since this is at least `SETTLE_SECONDS`, the
 operator is behind:
 
->>> progress = _QueueProgress(100.0, Queue(handed_out=1000, depth=50))
+>>> progress = QueueProgress(100.0, Queue(handed_out=1000, depth=50))
 >>> progress.add(105.0, Queue(handed_out=1050, depth=50))
 >>> progress.behind_at
 105.0
@@ -153,7 +153,7 @@ class _Totals(NamedTuple):
     arrived: float
 
 
-class _QueueProgress:
+class QueueProgress:
     """Follows how far the work queue of one controller has got, over consecutive scrapes of one operator process.
 
     Attributes:
@@ -183,15 +183,15 @@ class _QueueProgress:
 
         # Every reconcile that began before this time has finished.
         finished_until = time - queue.longest_running_seconds
-        served_until = max(self._totals[0].time, self._find_last_arrival(finished_until))
+        served_until = max(self._totals[0].time, self.find_last_arrival(finished_until))
         # The totals miss a queue that formed and drained between two scrapes, but the mean wait shows such a queue.
         if max(mean_wait_seconds, time - served_until) >= SETTLE_SECONDS:
             self.behind_at = time
 
         # An operator step may take two reconciles. So go back from the last results that a watch can show: to when the
         # key of the second reconcile arrived, then over KubeRay's pause, and then to when the first key arrived.
-        requeued_at = self._find_last_arrival(finished_until - _WATCH_SECONDS)
-        queued_at = self._find_last_arrival(requeued_at - _REQUEUE_SECONDS)
+        requeued_at = self.find_last_arrival(finished_until - _WATCH_SECONDS)
+        queued_at = self.find_last_arrival(requeued_at - _REQUEUE_SECONDS)
         queued_at_by_mean = finished_until - SETTLE_SECONDS - 2.0 * mean_wait_seconds
         self.drained_at = max(self.drained_at, min(queued_at, queued_at_by_mean))
         del self._totals[:-_MAX_TOTALS]
@@ -204,7 +204,7 @@ class _QueueProgress:
         arrived = max(previous.arrived, handed_out + depth)
         self._totals.append(_Totals(time, handed_out, arrived))
 
-    def _find_last_arrival(self, time: float) -> float:
+    def find_last_arrival(self, time: float) -> float:
         """Return the time up to which all keys that arrived had been handed to a worker by ``time``.
 
         If keys wait 5 s, the result is 5 s before ``time``. If the queue is empty, the result is ``time`` itself. It is
@@ -255,7 +255,7 @@ class Health:
     def __init__(self) -> None:
         self._latest: Scrape | None = None
         self._interval_seconds = _ASSUMED_INTERVAL_SECONDS  # between the last two scrapes
-        self._progress: dict[str, _QueueProgress] = {}  # by controller
+        self._progress: dict[str, QueueProgress] = {}  # by controller
         self._covered_since = -math.inf  # since then the scrapes are of one process, and have no gap
         self._started_at = -math.inf  # the first scrape that showed the present process at work
         self._read_forbidden_at = -math.inf
@@ -284,7 +284,7 @@ class Health:
             if controller in self._progress:
                 self._progress[controller].add(scrape.time, queue)
             else:
-                self._progress[controller] = _QueueProgress(scrape.time, queue)
+                self._progress[controller] = QueueProgress(scrape.time, queue)
 
     def get_working_since(self, now: float) -> float | None:
         """Return the time of the first scrape that showed the present operator process at work; None if it is down."""

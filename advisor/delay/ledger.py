@@ -15,7 +15,7 @@ If the ledger has seen a step become due that the operator certainly owes, the w
 evidence shows another cause. A wait that was *found*, because it had begun before the ledger saw the object, is charged
 only once there is evidence against the operator (see `judging`). If a wait is still charged when the operator takes the
 step, it stays charged for good. If the user deletes or edits the object first, so that no step is left, the request is
-cancelled, and does not count as served.
+cancelled, and does not count as served. The end of a job needs other evidence, so `job_ends` follows that step.
 
 While the watches are not up to date, the ledger is *blind*. It keeps the objects current, but it judges no wait, since
 a Pod that it has not seen yet would seem to be missing.
@@ -33,6 +33,7 @@ from advisor.delay.blame import UNEXPLAINED, OperatorActivity, Wait
 from advisor.delay.downtimes import Downtimes
 from advisor.delay.families import Families
 from advisor.delay.health import SETTLE_SECONDS, Scrape
+from advisor.delay.job_ends import JobEnds
 from advisor.delay.judging import judge_wait
 from advisor.delay.open_request import OpenRequest, begin_wait, clear_step
 from advisor.delay.policies import PolicyOutages
@@ -42,6 +43,7 @@ from advisor.delay.state import Family, is_ray_pod
 from advisor.delay.steps import Behaviour, OperatorStep, Owed, list_owed
 from advisor.delay.steps.owed import get_details
 from advisor.delay.steps.raycluster import count_wanted_pods
+from advisor.model.harm import Harm
 from advisor.model.incident import Category, Request, RequestKind
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, ObjectId
@@ -82,6 +84,8 @@ class Ledger:
         self._families = Families()
         self._policies = PolicyOutages(self._families, activity.served_at)
         self.downtimes = Downtimes()
+        self._job_ends = JobEnds(activity, self.downtimes)
+        self._harms: list[Harm] = []
         self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}  # by the top of their family
         self._keys = RequestKeys()
         # A deadline or a TTL passes without any change of an object, so its family has a timer for that time. A timer
@@ -98,13 +102,16 @@ class Ledger:
     def add_change(self, change: ObjectChange) -> None:
         """Add one change of an object, and open, advance or finish the requests that the change affects.
 
-        Only Ray objects and the Pods of RayClusters count. Any other object, such as a submitter Pod, is ignored. While
+        Only Ray objects, submitter Jobs and the Pods of RayClusters count. Any other object is ignored. While
         the ledger is paused, the change is stored, but no request opens or finishes until `resume`.
 
         If a ledger that is not paused first sees an object in any event other than ADDED, the object was *found*. The
         open requests of its family are then dropped without being reported, and the requests that are still owed open
         again as found requests.
         """
+        if change.kind == "Job":
+            self._add_submitter(change)
+            return
         is_pod = change.kind == "Pod"
         is_relevant = is_ray_pod(change) if is_pod else change.kind in RAY_KINDS
         if not is_relevant:
@@ -112,6 +119,8 @@ class Ledger:
         now = change.t
         families = self._families
         self._run_timers(now)
+        if change.kind == "RayJob":
+            self._close_job_end(change)
 
         is_blind = self._blind_since is not None
         # An object that is unknown, although this is not its creation, has been in its state for an unknown time.
@@ -141,7 +150,16 @@ class Ledger:
         A paused ledger stores the scrape, but judges no wait.
         """
         self._activity.health.add(scrape)
+        if "rayjob" in scrape.queues:
+            self._job_ends.queue.add(scrape.time, scrape.queues["rayjob"])
+        else:
+            self._job_ends.queue.add_idle(scrape.time, self._worked_at)
         self.review(scrape.time)
+
+    def add_failed_scrape(self, time: float, *, has_no_pod: bool = False) -> None:
+        """Add a scrape that got no answer; ``has_no_pod`` if the operator is known to have no ready Pod."""
+        self.downtimes.add_silence(time, has_no_pod=has_no_pod)
+        self._job_ends.queue.add_silence(time, self._worked_at)
 
     def set_behaviour(self, behaviour: Behaviour, now: float) -> None:
         """Continue with an operator that has another release, other watched namespaces or another environment.
@@ -173,6 +191,7 @@ class Ledger:
         tops = dict.fromkeys((*self._families.list_tops(), *self._open, *self._keys.list_tops()))
         for top in tops:
             self._update(top, now, is_found=True)
+        self._job_ends.forget_unjudged(now)
         self._blind_since = None
 
     def review(self, now: float) -> None:
@@ -194,6 +213,15 @@ class Ledger:
             if passed_over_before != [request.passed_over for request in family_requests]:
                 self._update(top, now)
         self._review_policy_outages(now)
+        late_ends, failed_jobs = self._job_ends.review(self._behaviour, now)
+        self._finished += late_ends
+        self._harms += failed_jobs
+
+    def take_harms(self) -> list[Harm]:
+        """Return the jobs that were found to have failed by the operator's delay since the last call."""
+        harms = self._harms
+        self._harms = []
+        return harms
 
     def take_finished(self) -> list[Request]:
         """Return the requests that have finished since the last call. Each request is returned only once.
@@ -212,7 +240,8 @@ class Ledger:
         ever waited for its Pods to start is left out.
         """
         requests = (self._freeze(request, now) for request in self._list_requests())
-        return [request for request in requests if request.list_turns(0.0) or request.held_since is not None]
+        shown = [request for request in requests if request.list_turns(0.0) or request.held_since is not None]
+        return shown + self._job_ends.list_late() if self._blind_since is None else shown
 
     def list_waiting(self) -> list[tuple[float, str]]:
         """Return the begin and the object ("Kind namespace/name") of each wait that the operator may be to blame for.
@@ -225,6 +254,24 @@ class Ledger:
             return []
         requests = self._list_requests()
         return [(request.wait.since, request.subject) for request in requests if request.wait.may_be_charged]
+
+    def _add_submitter(self, job: ObjectChange) -> None:
+        top = self._families.update_submitter(job)
+        if self._blind_since is None:
+            self._update(top, job.t)
+
+    def _close_job_end(self, job: ObjectChange) -> None:
+        """Close the end of a RayJob that stops running with this change. Call it before the change is stored."""
+        if job.state == "Running" and job.event != "DELETED" and job.deletion is None:
+            return
+        if self._blind_since is not None:
+            # No step is derived during a pause, but the job's previous version still shows what was owed.
+            self._job_ends.forget_unjudged(job.t)
+            family = self._families.get(job.id)
+            for owed in () if family is None else self._model(family, self._behaviour):
+                if owed.job_end is not None:
+                    self._job_ends.owe(job.id, owed.job_end, min(self._worked_at, self._blind_since))
+        self._job_ends.close(job)
 
     def _list_requests(self) -> Iterator[OpenRequest]:
         for requests in self._open.values():
@@ -410,12 +457,14 @@ class Ledger:
 
         If several steps are due for one request, `_rank_step` orders them, and `OpenRequest.choose_step` chooses. A
         step whose deadline or TTL lies in the future is left out, and gets a timer instead. If the operator may not
-        watch the family's namespace, all steps are marked as uncertain.
+        watch the family's namespace, all steps are marked as uncertain. A job's end goes to `JobEnds` instead.
         """
         steps_by_slot: dict[_Slot, list[Owed]] = {}
         is_watched = self._is_watched(family.top.namespace)
         for owed in sorted(self._model(family, self._behaviour), key=_rank_step):
-            if owed.is_timed and owed.due_at is not None and owed.due_at > now:
+            if owed.job_end is not None:
+                self._job_ends.owe(family.top, owed.job_end, self._worked_at)
+            elif owed.is_timed and owed.due_at is not None and owed.due_at > now:
                 self._set_timer(family.top, owed.due_at)
             else:
                 slot = (owed.subject, owed.kind, owed.category)

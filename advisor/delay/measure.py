@@ -23,6 +23,8 @@ True
 The incident begins when the first of those jobs began to wait, so its begin does not depend on the time range that is
 analysed.
 
+An object that the delay has harmed, such as a job that KubeRay has failed, is an incident by itself (`model.harm`).
+
 Metrics alone show no requests. `advisor.signals.requests` then estimates late waits for the requests that would have
 arrived, and the same rules apply to those *assumed* requests. All times are Unix seconds.
 """
@@ -42,6 +44,7 @@ from msgspec.structs import replace
 from advisor.delay.work import Work, count_starved, measure_work
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.handover import USUAL_HANDOVER_SECONDS
+from advisor.model.harm import HARM_KINDS, Harm, count_harms
 from advisor.model.incident import (
     Category,
     CategoryShare,
@@ -113,6 +116,21 @@ class LateWait(NamedTuple):
     bounds: tuple[float, float] | None = None  # the range of a delay that is estimated from metrics, in seconds
     request: Request | None = None
 
+    @classmethod
+    def from_harm(cls, harm: Harm) -> "LateWait":
+        """Return the wait of a harmed object. The objective allows no harm, so all of the wait is late."""
+        return cls(harm.since, harm.until, harm.seconds, allowed_seconds=0.0, is_waiting=False)
+
+    @property
+    def is_harmful(self) -> bool:
+        """Whether it is the wait of a harmed object, and not that of a request."""
+        return not self.allowed_seconds
+
+    @property
+    def has_deadline(self) -> bool:
+        """Whether it is the end of a job that KubeRay fails if the operator is late."""
+        return self.request is not None and self.request.deadline_seconds is not None
+
     @property
     def category(self) -> Category:
         """The category of the request. A wait that is estimated from metrics has no request, and counts as a start."""
@@ -155,6 +173,7 @@ class Measure:
         count_starved: given the start of an operator process and a later time, returns how many requests from before
             that start are still being overtaken by newer requests.
         started_at: when the operator's present process started, if that is known.
+        harms: the objects that the delay has harmed. Their waits are not in `late`, and not in the summary.
     """
 
     delay: Delay
@@ -171,6 +190,7 @@ class Measure:
     measure_work: Callable[[Window, WorkerTime | None], Work] = lambda *_: Work()
     count_starved: Callable[[float, float], int] = lambda *_: 0
     started_at: float | None = None
+    harms: Sequence[Harm] = ()
 
     @property
     def is_down(self) -> bool:
@@ -237,7 +257,7 @@ class Measure:
         return sorted((*incidents, *mild_runs), key=attrgetter("since"))
 
     def group_incidents(self, waits: Iterable[LateWait]) -> list[list[LateWait]]:
-        """Divide late waits into groups, and return the groups that are incidents, in order of time.
+        """Divide late waits and those of `harms` into groups, and return the groups that are incidents, in order.
 
         A new group begins after a calm time (`calm_seconds`, usually `CALM_SECONDS`) without a late request. A gap in
         the data does not count as calm, so an incident goes on across the gap, for up to `MAX_BLIND_SECONDS` after its
@@ -246,7 +266,8 @@ class Measure:
         """
         groups: list[list[LateWait]] = []
         late_until = -math.inf
-        for wait in sorted(waits, key=attrgetter("late_at")):
+        harmful_waits = (LateWait.from_harm(harm) for harm in self.harms if harm.kind in HARM_KINDS)
+        for wait in sorted((*waits, *harmful_waits), key=attrgetter("late_at")):
             follows_pause = wait.late_at - late_until >= self.calm_seconds
             if follows_pause and (self.has_ended(late_until, wait.late_at) or not _is_incident(groups[-1])):
                 groups.append([])
@@ -304,7 +325,8 @@ class Measure:
         `_RECENT_SECONDS` up to when the wait became late. The share compares the requests that became late in that time
         with the requests that began in it. A wait also counts if the share was exceeded when another wait became late,
         less than `calm_seconds` (usually `CALM_SECONDS`) later, so that an incident includes its first late requests.
-        Starts, repairs and clean-ups are judged separately, so many quick repairs cannot hide late starts.
+        Starts, repairs and clean-ups are judged separately, so many quick repairs cannot hide late starts. A wait
+        beyond a deadline of KubeRay's always counts.
         """
         counting = (wait for category in Category for wait in self._select_counting_of(category))
         return sorted(counting, key=attrgetter("late_at"))
@@ -329,7 +351,7 @@ class Measure:
         counting = []
         for wait in late_waits:
             next_miss_at = miss_times[bisect_left(miss_times, wait.late_at)]
-            if next_miss_at - wait.late_at < self.calm_seconds:
+            if wait.has_deadline or next_miss_at - wait.late_at < self.calm_seconds:
                 counting.append(wait)
         return counting
 
@@ -365,11 +387,17 @@ class Measure:
             total_seconds=round(total_seconds, 3) if requests else None,
             waiting_count=len([wait for wait in observed_waits if wait.is_waiting]),
             cancelled_count=round(_sum_weights(wait for wait in waits if wait.is_cancelled)),
-            kinds=tuple(RequestCount(kind, count, category) for (kind, category), count in kind_counts.most_common()),
+            kinds=tuple(replace(kind, count=count) for kind, count in kind_counts.most_common()),
             objects=tuple(dict.fromkeys(request.subject for request in requests))[:_MAX_NAMED_OBJECTS],
             quote=_choose_quote(requests),
             is_lower_bound=median.request is not None and median.request.is_lower_bound,
+            harms=count_harms(self.list_harms(group)),
         )
+
+    def list_harms(self, group: Iterable[LateWait]) -> list[Harm]:
+        """Return the harms that belong to a group of `group_incidents`."""
+        harmful_waits = {wait for wait in group if wait.is_harmful}
+        return [harm for harm in self.harms if LateWait.from_harm(harm) in harmful_waits]
 
 
 def _sum_weights(waits: Iterable[LateWait]) -> float:
@@ -386,7 +414,7 @@ def _is_incident(group: Sequence[LateWait]) -> bool:
 
     Either the group has more than one request, and they exceed their limits by at least `_MIN_INCIDENT_SECONDS` in all.
     Or it has at least `_MIN_LASTING_COUNT` requests, and the last became late at least `_MIN_INCIDENT_SECONDS` after
-    the first began. A single request is never an incident, however long it waits:
+    the first began. Or an object was harmed. A single request is never an incident, however long it waits:
 
     >>> wait = LateWait(since=0.0, until=900.0, seconds=900.0, allowed_seconds=10.0, is_waiting=False)
     >>> _is_incident([wait]), _is_incident([wait, wait])
@@ -396,7 +424,7 @@ def _is_incident(group: Sequence[LateWait]) -> bool:
     excess_seconds = sum(wait.weight * (wait.seconds - wait.allowed_seconds) for wait in group)
     is_costly = count > 1.0 and excess_seconds >= _MIN_INCIDENT_SECONDS
     is_lasting = count >= _MIN_LASTING_COUNT and group[-1].late_at - group[0].since >= _MIN_INCIDENT_SECONDS
-    return is_costly or is_lasting
+    return is_costly or is_lasting or any(wait.is_harmful for wait in group)
 
 
 def _find_median(waits: Sequence[LateWait]) -> LateWait:
@@ -412,12 +440,12 @@ def _measure_excess_seconds(waits: Sequence[LateWait]) -> float:
     return median.seconds - median.allowed_seconds
 
 
-def _count_kinds(waits: Iterable[LateWait]) -> Counter[tuple[RequestKind, Category]]:
-    """Count the observed requests by kind and category. Waits that were estimated from metrics are left out."""
-    counts = Counter[tuple[RequestKind, Category]]()
+def _count_kinds(waits: Iterable[LateWait]) -> Counter[RequestCount]:
+    """Count the observed requests by their sort, which is a `RequestCount` of 0. Estimated waits are left out."""
+    counts = Counter[RequestCount]()
     for wait in waits:
         if wait.request is not None:
-            counts[wait.request.kind, wait.category] += round(wait.weight)
+            counts[RequestCount(wait.request.kind, 0, wait.category, wait.has_deadline)] += round(wait.weight)
     return counts
 
 
@@ -535,7 +563,7 @@ def _make_late_wait(request: Request, now: float, objective: Objective, served: 
       ``now``.
     """
     since, until = request.get_longest_turn(now)
-    allowed_seconds = objective.get_allowed_seconds(request.pod_count, request.category)
+    allowed_seconds = objective.get_limit_seconds(request)
     late_at = since + allowed_seconds
     is_waiting = request.waiting_since == since
     stuck_at = _find_next(served.timely_begins, late_at) + MAX_BACKOFF_SECONDS

@@ -11,7 +11,7 @@ until 200 s, it also shows that the operator has not tried "a" again. All times 
 
 import math
 from array import array
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
@@ -107,6 +107,14 @@ class ReconcileLog:
         finished_count = bisect_right(log.ends, now)
         indices = (finished_count - 1, finished_count - 2)
         return [Reconcile(log.begins[index], log.ends[index], log.outcomes[index]) for index in indices if index >= 0]
+
+    def list_between(self, subject: ObjectId, since: float, until: float) -> list[Reconcile]:
+        """Return the finished reconciles of an object that began from ``since`` to ``until``, if they are kept."""
+        log = self._get_object_log(subject)
+        if log is None:
+            return []
+        indices = range(bisect_left(log.begins, since), min(len(log.ends), bisect_right(log.begins, until)))
+        return [Reconcile(log.begins[index], log.ends[index], log.outcomes[index]) for index in indices]
 
     def shows_no_reconcile(self, subject: ObjectId, since: float, until: float) -> bool:
         """Whether the log proves that no reconcile of an object began after ``since`` and up to ``until``.

@@ -11,6 +11,7 @@ from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import SCRAPED_SERIES, Sample, Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour
+from advisor.model.harm import Harm
 from advisor.model.incident import Request
 from advisor.model.inputs.source_data import ObjectChange, SeriesStore, Setup
 from advisor.model.reason import FINISHED_STATES, RAY_KINDS
@@ -61,6 +62,10 @@ class RecordedRequests:
         self._ledger.review(end)
         return self._ledger.take_finished(), self._ledger.list_open(end)
 
+    def take_harms(self) -> tuple[Harm, ...]:
+        """Return the objects that the operator's delay has harmed. Call `finish` first."""
+        return tuple(self._ledger.take_harms())
+
     def list_downtimes(self) -> tuple[tuple[float, float], ...]:
         """Return the start and end of each time in which the operator was down. Call `finish` first.
 
@@ -80,7 +85,7 @@ class RecordedRequests:
             scrape = self._pending_scrapes.pop()
             # If the scrape of one replica has failed while the leader has answered, the operator is not down.
             if scrape.time in self._failed_scrape_times and not scrape.queues:
-                self._ledger.downtimes.add_silence(scrape.time)
+                self._ledger.add_failed_scrape(scrape.time)
             else:
                 self._ledger.downtimes.add_answer()
             if scrape.queues:

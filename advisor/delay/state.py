@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from advisor.model.inputs.ray_state import HEAD_GROUP
-from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.inputs.source_data import ObjectChange, SubmitterEnd
 from advisor.model.reason import ObjectId
 
 ALL_WORKERS: Final = ""
@@ -89,6 +89,7 @@ class Cluster:
             one for each such Pod that appears later.
         scale_up_pod_count: the number of missing Pods that are known to belong to a scale-up. After a failed attempt to
             create them, the RayCluster's status no longer distinguishes them from lost Pods.
+        submitter_end: the end of a RayJob's submitter that is a sidecar of the head Pod.
     """
 
     latest: ObjectChange | None = None
@@ -96,6 +97,7 @@ class Cluster:
     ready_at: float | None = None
     unseen_count: int = 0
     scale_up_pod_count: int = 0
+    submitter_end: SubmitterEnd | None = None
 
     @classmethod
     def from_objects(cls, cluster: ObjectChange, pods: Iterable[ObjectChange]) -> "Cluster":
@@ -128,6 +130,8 @@ class Cluster:
     def update_pod(self, pod: ObjectChange) -> None:
         """Store the latest version of one of the RayCluster's Pods, or remove the Pod if it is gone."""
         self.get_group(pod).update(pod)
+        if pod.node_type == "head":
+            self.submitter_end = pod.submitter_end or None
         if pod.ready and pod.pod_start is not None and pod.pod_start.ready is not None:
             self.ready_at = max(self.ready_at or 0.0, pod.pod_start.ready)
 
@@ -145,12 +149,14 @@ class Family:
             RayJob can select another object's RayCluster, and a RayCluster restored from a backup may have no owner. It
             is None once a RayJob has finished. For a RayJob with spec.clusterSelector, it is None unless the RayJob is
             "Initializing".
+        submitter_end: the end of a RayJob's submitter; None while that runs, or if there is none.
     """
 
     top: ObjectId
     owner: ObjectChange | None = None
     clusters: dict[str, Cluster] = field(default_factory=dict)
     selected: ObjectChange | None = None
+    submitter_end: SubmitterEnd | None = None
 
     def list_clusters(self) -> list[ObjectChange]:
         """Return the latest version of each of the family's RayClusters, including those that are being deleted."""

@@ -26,7 +26,7 @@ _STEADY_POLLS_RELEASE: Final = (1, 7)
 class JobDeadline(NamedTuple):
     """One deadline, and how a RayJob's status says that it has passed."""
 
-    name: str  # as stored, and as the value of a metric's label
+    name: str  # as recordings store it
     first_release: tuple[int, int]
     message_start: str  # of status.message; status.reason is shared with other failures
 

@@ -9,6 +9,7 @@ from typing import Annotated, Final
 import msgspec
 
 from advisor.model.finding import FindingCode
+from advisor.model.harm import HarmCount
 from advisor.model.inputs.policy import Positive
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind, find_costliest
 from advisor.model.signal import Window
@@ -43,7 +44,7 @@ class Category(enum.StrEnum):
 
     START = "start"  # a new or resumed object, a retry, an update, a scale-up
     REPAIR = "repair"  # the replacement of lost Pods
-    CLEANUP = "clean-up"  # a scale-down, a suspension, a deadline, a deletion, the RayCluster of a finished job
+    CLEANUP = "clean-up"  # a scale-down, a suspension, a job's end, a deletion, the RayCluster of a finished job
 
 
 class Blame(enum.StrEnum):
@@ -76,6 +77,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     held_since: float | None = None
     terminating_pod: str = ""  # if that is what holds it
     is_cancelled: bool = False  # its object was deleted or changed before the operator took the step
+    deadline_seconds: float | None = None  # of a job's end: after this delay, KubeRay fails the job
 
     @property
     def identity(self) -> str:
@@ -114,9 +116,14 @@ class Objective(msgspec.Struct, frozen=True, kw_only=True):
         seconds = max(CLEANUP_SECONDS, self.delay_seconds) if category is Category.CLEANUP else self.delay_seconds
         return seconds + self.seconds_per_pod * pod_count
 
+    def get_limit_seconds(self, request: Request) -> float:
+        """Return the operator delay after which a request is late. No objective extends a deadline of KubeRay's."""
+        allowed_seconds = self.get_allowed_seconds(request.pod_count, request.category)
+        return min(allowed_seconds, request.deadline_seconds or math.inf)
+
     def is_late(self, request: Request, now: float) -> bool:
         """Whether a request has waited longer than it may, up to ``now``."""
-        return request.get_delay_seconds(now) > self.get_allowed_seconds(request.pod_count, request.category)
+        return request.get_delay_seconds(now) > self.get_limit_seconds(request)
 
     def can_judge(self, request: Request, now: float) -> bool:
         """Whether a request counts as in time or as late. One that was cancelled early is neither."""
@@ -175,6 +182,7 @@ class RequestCount(msgspec.Struct, frozen=True):
     kind: RequestKind
     count: int
     category: Category = Category.START
+    has_deadline: bool = False  # they are ends of jobs, which KubeRay fails if the operator is late
 
 
 class Incident(msgspec.Struct, frozen=True, kw_only=True):
@@ -209,6 +217,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     # It is still open, but the operator works, nothing is late, no write fails or skips a webhook, and no step back is
     # pending.
     is_recovering: bool = False
+    harms: tuple[HarmCount, ...] = ()  # the objects that the delay has harmed, such as failed jobs; the worst first
 
     @property
     def window(self) -> Window:

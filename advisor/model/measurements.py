@@ -2,6 +2,7 @@
 
 import msgspec
 
+from advisor.model.harm import Harm
 from advisor.model.incident import Request
 from advisor.model.inputs.work import Work
 from advisor.model.reason import Reason
@@ -21,3 +22,4 @@ class Measurements(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
     objects_since: float = 0.0  # likewise the raw changes of objects
     work: Work | None = None  # without it, the log is measured again
     downtimes: tuple[tuple[float, float], ...] = ()  # in which no replica ran and led, beyond a usual handover
+    harms: tuple[Harm, ...] = ()

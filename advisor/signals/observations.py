@@ -15,6 +15,7 @@ from advisor.knowledge.openshift_ai import adapt_to_build
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
 from advisor.model.advice import PodSpan
 from advisor.model.handover import USUAL_HANDOVER_SECONDS, Handover, StartKind
+from advisor.model.harm import Harm
 from advisor.model.incident import Request
 from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
@@ -93,6 +94,7 @@ class Observations:
         chosen: ProfileChoice | None = None,
     ) -> None:
         self.downtimes: Sequence[tuple[float, float]] = ()
+        self.harms: Sequence[Harm] = ()
         self.mixed_targets = find_mixed_targets(store)
         """The addresses of API servers whose counters are not used."""
         if self.mixed_targets:

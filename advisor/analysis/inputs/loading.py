@@ -172,6 +172,7 @@ def load_source(
     measured = replay.finish(Window(whole.start, end))
     observed.requests = (*measured.finished, *measured.unfinished)
     observed.downtimes = measured.downtimes
+    observed.harms = measured.harms
     observed.unfinished_requests = frozenset(measured.unfinished)
     conflicts = list_conflicts(stated, observed.pod_settings.get(whole))
     omissions = (*_list_omissions(observed, store.origin), *_list_losses(measured, whole))

@@ -75,4 +75,5 @@ class Replay:
             reasons=self.judge.list_reasons(window.start, window.end),
             unwatched=self._unwatched,
             downtimes=self._requests.list_downtimes(),
+            harms=self._requests.take_harms(),
         )

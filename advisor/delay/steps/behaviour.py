@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from advisor.knowledge.command_line import flag_values, without_program
+from advisor.knowledge.deadlines import SUBMITTER_DEADLINE, keeps_polling_after_errors
 from advisor.knowledge.versions import parse_release
 from advisor.model.inputs.source_data import Setup
 
@@ -75,6 +76,8 @@ class Behaviour:
         deletes_surplus: it deletes surplus worker Pods of its own choice, even if the RayCluster has an autoscaler.
         deletes_finished_jobs: with shutdownAfterJobFinishes, it deletes the RayJob itself, and not only its RayCluster.
         cleans_up_redis: it empties Redis when a RayCluster with GCS fault tolerance is deleted.
+        has_submitter_deadline: it fails a RayJob at which it looks too late after the end of the job's submitter.
+        keeps_polling_after_errors: it does not back off from a RayJob whose dashboard fails.
     """
 
     namespaces: frozenset[str] | None = frozenset()
@@ -85,6 +88,8 @@ class Behaviour:
     deletes_surplus: bool | None = None
     deletes_finished_jobs: bool | None = None
     cleans_up_redis: bool | None = None
+    has_submitter_deadline: bool | None = None
+    keeps_polling_after_errors: bool | None = None
 
     @classmethod
     def from_setup(cls, setup: Setup) -> "Behaviour":
@@ -103,6 +108,8 @@ class Behaviour:
             deletes_surplus=switches.get(_RANDOM_DELETE),
             deletes_finished_jobs=switches.get(_JOB_DELETE),
             cleans_up_redis=switches.get(_REDIS_CLEANUP),
+            has_submitter_deadline=SUBMITTER_DEADLINE.applies_to(setup.version),
+            keeps_polling_after_errors=keeps_polling_after_errors(setup.version),
         )
 
 

@@ -9,7 +9,7 @@ import enum
 from typing import Final, NamedTuple
 
 from advisor.model.incident import Category, RequestKind
-from advisor.model.inputs.source_data import ObjectChange, RayDetails
+from advisor.model.inputs.source_data import ObjectChange, RayDetails, SubmitterEnd
 from advisor.model.reason import ObjectId
 
 _NO_DETAILS: Final = RayDetails()
@@ -35,6 +35,17 @@ class OperatorStep(enum.StrEnum):
     WAIT = "wait"  # the operator has nothing to do until the scheduler, the kubelet, Ray or the user has acted
 
 
+class JobEnd(NamedTuple):
+    """The end of a job whose submitter has ended.
+
+    From the Unix time ``deadline_at`` on, KubeRay fails the job without asking Ray. It is None if there is no such
+    time, or if the job fails anyway.
+    """
+
+    submitter: SubmitterEnd
+    deadline_at: float | None
+
+
 class Owed(NamedTuple):
     """The next step of one request, that is, of a start, a repair or a clean-up that a user waits for.
 
@@ -52,6 +63,7 @@ class Owed(NamedTuple):
         terminating_pod: a terminating Pod that may hold the request up; "" if there is none. With the step WAIT,
             KubeRay waits until this Pod is gone. With another step, it does so only if it deleted the Pod itself.
         mistake: a mistake of the object's team, in words, because of which KubeRay silently does nothing.
+        job_end: for the step END_JOB after a submitter's end, that end and its deadline.
     """
 
     step: OperatorStep
@@ -65,6 +77,7 @@ class Owed(NamedTuple):
     is_certain: bool = True
     terminating_pod: str = ""
     mistake: str = ""
+    job_end: JobEnd | None = None
 
 
 def get_details(change: ObjectChange) -> RayDetails:

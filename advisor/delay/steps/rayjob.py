@@ -7,6 +7,7 @@ This follows Reconcile in KubeRay's rayjob_controller.go. An ordinary RayJob goe
     Initializing, RayCluster not ready         WAIT (the RayCluster has steps of its own)
     Initializing, RayCluster ready             SUBMIT_JOB
     Running                                    nothing
+    Running, its submitter ended at 99 s       END_JOB, with a deadline at 129 s
     Complete at 100 s, with a TTL of 300 s     DELETE_CLUSTER, due at 400 s
 """
 
@@ -15,7 +16,8 @@ from typing import Final
 
 from advisor.delay.state import Family
 from advisor.delay.steps.behaviour import Behaviour
-from advisor.delay.steps.owed import OperatorStep, Owed, get_details, get_spec_time, owe_cleanup, owe_start
+from advisor.delay.steps.owed import JobEnd, OperatorStep, Owed, get_details, get_spec_time, owe_cleanup, owe_start
+from advisor.knowledge.deadlines import SUBMITTER_TIMEOUT_SECONDS
 from advisor.model.inputs.source_data import DeletionPolicy, ObjectChange
 from advisor.model.reason import FINISHED_STATES
 
@@ -54,7 +56,11 @@ def list_job_steps(job: ObjectChange, family: Family, behaviour: Behaviour) -> I
         yield owe_cleanup(OperatorStep.SUSPEND, job, get_spec_time(job))
     elif job.state in (*UNSUBMITTED_STATES, "Running", "Waiting"):
         yield from _list_start(job, family)
-        yield from _list_end(job, family)
+        job_end = _find_job_end(job, family, behaviour)
+        if job_end is None:
+            yield from _list_failure(job, family)
+        else:
+            yield owe_cleanup(OperatorStep.END_JOB, job, job_end.submitter.time)._replace(job_end=job_end)
 
 
 def _list_start(job: ObjectChange, family: Family) -> Iterator[Owed]:
@@ -90,7 +96,28 @@ def _list_start(job: ObjectChange, family: Family) -> Iterator[Owed]:
         yield owe_start(OperatorStep.WAIT, job.id, job)
 
 
-def _list_end(job: ObjectChange, family: Family) -> Iterator[Owed]:
+def _find_job_end(job: ObjectChange, family: Family, behaviour: Behaviour) -> JobEnd | None:
+    """Return the end of a running RayJob whose submitter has ended within spec.activeDeadlineSeconds; otherwise None.
+
+    An unknown release is taken to have the deadline of the present releases. A job counts as failed by that deadline
+    only once KubeRay has said so.
+    """
+    submitter = family.submitter_end
+    if job.state != "Running" or submitter is None:
+        return None
+    details = get_details(job)
+    deadlines = []
+    if details.plan is not None and details.plan.deadline_at is not None:
+        if details.plan.deadline_at <= submitter.time:
+            return None
+        deadlines.append(details.plan.deadline_at)
+    if behaviour.has_submitter_deadline is not False:
+        deadlines.append(submitter.time + SUBMITTER_TIMEOUT_SECONDS)
+    fails_anyway = submitter.has_failed or details.work_state == "FAILED"
+    return JobEnd(submitter, None if fails_anyway else min(deadlines, default=None))
+
+
+def _list_failure(job: ObjectChange, family: Family) -> Iterator[Owed]:
     """Yield the steps by which the operator has to mark an unfinished RayJob as failed; usually there are none.
 
     A RayJob with a deadline has such a step, which is due at the deadline. A running RayJob in SidecarMode has such a

@@ -177,6 +177,14 @@ class JobPlan(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     deletions: tuple[tuple[DeletionPolicy, float], ...] = ()
 
 
+class SubmitterEnd(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """When and how the submitter of a RayJob has ended."""
+
+    time: float  # Unix time
+    has_failed: bool = False
+    pod: str = ""  # the head Pod, if the submitter is a sidecar in it
+
+
 class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """What a Ray object or a Workload says about the steps of its start; times are Unix seconds.
 
@@ -215,6 +223,7 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     plan: JobPlan | None = None  # of a RayJob; older recordings lack it
     is_suspend_removed: bool = False  # a RayCluster is suspended by its status, and its spec lacks the field
     template_digests: tuple[str, ...] = ()  # of a RayCluster's Pod templates, in the order of its groups
+    passed_deadline: str = ""  # for which KubeRay has failed a RayJob's present attempt without asking Ray
 
 
 class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
@@ -246,6 +255,8 @@ class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     """The group of a RayCluster's Pod."""
     ended_at: float | msgspec.UnsetType = msgspec.UNSET
     """Unix time at which Ray's container in a Pod has ended for good."""
+    submitter_end: SubmitterEnd | msgspec.UnsetType = msgspec.UNSET
+    """Of a RayJob's submitter Job, or of a head Pod that has the submitter as a sidecar."""
 
     @property
     def id(self) -> ObjectId:

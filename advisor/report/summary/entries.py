@@ -55,6 +55,7 @@ from advisor.report.summary.entry_parts import (
     quote_message,
     quote_reason,
 )
+from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.headline import describe_affected, get_stuck_clusters
 from advisor.report.summary.incident_wording import describe_delay
 from advisor.report.summary.job_risk_wording import describe_restart_risk
@@ -125,8 +126,10 @@ def _make_problem(report: Report) -> Iterator[Block]:
     """
     reason = get_leading_reason(report)
     affected = [line for line in describe_affected(report) if not _is_named_in_headline(line, reason)]
-    yield Entry("Affected", [Paragraph(line) for line in affected])
     incident = get_leading_incident(report)
+    for harm in () if incident is None else describe_harms(incident):
+        yield Entry(harm.label, [Paragraph(harm.detail), Code(harm.command, "sh")])
+    yield Entry("Affected", [Paragraph(line) for line in affected])
     yield Entry("Outlook", [Paragraph("" if incident is None else describe_outlook(incident.outlook))])
     if reason is None:
         yield _make_cause(report)

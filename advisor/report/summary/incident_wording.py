@@ -15,9 +15,19 @@ incident was found in metrics, nothing can be counted or named, and the delay is
 from typing import Final
 
 from advisor.model.formatting import format_age, format_clock, format_instant, format_value
-from advisor.model.incident import Category, CategoryShare, Delay, DelayOrigin, Incident, Objective, RequestKind
+from advisor.model.incident import (
+    Category,
+    CategoryShare,
+    Delay,
+    DelayOrigin,
+    Incident,
+    Objective,
+    RequestCount,
+    RequestKind,
+)
 from advisor.model.phase import IncidentPhase
 from advisor.model.signal import Unit
+from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.phase_wording import describe_phase_cause
 
 RECOVERING: Final = "Recovering: no request is late now"
@@ -62,7 +72,16 @@ def describe_impact(incident: Incident) -> str:
     The time is the median delay of the late requests (`format_delay`). An ongoing incident says "have waited". An
     incident from metrics has no counts, and says "new requests". Requests that were given up are counted, because their
     short waits would otherwise read as if they had been served.
+
+    Harmed objects come first, as in "KubeRay failed 3 RayJobs that may have succeeded, and 60 RayJobs waited ...".
     """
+    impacts = [harm.impact for harm in describe_harms(incident)]
+    if incident.kinds or not impacts:
+        impacts.append(_describe_waits(incident))
+    return ", and ".join(impacts)
+
+
+def _describe_waits(incident: Incident) -> str:
     who = name_late_kinds(incident) or "new requests"
     verb = "have waited" if incident.until is None and not incident.is_recovering else "waited"
     given_up = f" ({incident.cancelled_count:,} given up unserved)" if incident.cancelled_count else ""
@@ -77,7 +96,13 @@ def name_late_kinds(incident: Incident) -> str:
     """
     if len(incident.kinds) > _MAX_NAMED_KINDS:
         return _format_count(incident.request_count or 0, "request")
-    return " and ".join(count_requests(late.count, late.kind, late.category) for late in incident.kinds)
+    return " and ".join(map(_name_late_kind, incident.kinds))
+
+
+def _name_late_kind(late: RequestCount) -> str:
+    if late.has_deadline:
+        return _format_count(late.count, "ended job")
+    return count_requests(late.count, late.kind, late.category)
 
 
 def count_requests(count: int, kind: RequestKind, category: Category = Category.START) -> str:

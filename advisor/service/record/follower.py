@@ -42,6 +42,7 @@ from advisor.delay.measure import (
     measure_requests,
 )
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
+from advisor.model.harm import Harm, merge_harms
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request
 from advisor.model.signal import Window
 from advisor.service.record.intervals import IntervalCounter, IntervalRow
@@ -98,6 +99,7 @@ class Progress(msgspec.Struct, kw_only=True, omit_defaults=True):
     # value stays after that incident has ended, and is 0 before the first incident.
     late_seen_at: float = 0.0
     vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
+    harms: list[Harm] = []  # those of the ongoing incident
 
 
 class MeasuredIncident(NamedTuple):
@@ -111,6 +113,7 @@ class MeasuredIncident(NamedTuple):
     # that it has.
     requests: tuple[Request, ...] | None = None
     teams: Mapping[str, int] = {}  # the number of late requests by namespace, the largest number first
+    harms: tuple[Harm, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -226,6 +229,7 @@ class Follower:
         progress.watched_since = recent.observed_since
         progress.estimated_until = now
         progress.vanished_at = None
+        progress.harms = merge_harms(progress.harms, recent.harms)
 
         measure = self._measure_requests()
         recent_waits = self._settle_requests(measure, previous_answer_at - _SETTLING_SECONDS)
@@ -441,8 +445,12 @@ class Follower:
         progress = self._progress
         progress.observed = join_windows((*progress.observed, *observed))
         now = self.observed_until
+        last_incident = self._last_incident
+        if last_incident is not None:
+            past_until = (last_incident.until or last_incident.since) + _ROUNDING_SECONDS
+            progress.harms = [harm for harm in progress.harms if harm.until > past_until]
         measure = dataclasses.replace(
-            self._make_empty_measure(now), calm_seconds=calm_seconds, observed=progress.observed
+            self._make_empty_measure(now), calm_seconds=calm_seconds, observed=progress.observed, harms=progress.harms
         )
         waits = self._drop_waits_of_past_incidents((*progress.settled_waits, *recent_waits), now)
         if self.ongoing is not None:
@@ -509,12 +517,13 @@ class Follower:
         self._progress.late_seen_at = late_seen_at
         self._last_incident = incident
 
+        harms = tuple(measure.list_harms(group))
         request_waits = [wait for wait in group if wait.request is not None]
         if not request_waits:
-            return MeasuredIncident(incident, is_end_observed)
+            return MeasuredIncident(incident, is_end_observed, harms=harms)
         longest_waits = sorted(request_waits, key=attrgetter("seconds"), reverse=True)[:MAX_NAMED_REQUESTS]
         requests = tuple(wait.request for wait in longest_waits if wait.request is not None)
-        return MeasuredIncident(incident, is_end_observed, requests, count_by_namespace(request_waits))
+        return MeasuredIncident(incident, is_end_observed, requests, count_by_namespace(request_waits), harms)
 
     def _make_open_incident(self, group: Sequence[LateWait], measure: Measure) -> Incident:
         """Return the times and figures of the incident that a group of late waits forms, without an end.
@@ -525,11 +534,10 @@ class Follower:
         """
         ongoing = self.ongoing
         waits = [wait for wait in group if math.isfinite(wait.weight)]  # without the placeholder wait
-        request_waits = [wait for wait in waits if wait.request is not None]
         if ongoing is not None and not waits:
             incident = ongoing
         else:
-            incident = measure.make_incident(request_waits or waits)
+            incident = measure.make_incident(waits)
         last_late = round(max((wait.until for wait in waits), default=incident.last_late), 3)
         return replace(incident, since=self._find_begin(group, last_late), last_late=last_late, until=None)
 

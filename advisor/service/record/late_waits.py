@@ -28,7 +28,7 @@ def condense_waits(waits: Iterable[LateWait], single_count: int) -> list[LateWai
 
     Waits are similar if they have about the same length, and their requests have the same kind, category and namespace.
     The joined wait has the sum of their weights, so the counts of an incident by kind and by team stay right.
-    Requests that were given up are joined only with each other.
+    Requests that were given up are joined only with each other, and so are the ends of jobs.
 
     Two lengths are about the same if 8 * log2(seconds) rounds to the same number. Waits from metrics have no request,
     and are joined only with each other.
@@ -39,7 +39,7 @@ def condense_waits(waits: Iterable[LateWait], single_count: int) -> list[LateWai
         request = wait.request
         request_group = None if request is None else (request.kind, request.category, _get_namespace(request))
         length_group = round(_GROUPS_PER_DOUBLING * math.log2(wait.seconds))
-        similar_waits.setdefault((request_group, length_group, wait.is_cancelled), []).append(wait)
+        similar_waits.setdefault((request_group, length_group, wait.is_cancelled, wait.has_deadline), []).append(wait)
     return [*longest_first[:single_count], *map(_join_waits, similar_waits.values())]
 
 

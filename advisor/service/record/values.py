@@ -14,6 +14,7 @@ from typing import NamedTuple
 import msgspec
 
 from advisor.model.finding import Finding, FindingCode
+from advisor.model.harm import Harm
 from advisor.model.incident import Delay, Incident, Request
 from advisor.model.phase import PhaseKind
 from advisor.model.report import Timeline
@@ -63,6 +64,8 @@ class RecordedIncident(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=
     # incident that ended before the operator's first stored report gets no such notice.
     awaits_summary: bool = False
     is_fixed: bool = False  # whether it is final: it is over and has a cause, so later analyses no longer change it
+    announced_harms: dict[str, int] = {}  # the number of harmed objects in its last notice, by kind of harm
+    announced_at: float = 0.0  # the time of its last notice
 
     @property
     def ending(self) -> Ending:
@@ -183,6 +186,7 @@ class IncidentDetails(msgspec.Struct, frozen=True, kw_only=True):
     # Stored as None while the incident lasts. The store then draws the chart anew whenever it is asked for the details.
     delay: DelayChart | None = None
     timeline: Timeline | None = None  # the length of the queue, the busy workers and their limit
+    harms: tuple[Harm, ...] = ()  # the objects that the delay has harmed, such as failed jobs
 
 
 class DeliveryState(enum.StrEnum):

@@ -30,9 +30,15 @@ from advisor.service.record.follower import Entry
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.change_log import Change, ChangeLog, find_last_with_settings, shows_settings
 from advisor.service.state.freshness import Health, Outdated
-from advisor.service.state.incident_notices import describe_phase, describe_turn, needs_phase_notice, summarise_missed
+from advisor.service.state.incident_notices import (
+    describe_phase,
+    describe_turn,
+    needs_harm_notice,
+    needs_phase_notice,
+    summarise_missed,
+)
 from advisor.service.state.notice_wording import describe_verdict
-from advisor.service.state.notices import Notice, Notifier, SentNotice, add_server_failures, is_notice_key
+from advisor.service.state.notices import Notice, NoticeKind, Notifier, SentNotice, add_server_failures, is_notice_key
 from advisor.service.store.errors import StoreReadError, StoreWriteError
 from advisor.service.store.recorded.tables import SavedIncident
 from advisor.service.store.store import Store
@@ -170,13 +176,22 @@ class StoreSink:
                 notices += self._follow(replace(recorded, announced_as=notice.code), notice)
             elif needs_phase_notice(recorded):
                 notices += self._follow(recorded, describe_phase(recorded, time, report))
+            elif needs_harm_notice(recorded, time):
+                notices += self._publish(
+                    recorded, replace(describe_turn(recorded, time, report), kind=NoticeKind.WORSE)
+                )
         return notices
 
     def _follow(self, recorded: RecordedIncident, notice: Notice) -> Sequence[Notice]:
         """Note that an incident's last phase is announced, and return its notice if that is wanted."""
-        _LOG.info("%s: incident %d: %s", recorded.operator, recorded.id, printable(notice.summary))
         begins = (phase.since for phase in recorded.incident.phases[1:][-1:])
-        self._store.record.put_incident(replace(recorded, announced_phases=(*recorded.announced_phases, *begins)))
+        return self._publish(replace(recorded, announced_phases=(*recorded.announced_phases, *begins)), notice)
+
+    def _publish(self, recorded: RecordedIncident, notice: Notice) -> Sequence[Notice]:
+        """Note that an incident's harms so far are announced, and return its notice if that is wanted."""
+        _LOG.info("%s: incident %d: %s", recorded.operator, recorded.id, printable(notice.summary))
+        counts = {harms.kind: harms.count for harms in recorded.incident.harms}
+        self._store.record.put_incident(replace(recorded, announced_harms=counts, announced_at=notice.time))
         return self._notifier.follow_incident(notice)
 
     def _add_report(self, operator: str, time: float, report: Report, entry: Entry | None) -> list[Notice]:

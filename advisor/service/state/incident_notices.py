@@ -18,6 +18,7 @@ from advisor.model.phase import BacklogTrend, IncidentPhase, PhaseKind
 from advisor.model.report import Report
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_action
+from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.incident_wording import (
     describe_cause,
     describe_cost,
@@ -34,6 +35,8 @@ from advisor.service.state.notices import Notice, NoticeKind
 _OPEN_TITLE: Final = "Requests wait for the operator"
 _PAST_OPEN_TITLE: Final = "Requests waited for the operator"
 _REFINING: Final = "The recommendation is being checked against the whole load. If it changes, a notice follows."
+_HARM_PAUSE_SECONDS: Final = 1800.0
+"""Further harmed objects get a notice only this long after the incident's last notice."""
 
 
 def describe_turn(recorded: RecordedIncident, time: float, report: Report | None = None) -> Notice:
@@ -56,8 +59,21 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         incident_id=recorded.id,
     )
     if incident.until is not None:
-        return _add_end(notice, incident, report)
-    return notice if report is None else _add_begin(notice, recorded, report)
+        notice = _add_end(notice, incident, report)
+    elif report is not None:
+        notice = _add_begin(notice, recorded, report)
+    harm_lines = (line for harm in describe_harms(incident) for line in (harm.detail, harm.command))
+    return replace(notice, summary=join_lines(notice.summary, *harm_lines))
+
+
+def needs_harm_notice(recorded: RecordedIncident, time: float) -> bool:
+    """Whether an ongoing incident has a new kind of harm, or more harmed objects and no recent notice."""
+    is_pause_over = time - recorded.announced_at >= _HARM_PAUSE_SECONDS
+    for harms in recorded.incident.harms:
+        announced_count = recorded.announced_harms.get(harms.kind, 0)
+        if not announced_count or (is_pause_over and harms.count > announced_count):
+            return True
+    return False
 
 
 def needs_phase_notice(recorded: RecordedIncident) -> bool:
@@ -142,6 +158,8 @@ def summarise_missed(missed: Sequence[RecordedIncident], time: float) -> Notice:
 
 
 def _make_title(incident: Incident) -> str:
+    if harms := describe_harms(incident):
+        return capitalise(harms[0].impact)
     is_over = incident.until is not None
     if incident.cause is None:
         return _PAST_OPEN_TITLE if is_over else _OPEN_TITLE

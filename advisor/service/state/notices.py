@@ -342,7 +342,7 @@ class Notifier:
             known[incident.cause] = replace(sent, ended_at=notice.time, namespaces=())
         self._remember(notice.operator, known)
         is_announced = notice.kind is NoticeKind.NEW and any(sent.severity is Severity.CRITICAL for sent in taken_over)
-        return () if is_announced else (self._address(notice),)
+        return () if is_announced and not incident.harms else (self._address(notice),)
 
     def follow_unchecked(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
         """Return the notices about calls that skipped a webhook. They are sent also during an incident."""

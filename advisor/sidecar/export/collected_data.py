@@ -172,8 +172,12 @@ class CollectedData:
 
     def _judge(self, time: float, change: Change[ObservedObject]) -> None:
         object_change = as_object_change(time, change, get_events=self._get_statements)
-        if object_change is not None and object_change.kind in RECORDED_KINDS:
+        if object_change is None:
+            return
+        if object_change.kind in RECORDED_KINDS:
             self._blocked.add_change(object_change)
+            self.requests.add_change(object_change)
+        elif any(version and version.submitter_end for version in (change.old, change.new)):
             self.requests.add_change(object_change)
 
     def reset_clock(self, now: float) -> None:
@@ -221,6 +225,7 @@ class CollectedData:
         observed = self.observer.look(now)
         return SidecarView(
             delays=self.requests.view(now),
+            failed_job_count=self.requests.failed_job_count,
             operator_pods=self.pods.view(),
             webhooks=self._list_webhooks(),
             shadows=observed.shadows,
@@ -258,6 +263,7 @@ class CollectedData:
             reasons=self._blocked.list_reasons(start, end),
             unwatched=self._list_unwatched(start, end, self.requests.dropped_until),
             downtimes=self.requests.list_downtimes(start),
+            harms=self.requests.list_harms(start - _LEAD_SECONDS),
             requests_since=self.requests.dropped_until,
             work=self.observer.export_work(start),
             objects_since=self._objects.dropped_until,

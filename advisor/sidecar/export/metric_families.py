@@ -43,6 +43,12 @@ REQUEST_DELAY = Family(
 OVERDUE_REQUESTS = Family(
     "kuberay_advisor_overdue_requests_total", "counter", "Requests that have become late.", _CATEGORY
 )
+JOBS_FAILED_BY_DELAY = Family(
+    "kuberay_advisor_jobs_failed_by_delay_total",
+    "counter",
+    "Attempts of RayJobs that KubeRay has failed without asking Ray, because the operator looked at them too late.",
+    (),
+)
 OPEN_REQUESTS = Family(
     "kuberay_advisor_open_requests", "gauge", "Requests that wait, by who is responsible.", (*_CATEGORY, "blame")
 )
@@ -361,6 +367,14 @@ EXPOSED = (
     ),
     Exposed(Section.DELAY, OVERDUE_OPEN_REQUESTS, _EXACT, _WATCHES, _CATEGORIES),
     Exposed(Section.DELAY, OLDEST_OPEN_REQUEST, _EXACT, _WATCHES, _CATEGORIES),
+    Exposed(
+        Section.DELAY,
+        JOBS_FAILED_BY_DELAY,
+        _EXACT,
+        _WATCHES,
+        "1",
+        "Starts at 0. A failure counts only with evidence that the operator was late.",
+    ),
     Exposed(
         Section.DELAY,
         OPERATOR_DELAY,

@@ -68,6 +68,7 @@ class SidecarView:
     """All data of one scrape."""
 
     delays: Mapping[Group, DelayView] = field(default_factory=dict)
+    failed_job_count: int | None = None
     operator_pods: Sequence[PodSettingsView] = ()
     webhooks: Sequence[PodWebhook] | None = None  # None if they are not read
     shadows: Sequence[ShadowView] = ()
@@ -132,7 +133,7 @@ def _fit_keys(families: Families, keys: KeysView | None, room: int) -> bool:
 
 def _collect_families(view: SidecarView) -> Families:
     families = Families(ALL)
-    _add_delays(families, view.delays)
+    _add_delays(families, view)
     for family, labels, value in _list_pod_series(view.operator_pods):
         families.add(family, labels, value)
     if view.webhooks is not None:
@@ -178,8 +179,10 @@ def _add_webhooks(families: Families, webhooks: Sequence[PodWebhook]) -> None:
         families.add(sidecar.WEBHOOK_TIMEOUT, get_label_values(webhook), webhook.timeout_seconds)
 
 
-def _add_delays(families: Families, delays: Mapping[Group, DelayView]) -> None:
-    for group, delay in delays.items():
+def _add_delays(families: Families, view: SidecarView) -> None:
+    if view.failed_job_count is not None:
+        families.add(sidecar.JOBS_FAILED_BY_DELAY, (), view.failed_job_count)
+    for group, delay in view.delays.items():
         add = _add_category if isinstance(group, Category) else _add_kind
         add(families, (group.value,), delay)
 

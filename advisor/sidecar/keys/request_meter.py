@@ -12,6 +12,7 @@ from advisor.delay.health import SCRAPED_SERIES, Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour, OperatorStep
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
+from advisor.model.harm import MAX_HARMS, Harm
 from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
 from advisor.reasons.matching import find_fault
@@ -72,6 +73,8 @@ class RequestMeter:
         self._behaviour = Behaviour()
         self._delays = {group: DurationHistogram(DELAY_BOUNDS_NS) for group in _GROUPS}
         self._late: Counter[Group] = Counter()
+        self.failed_job_count = 0
+        """The attempts of RayJobs that KubeRay has failed because the operator was late, since the watcher's start."""
         self._lock = threading.Lock()
         self._clear()
 
@@ -81,6 +84,7 @@ class RequestMeter:
         self._ledger.pause()
         self._counted: set[str] = set()  # identities of the open requests that are in `_late`
         self._finished: deque[tuple[float, Request]] = deque()
+        self._harms: deque[tuple[float, Harm]] = deque(maxlen=MAX_HARMS)
         self._observed_since: float | None = None
         self._answered_at = self._trimmed_at = self._collected_at = -math.inf
         self.dropped_until = 0.0
@@ -121,7 +125,7 @@ class RequestMeter:
     def add_failed_scrape(self, time: float, *, has_no_pod: bool = False) -> None:
         """Add a scrape that got no answer; ``has_no_pod`` if the operator is known to have no ready Pod."""
         with self._lock:
-            self._ledger.downtimes.add_silence(time, has_no_pod=has_no_pod)
+            self._ledger.add_failed_scrape(time, has_no_pod=has_no_pod)
 
     def list_downtimes(self, since: float) -> tuple[tuple[float, float], ...]:
         """Return start and end of the operator's downtimes that reach beyond a time."""
@@ -171,6 +175,7 @@ class RequestMeter:
                 requests=requests,
                 downtimes=downtimes,
                 working_since=self._activity.health.get_working_since(now),
+                harms=self._list_harms(since),
             )
 
     def list_measured(self, since: float, end: float) -> tuple[tuple[Request, ...], tuple[Request, ...]]:
@@ -178,6 +183,14 @@ class RequestMeter:
         with self._lock:
             unfinished = self._list_open(max(end, self._collected_at))
             return tuple(request for time, request in self._finished if time >= since), tuple(unfinished)
+
+    def list_harms(self, since: float) -> tuple[Harm, ...]:
+        """Return the harms that were found since a time."""
+        with self._lock:
+            return self._list_harms(since)
+
+    def _list_harms(self, since: float) -> tuple[Harm, ...]:
+        return tuple(harm for time, harm in self._harms if time >= since)
 
     def list_waiting(self) -> list[tuple[float, str]]:
         """Return begin and subject of each wait for a step of the operator, without judging them again."""
@@ -208,6 +221,9 @@ class RequestMeter:
             self._counted.discard(request.identity)
             # A change may be stamped before an answer and arrive after it. Its reader asks from that answer's time on.
             self._finished.append((max(time, self._answered_at), request))
+        for failed_job in self._ledger.take_harms():
+            self.failed_job_count += 1
+            self._harms.append((max(time, self._answered_at), failed_job))
         self._shrink(time)
 
     def _count_if_late(self, request: Request, now: float) -> None:
@@ -228,6 +244,8 @@ class RequestMeter:
         )
 
     def _shrink(self, now: float) -> None:
+        while self._harms and self._harms[0][0] < now - _HISTORY_SECONDS:
+            self._harms.popleft()
         finished = self._finished
         while finished and (len(finished) > _MAX_FINISHED or finished[0][0] < now - _HISTORY_SECONDS):
             self.dropped_until, _ = finished.popleft()

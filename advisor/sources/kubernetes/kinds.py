@@ -12,7 +12,7 @@ from typing import Final
 
 from msgspec import UNSET
 
-from advisor.model.inputs.source_data import ObjectChange, RayDetails, Setup
+from advisor.model.inputs.source_data import ObjectChange, RayDetails, Setup, SubmitterEnd
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement
 from advisor.model.start import PodStart
 from advisor.simulator.queueing.informer import Change, ChangeType
@@ -87,7 +87,7 @@ KINDS: Final[Mapping[str, Kind]] = MappingProxyType(
             Kind(name="RayService", group=RAY_GROUP, plural="rayservices", is_ray=True),
             PODS,
             Kind(name="Service", group="", plural="services", is_metadata_only=True, needs_ray_owner=True),
-            Kind(name="Job", group="batch", plural="jobs", selector=CREATED_BY_KUBERAY, is_metadata_only=True),
+            Kind(name="Job", group="batch", plural="jobs", selector=CREATED_BY_KUBERAY),
         )
     }
 )
@@ -170,6 +170,7 @@ class ObservedObject:
     observed_generation: int | None = None
     pod_start: PodStart | None = None
     ended_at: float | None = None  # as in `ObjectChange`
+    submitter_end: SubmitterEnd | None = None  # likewise
     statements: tuple[Statement, ...] = ()
     details: RayDetails | None = None  # for Ray kinds and Workloads
     process: OperatorProcess | None = None  # for the operator's Pods
@@ -242,6 +243,7 @@ def as_object_change(
         details=obj.details or UNSET,
         group=obj.labels.get(GROUP_LABEL, UNSET) if is_pod else UNSET,
         ended_at=obj.ended_at or UNSET,
+        submitter_end=obj.submitter_end or UNSET,
     )
 
 

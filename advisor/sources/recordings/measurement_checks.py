@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from advisor.model.harm import Harm
 from advisor.model.incident import Request
 from advisor.model.measurements import Measurements
 from advisor.sources.text.log_time import SECONDS_BELOW
@@ -27,6 +28,7 @@ def decode_measurements(text: bytes, end: float | None) -> Measurements:
         raise ValueError(f"it has more than {_MAX_VALUES:,} values")
     measured = msgspec.json.decode(text, type=Measurements)
     check_requests((*measured.finished, *measured.unfinished), measured.downtimes, end)
+    check_harms(measured.harms, end)
     times = [measured.requests_since, measured.objects_since, *(time for span in measured.unwatched for time in span)]
     for reason in measured.reasons:
         if not (reason.objects and reason.summary):
@@ -41,6 +43,8 @@ def check_requests(requests: Sequence[Request], downtimes: Sequence[tuple[float,
     """Raise a ValueError for requests or downtimes that are impossible at the end of an observation."""
     if any(not 0 <= request.pod_count <= _MAX_PODS for request in requests):
         raise ValueError("a pod_count is negative or too large")
+    if any((request.deadline_seconds or 0.0) < 0.0 for request in requests):
+        raise ValueError("a deadline_seconds is negative")
     if len(downtimes) > _MAX_DOWNTIMES:
         raise ValueError(f"there are more than {_MAX_DOWNTIMES} downtimes")
     if any(later < earlier for earlier, later in pairwise(time for span in downtimes for time in span)):
@@ -48,6 +52,13 @@ def check_requests(requests: Sequence[Request], downtimes: Sequence[tuple[float,
     turns = (turn for request in requests for turn in request.list_turns(0.0))
     _check_times((time for span in (*turns, *downtimes) for time in span), end)
     _check_times((request.held_since or 0.0 for request in requests), end)
+
+
+def check_harms(harms: Sequence[Harm], end: float | None) -> None:
+    """Raise a ValueError for harms that are impossible at the end of an observation."""
+    if any(harm.seconds <= 0.0 for harm in harms):
+        raise ValueError("a harm does not end after its begin")
+    _check_times((time for harm in harms for time in (harm.since, harm.until)), end)
 
 
 def _check_times(times: Iterable[float], end: float | None) -> None:

@@ -17,13 +17,14 @@ from urllib.parse import urlencode
 import msgspec
 
 from advisor.errors import InputFormatError, InputNotFoundError
+from advisor.model.harm import Harm
 from advisor.model.incident import Request
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
 from advisor.model.measurements import Measurements
 from advisor.model.results.checks import Check
 from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 from advisor.sources.net.http_url import HttpUrl
-from advisor.sources.recordings.measurement_checks import check_requests
+from advisor.sources.recordings.measurement_checks import check_harms, check_requests
 from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.text.json_text import decode_json
 
@@ -79,6 +80,7 @@ class RecentRequests(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     requests: tuple[Request, ...]
     downtimes: tuple[tuple[float, float], ...] = ()  # the recent ones; see `Measurements`
     working_since: float | None = None  # when the operator's present process was first seen to work
+    harms: tuple[Harm, ...] = ()  # those that were found since the time that was asked for
 
 
 def parse_sidecar_url(url: str) -> Endpoint:
@@ -153,6 +155,7 @@ def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -
         raise InputFormatError("the answer is no list of requests", where=endpoint.url, hint=hint)
     try:
         check_requests(recent.requests, recent.downtimes, recent.time)
+        check_harms(recent.harms, recent.time)
     except ValueError as error:
         raise InputFormatError(
             f"the answer is impossible: {error}", where=endpoint.url, hint="restart the watcher"

@@ -233,7 +233,9 @@ class Record:
         )
         details = self._read_details(recorded)
         chart = None if incident.until is None else self._draw(recorded)
-        changed = replace(details, requests=measured.requests or details.requests, delay=chart)
+        changed = replace(
+            details, requests=measured.requests or details.requests, harms=measured.harms or details.harms, delay=chart
+        )
         if changed != details:
             self._write_details(recorded, changed)
         return SavedIncident(recorded, is_new=known is None)

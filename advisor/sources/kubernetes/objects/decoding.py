@@ -29,6 +29,7 @@ from advisor.sources.kubernetes.objects.operator_pod import read_operator_proces
 from advisor.sources.kubernetes.objects.spec_checks import RaySpec, check_spec
 from advisor.sources.kubernetes.objects.statuses import (
     QUEUE_LABEL,
+    JobStatus,
     PodStatus,
     RayStatus,
     WorkloadStatus,
@@ -127,6 +128,10 @@ class _Other(msgspec.Struct):
     metadata: _OwnedMetadata
 
 
+class _Job(_Other):
+    status: JobStatus | None = None
+
+
 class _WorkloadSpec(msgspec.Struct):
     active: bool | None = None
 
@@ -182,7 +187,7 @@ class _KubeEvent(_Other, rename="camel"):
         )
 
 
-_ITEMS = {"Pod": _Pod, OPERATOR_KIND: _Pod, "Event": _KubeEvent, WORKLOAD_KIND: _Workload}
+_ITEMS = {"Pod": _Pod, OPERATOR_KIND: _Pod, "Job": _Job, "Event": _KubeEvent, WORKLOAD_KIND: _Workload}
 
 
 class _Event(msgspec.Struct):
@@ -364,6 +369,7 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
                 "phase": None if pod.phase is None else _intern(pod.phase),
                 "ready": pod.is_ready,
                 "ended_at": _find_end(item.spec, pod),
+                "submitter_end": pod.find_submitter_end(item.metadata.name) if is_head else None,
                 "pod_start": None if created is None else pod.times(created.timestamp(), is_head=is_head),
             }
         case _RayObject(status=RayStatus() as ray):
@@ -376,6 +382,8 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
             }
         case _Workload(status=WorkloadStatus() as workload):
             return {"state": workload.state}
+        case _Job(status=JobStatus() as job):
+            return {"submitter_end": job.find_end()}
     return {}
 
 

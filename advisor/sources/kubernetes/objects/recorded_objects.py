@@ -72,6 +72,7 @@ def _make_observed(change: ObjectChange, version: int, created: float | None, st
         observed_generation=change.observed,
         pod_start=start,
         ended_at=change.ended_at or None,
+        submitter_end=change.submitter_end or None,
         statements=change.statements,
         details=change.details or None,
     )

@@ -1,4 +1,4 @@
-"""Status fields of Pods, Ray objects and Kueue's Workloads, and the statements in them."""
+"""Status fields of Pods, Jobs, Ray objects and Kueue's Workloads, and the statements in them."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import datetime
@@ -7,7 +7,8 @@ from typing import Final
 
 import msgspec
 
-from advisor.model.inputs.source_data import RayDetails
+from advisor.knowledge.deadlines import SUBMITTER_CONTAINER, find_passed_deadline
+from advisor.model.inputs.source_data import RayDetails, SubmitterEnd
 from advisor.model.reason import WORKLOAD_ADMITTED, WORKLOAD_FINISHED, Statement, StatementSource
 from advisor.model.start import PodStart
 from advisor.reasons.components import kueue, raycluster, rayjob, rayservice
@@ -153,9 +154,19 @@ class PodStatus(_Conditions, rename="camel"):
 
     def get_end_time(self, container: str) -> float | None:
         """Return when a container has ended; None while it runs or waits."""
-        states = (status.state for status in self.container_statuses or () if status.name == container)
-        ended = (next(states, None) or _State()).terminated
+        ended = self._get_ended_run(container)
         return None if ended is None else to_timestamp(ended.finished_at)
+
+    def find_submitter_end(self, pod: str) -> SubmitterEnd | None:
+        """Return the end of the submitter that is a sidecar of this head Pod; None if it runs, or if there is none."""
+        ended = self._get_ended_run(SUBMITTER_CONTAINER)
+        if ended is None or ended.finished_at is None:
+            return None
+        return SubmitterEnd(ended.finished_at.timestamp(), has_failed=ended.exit_code != 0, pod=pod)
+
+    def _get_ended_run(self, container: str) -> _Run | None:
+        states = (status.state for status in self.container_statuses or () if status.name == container)
+        return (next(states, None) or _State()).terminated
 
     def times(self, created: float, *, is_head: bool) -> PodStart:
         """Return when each step was reached, in whole seconds as Kubernetes stores them."""
@@ -201,6 +212,16 @@ def _list_starts(statuses: list[_ContainerStatus] | None) -> Iterable[float | No
         state = status.state or _State()
         run = state.running or state.terminated
         yield None if run is None else to_timestamp(run.started_at)
+
+
+class JobStatus(_Conditions):
+    """The fields that are read from the status of a submitter Job."""
+
+    def find_end(self) -> SubmitterEnd | None:
+        """Return the Job's end; None while it runs."""
+        failed_at = self.get_true_since("Failed")
+        ended_at = failed_at or self.get_true_since("Complete")
+        return None if ended_at is None else SubmitterEnd(ended_at, has_failed=failed_at is not None)
 
 
 class _Deployment(msgspec.Struct):
@@ -302,7 +323,9 @@ class RayStatus(_Conditions, rename="camel"):
         job_state = self.job_deployment_status or ""
         is_state_known = not job_state or job_state in rayjob.STATES or job_state.startswith(_ERROR_STATES)
         unknown_state = () if is_state_known else (f"state {job_state}"[:_MAX_NAME_CHARACTERS],)
+        deadline = find_passed_deadline(self.message) if job_state in ("Failed", "Retrying") else None
         return RayDetails(
+            passed_deadline="" if deadline is None else deadline.name,
             is_rolling_back=bool(self.get_condition("RollbackInProgress", "True")),
             is_status_check_failing=self.job_status_check_failure_start_time is not None,
             traffic_percent=pending.traffic_routed_percent if pending else None,

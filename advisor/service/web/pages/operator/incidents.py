@@ -34,6 +34,7 @@ from advisor.report.report_wording import select_evidence
 from advisor.report.summary import incident_wording as wording
 from advisor.report.summary.action_wording import ActionText
 from advisor.report.summary.entries import make_action_blocks
+from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
 from advisor.report.summary.server_failures import make_failure_entries
 from advisor.service.record.values import Delivery, DeliveryState, Ending, IncidentDetails, RecordedIncident
@@ -54,6 +55,7 @@ from advisor.service.web.pages.components import (
     use_arrows,
 )
 from advisor.service.web.pages.operator import delay_chart
+from advisor.service.web.pages.parts.harms import list_harm_sections
 from advisor.service.web.pages.parts.incident_timeline import make_timeline, mark_phases
 from advisor.service.web.pages.parts.present_state import describe_present_action
 from advisor.service.web.pages.parts.worker_time import list_time_sections
@@ -127,12 +129,17 @@ def make_incident_list(incidents: Iterable[RecordedIncident], *, has_operators: 
             Span(f"{recorded.id}", href=address),
             make_minute_span(incident.since),
             Span(_format_length(recorded), "word", _TONES[recorded.ending]),
-            Span(capitalise(wording.describe_main_causes(incident)), href=address),
+            Span(capitalise(_make_title(incident)), href=address),
             f"{late} {_name_teams(recorded)}".strip() or wording.format_delay(incident),
             Span(recorded.operator, "name"),
         )
         rows.append(cells[: len(heads)])
     return Table("Incidents", heads, rows)
+
+
+def _make_title(incident: Incident) -> str:
+    impacts = (harm.impact for harm in describe_harms(incident))
+    return "; ".join((*impacts, wording.describe_main_causes(incident)))
 
 
 def _format_length(recorded: RecordedIncident) -> str:
@@ -173,6 +180,7 @@ def make_view(service: Service, number: int) -> View:
     cause.append(Paragraph((advisory, " has the current recommendation.")))
     sections = [
         *_list_tiles(recorded, deliveries),
+        *list_harm_sections(details.harms),
         Section("Over time", [_draw(service, recorded, details, changes)], "charts", "two-thirds plots stacked"),
         Section("Cause", cause, "cause", "third"),
         Section("Timeline", [make_timeline(recorded, details.requests, changes, deliveries)], "timeline"),
@@ -183,7 +191,7 @@ def make_view(service: Service, number: int) -> View:
         Section("Teams", [Table("Teams", ("namespace", "late requests"), teams[:_MAX_TEAMS], (1,))], "teams", "third"),
         Section("Before it", list(_describe_before(service, recorded, changes)), "before"),
     ]
-    text = f"Incident {number}: {wording.describe_main_causes(incident)}"
+    text = f"Incident {number}: {_make_title(incident)}"
     blocks = [make_export_menu(), *_advise(service, recorded), Paragraph(describe_outlook(incident.outlook))]
     badge = "recovering" if incident.is_recovering else recorded.ending.value
     blocks += _list_server_failures(service, recorded, now)
@@ -397,10 +405,11 @@ def _make_request_row(late: Request, incident: Incident, search_address: str) ->
     delay = format_age(late.get_delay_seconds(incident.last_late))
     if late.is_lower_bound or late.waiting_since is not None:
         delay = f"at least {delay}"
+    purpose = late.category if late.deadline_seconds is None else "end of the job"
     return (
         Span(key, "name", href=f"{search_address}&{urlencode({'q': key})}"),
         kind,
-        f"{late.category}{f' of {late.pod_count:,} Pods' if late.pod_count > 1 else ''}",
+        f"{purpose}{f' of {late.pod_count:,} Pods' if late.pod_count > 1 else ''}",
         make_time_span(since),
         f"given up after {delay}" if late.is_cancelled else delay,
     )

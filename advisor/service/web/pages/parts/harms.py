@@ -1,0 +1,47 @@
+"""The objects that the operator has harmed in an incident, by team."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from advisor.model.formatting import format_age
+from advisor.model.harm import FAILED_JOB, Harm, select_harms
+from advisor.report.document_model import Block, Fold, Heading, Paragraph, Row, Section, Span, Table
+from advisor.report.summary.harm_wording import format_result_command
+from advisor.service.web.page_layout import make_time_span
+
+_OPEN_ROWS: Final = 5
+_FAILED_HEADS: Final = ("RayJob", "submitter ended", "failed after", "its true result")
+_FAILED_NOTE: Final = (
+    "The operator looked at these jobs too late after their submitters had ended, so KubeRay failed them without "
+    "asking Ray. They may have succeeded. The last lines of a submitter's log have Ray's result, while its Pod exists."
+)
+
+
+def list_harm_sections(harms: Sequence[Harm]) -> Iterator[Section]:
+    """Yield a section for each kind of harm that an incident has."""
+    if failed_jobs := select_harms(harms, FAILED_JOB):
+        blocks: list[Block] = [Paragraph(_FAILED_NOTE)]
+        for team, jobs in _group_by_team(failed_jobs):
+            blocks += _list_team(team, _FAILED_HEADS, [_make_failed_row(job) for job in jobs])
+        yield Section("Failed jobs", blocks, "failed-jobs")
+
+
+def _group_by_team(harms: Sequence[Harm]) -> list[tuple[str, list[Harm]]]:
+    """Return each namespace with its harms, the one with most first."""
+    by_team: dict[str, list[Harm]] = {}
+    for harm in harms:
+        by_team.setdefault(harm.namespace, []).append(harm)
+    return sorted(by_team.items(), key=lambda team_and_harms: -len(team_and_harms[1]))
+
+
+def _list_team(team: str, heads: Sequence[str], rows: Sequence[Row]) -> Iterator[Block]:
+    yield Heading(f"{team} ({len(rows):,})")
+    yield Table(f"Objects of {team}", heads, rows[:_OPEN_ROWS])
+    if others := rows[_OPEN_ROWS:]:
+        yield Fold(f"{len(others):,} more", [Table(f"More objects of {team}", heads, others)])
+
+
+def _make_failed_row(job: Harm) -> Row:
+    command = format_result_command(job)
+    result = Span(command, "code") if command else "lost: KubeRay has started the job again"
+    return Span(job.name, "name"), make_time_span(job.since), format_age(job.seconds), result
