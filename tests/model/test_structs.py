@@ -35,6 +35,7 @@ from advisor.model.advice import (
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.handover import Handover, StartKind
+from advisor.model.harm import FAILED_JOB, Harm, count_harms
 from advisor.model.incident import (
     Arrivals,
     Category,
@@ -70,6 +71,7 @@ from advisor.model.inputs.source_data import (
     Series,
     Setup,
     Subject,
+    SubmitterEnd,
 )
 from advisor.model.inputs.work import HotPeriod, Key, Purpose, Work, WorkInterval, WorkRow
 from advisor.model.measurements import Measurements
@@ -230,6 +232,8 @@ COMPARISON: Final = Comparison(
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     JobRisk(is_release_known=True, handover_seconds=21.0),
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
+    SubmitterEnd(1.0, pod="head"),
+    *count_harms([Harm(kind=FAILED_JOB, subject="RayJob a/b", since=1.0, until=40.0)]),
     Cut(time=1.0, settings=(ChangedSetting("qps", 9.0, 5.0),), load=LOAD_DELAY),
     UncheckedCalls(webhook="policy", since=1.0, until=9.0, count=7, is_over=True, own_count=5),
     Readiness(
