@@ -572,6 +572,20 @@ groups:
   - name: kuberay-advisor.alerts.keys
     interval: 1m
     rules:
+      - alert: KubeRayJobsFailedByDelay
+        expr: |-
+          sum by (cluster, namespace, job) (
+            (kuberay_advisor_jobs_failed_by_delay_total unless last_over_time(kuberay_advisor_jobs_failed_by_delay_total[6h] offset 30m))
+            or increase(kuberay_advisor_jobs_failed_by_delay_total[30m])
+          ) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: KubeRay has failed RayJobs that may have succeeded, because the operator was late.
+          description: 'RayJobs failed in the last half hour: about {{ printf "%.0f" $value }}. The operator looked at them too late after their submitters had ended, and did not ask Ray for their results.'
+          runbook: The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a job runs again, `kubectl kuberay-advisor why rayjob/NAME` shows its true result.
+          runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayHotKey
         expr: |-
           max by (cluster, namespace, job, controller, object_namespace, object_name, step, driver) (kuberay_advisor_loop_steps_per_second) > 0

@@ -86,10 +86,7 @@ class LoadModel:
         self._target = inputs.target
         self._policy = inputs.policy
 
-        # The models treat every request as a start. Clean-ups may take longer, so their allowed time is put into the
-        # objective that the models get.
-        category = Category.CLEANUP if load.is_cleanup else Category.START
-        self._objective = replace(inputs.objective, delay_seconds=inputs.objective.get_allowed_seconds(0, category))
+        self._objective = load.fit_objective(inputs.objective)  # the models treat every request as a start
         self.allowed_seconds = self._objective.get_allowed_seconds(load.pod_count)  # for the load's median request
 
         # Whether the load has been late with any settings.

@@ -34,6 +34,7 @@ from advisor.diagnosis.findings import cpu_limited, insufficient_data, not_leade
 from advisor.diagnosis.holders import list_holders
 from advisor.diagnosis.incident_reasons import RECOVERY_SECONDS, choose_reason, give_quoted_to_platform
 from advisor.diagnosis.waits import CIRCUMSTANCES, WaitCause, covers_most, explain_wait
+from advisor.knowledge.deadlines import SUBMITTER_DEADLINE, SUBMITTER_TIMEOUT_SECONDS
 from advisor.model.finding import Confidence, Finding, FindingCode
 from advisor.model.incident import Incident
 from advisor.model.phase import IncidentPhase, PhaseKind
@@ -353,10 +354,11 @@ def _make_phase(
     slow_part = find_slow_part(diagnosis.case) if finding.code is FindingCode.API_SERVER_SLOW else None
     listed_findings = () if explanation.is_silent else possible_causes
     other_codes = [other.code for other in listed_findings if other.code is not finding.code]
+    kind = _find_phase_kind(explanation)
     return IncidentPhase(
         since=window.start,
         until=window.end,
-        kind=_find_phase_kind(explanation),
+        kind=kind,
         waiting_seconds=0.0 if measure is None else round(measure.sum_waiting(window), 3),
         cause=None if is_cause_open else finding.code,
         reason=explanation.meaning,
@@ -368,7 +370,18 @@ def _make_phase(
         slow_part="" if slow_part is None else slow_part.subject,
         account=wait.account,
         worker_time=wait.worker_time,
+        endangers_jobs=_endangers_jobs(diagnosis.case, window, kind),
     )
+
+
+def _endangers_jobs(case: Case, window: Window, kind: PhaseKind) -> bool:
+    """Whether RayJobs had no turn for longer than KubeRay allows itself after a submitter's end."""
+    if not case.whole.profile.is_kuberay or SUBMITTER_DEADLINE.applies_to(case.whole.settings.version) is False:
+        return False
+    if kind is PhaseKind.DOWN:
+        return window.seconds >= SUBMITTER_TIMEOUT_SECONDS
+    jobs = case.signals.controller("rayjob")
+    return jobs is not None and jobs.oldest_wait_seconds_peak.or_else(0.0) >= SUBMITTER_TIMEOUT_SECONDS
 
 
 def _find_phase_kind(explanation: _Explanation) -> PhaseKind:

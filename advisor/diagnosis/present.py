@@ -191,7 +191,7 @@ def _choose_main_episode(diagnoses: Sequence[Diagnosis], incidents: Sequence[Exp
     """Return the index of the episode that the report's figures and advice are about.
 
     Of the episodes that explain an incident, it is the episode in which most time was lost. Without any incident,
-    `choose_main_episode` decides.
+    `choose_main_episode` decides. An incident that has harmed objects, such as by failing jobs, outranks any wait.
 
     While an incident lasts, only incidents with the same cause count. The ongoing incident may have just begun, so an
     earlier incident with that cause can show more. An incident with another cause would lead to the wrong advice.
@@ -201,7 +201,8 @@ def _choose_main_episode(diagnoses: Sequence[Diagnosis], incidents: Sequence[Exp
     latest = incidents[-1].incident
     if latest.until is None:
         incidents = [explained for explained in incidents if explained.incident.cause is latest.cause]
-    costliest = max(incidents, key=lambda explained: explained.diagnosis.case.lost_seconds)
+    harmful = [explained for explained in incidents if explained.incident.harms]
+    costliest = max(harmful or incidents, key=lambda explained: explained.diagnosis.case.lost_seconds)
     return next(index for index, diagnosis in enumerate(diagnoses) if diagnosis is costliest.diagnosis)
 
 

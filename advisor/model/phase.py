@@ -45,6 +45,7 @@ class IncidentPhase(msgspec.Struct, frozen=True, kw_only=True):
     command: str = ""
     rollout: float | None = None  # the process start with which its settings came; it identifies their change
     is_handover: bool = False  # its requests were late only because that rollout paused the operator
+    endangers_jobs: bool = False  # RayJobs got no turn for so long that KubeRay fails those whose submitters end
 
     @property
     def is_new_rollout(self) -> bool:

@@ -170,8 +170,31 @@
                         or on (operator) label_replace(max by (operator, setting) (kuberay_advisor_prepared{{{adv}}}), "setting", "$1, to prepare", "setting", "(.*)")
                         or on (operator) 0 * max by (operator) (kuberay_advisor_operator_state{{{adv}}}) - 2
                       legendFormat: '{{{{operator}}}} {{{{setting}}}}'
+            - stat-panel:
+                title: Jobs failed by delay
+                span: 2
+                height: 6
+                description: >-
+                  RayJobs that KubeRay has failed in the time shown without asking Ray, because the operator looked at them
+                  too late. They may have succeeded. The service's page Incidents lists them by team.
+                worry: It is above 0.
+                page: incidents
+                unit: none
+                steps: [{from: null, colour: green}, {from: 1, colour: red}]
+                no_data: '{needs_sidecar}'
+                no_data_short: '{needs_sidecar_short}'
+                targets:
+                  - prometheus-target:
+                      # A watcher that starts with a rollout may count jobs before its first scrape.
+                      expr: >-
+                        round(sum by (cluster, namespace) (
+                        (max_over_time(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[$__range])
+                        unless last_over_time(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[6h] offset $__range))
+                        or increase(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[$__range])))
+                      legendFormat: '{{{{namespace}}}}'
             - table-panel:
                 title: Latest incidents
+                span: 5
                 height: 6
                 description: >-
                   One row for each incident in the time shown, with the cause of its last phase. The service's page Incidents
@@ -206,6 +229,7 @@
                       instant: true
             - table-panel:
                 title: Blocked objects
+                span: 5
                 height: 6
                 description: >-
                   Ray objects that are blocked now, by their namespace and reason, and who must fix it. Click a

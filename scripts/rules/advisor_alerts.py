@@ -13,8 +13,33 @@ from scripts.rules.recording import CONTROLLER, LIMITS, OPERATOR, select_gone
 
 _SERVICE: Final = "cluster, namespace, job, operator"
 _KEY: Final = f"{CONTROLLER}, object_namespace, object_name"
+_FAILED_JOBS: Final = "kuberay_advisor_jobs_failed_by_delay_total"
 
 _KEYS: Final = (
+    Alert(
+        name="KubeRayJobsFailedByDelay",
+        # A watcher in the operator's Pod starts with each rollout, and may count jobs before its first scrape.
+        expr=(
+            f"sum by ({OPERATOR}) (\n"
+            f"  ({_FAILED_JOBS} unless last_over_time({_FAILED_JOBS}[6h] offset 30m))\n"
+            f"  or increase({_FAILED_JOBS}[30m])\n"
+            ") > 0"
+        ),
+        hold="0s",
+        severity=Severity.WARNING,
+        summary="KubeRay has failed RayJobs that may have succeeded, because the operator was late.",
+        description=(
+            'RayJobs failed in the last half hour: about {{ printf "%.0f" $value }}. The operator looked at them too '
+            "late after their submitters had ended, and did not ask Ray for their results."
+        ),
+        runbook=(
+            "The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a "
+            "job runs again, `kubectl kuberay-advisor why rayjob/NAME` shows its true result."
+        ),
+        labels=("cluster", "namespace", "job"),
+        need="sidecar",
+        essential=Severity.WARNING,
+    ),
     Alert(
         name="KubeRayHotKey",
         expr=(

@@ -218,6 +218,7 @@ CASES: Final[Mapping[str, Case]] = {
     "KubeRayOperatorMetricsMissing": Case({_LEADER: (1, 1), _MAX: (1, None)}, fires=16, optional=frozenset({_MAX})),
     "KubeRayNoLeader": Case({_LEADER: (1, 0)}, fires=6),
     "KubeRayLeaderFlapping": Case({_LEADER: "1+0x59 0 1+0x8 0 1+0x8 0 1+0x38 1+0x69"}, fires=23),
+    "KubeRayJobsFailedByDelay": Case({"kuberay_advisor_jobs_failed_by_delay_total": (0, 1)}, fires=2),
     "KubeRayHotKey": Case(
         {
             'kuberay_advisor_hot_key{controller="raycluster",object_namespace="t",object_name="a",writer="w"}': (

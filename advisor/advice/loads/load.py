@@ -36,8 +36,10 @@ from advisor.advice.loads.rulings import (
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis
+from advisor.knowledge.deadlines import SUBMITTER_TIMEOUT_SECONDS
+from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS
 from advisor.model.finding import FindingCode
-from advisor.model.incident import Category, Request
+from advisor.model.incident import Category, Objective, Request
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.setting_table import SIZING_SETTINGS
@@ -107,6 +109,15 @@ class Load(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     # about busy workers, a slow API server or slow calls to other services. `rulings.may_fill_server` has the
     # exceptions, such as 429 responses.
     is_at_server_capacity: bool = False
+    # Whether the ends of jobs were late in it. KubeRay's deadline for those then applies beside the objective.
+    has_late_ends: bool = False
+
+    def fit_objective(self, objective: Objective) -> Objective:
+        """Return the objective with the delay that this load's requests may have, as if all of them were starts."""
+        seconds = objective.get_allowed_seconds(0, Category.CLEANUP if self.is_cleanup else Category.START)
+        if self.has_late_ends:
+            seconds = min(seconds, SUBMITTER_TIMEOUT_SECONDS - RAYJOB_POLL_SECONDS)
+        return msgspec.structs.replace(objective, delay_seconds=seconds)
 
     @property
     def is_cut(self) -> bool:
@@ -214,6 +225,7 @@ def make_load(
         queued_seconds=max(1.0, case.lost_seconds) if has_queued(diagnosis) else 0.0,
         is_at_server_capacity=may_fill_server(diagnosis, policy) and _has_queue_at_server(case, points_to_inspect),
         pod_count=median_low(pod_counts) if pod_counts else 0,
+        has_late_ends=any(request.deadline_seconds is not None for request in requests),
     )
 
 

@@ -273,8 +273,7 @@ def judge_again(kept: KeptLoad, objective: Objective) -> KeptLoad:
     about another share of the requests. If that delay is unknown, the median delay is taken. An occurrence with neither
     figure stays as it is.
     """
-    category = Category.CLEANUP if kept.model.is_cleanup else Category.START
-    allowed_seconds = objective.get_allowed_seconds(kept.model.pod_count, category)
+    allowed_seconds = kept.model.fit_objective(objective).get_allowed_seconds(kept.model.pod_count)
 
     def judge(occurrence: Occurrence) -> Occurrence:
         delay_seconds = occurrence.slow_seconds or occurrence.delay_seconds

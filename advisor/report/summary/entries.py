@@ -58,7 +58,7 @@ from advisor.report.summary.entry_parts import (
 from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.headline import describe_affected, get_stuck_clusters
 from advisor.report.summary.incident_wording import describe_delay
-from advisor.report.summary.job_risk_wording import describe_restart_risk
+from advisor.report.summary.job_risk_wording import LIST_FAILED_JOBS, describe_incident_risk, describe_restart_risk
 from advisor.report.summary.other_problems import make_past_problems, make_simultaneous_problems
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.report.summary.recommendation_wording import (
@@ -129,6 +129,8 @@ def _make_problem(report: Report) -> Iterator[Block]:
     incident = get_leading_incident(report)
     for harm in () if incident is None else describe_harms(incident):
         yield Entry(harm.label, [Paragraph(harm.detail), Code(harm.command, "sh")])
+    if incident is not None:
+        yield from make_risk_entries(incident)
     yield Entry("Affected", [Paragraph(line) for line in affected])
     yield Entry("Outlook", [Paragraph("" if incident is None else describe_outlook(incident.outlook))])
     if reason is None:
@@ -140,6 +142,12 @@ def _make_problem(report: Report) -> Iterator[Block]:
     if error is not None:
         yield Entry("Error", [quote_message(error)])
     yield Entry("Known bug", [Paragraph(bug.text) for bug in report.known_bugs[:_MAX_BUGS]])
+
+
+def make_risk_entries(incident: Incident) -> Iterator[Entry]:
+    """Yield the entry "Jobs" if KubeRay may have failed jobs in an incident, and no watcher has counted them."""
+    if risk := describe_incident_risk(incident):
+        yield Entry("Jobs", [Paragraph(risk), Code(LIST_FAILED_JOBS, "sh")], rank=IMPORTANT_RANK)
 
 
 def _is_named_in_headline(objects: str, reason: Reason | None) -> bool:

@@ -76,14 +76,17 @@ def describe_impact(incident: Incident) -> str:
     Harmed objects come first, as in "KubeRay failed 3 RayJobs that may have succeeded, and 60 RayJobs waited ...".
     """
     impacts = [harm.impact for harm in describe_harms(incident)]
-    if incident.kinds or not impacts:
+    has_other_requests = any(not late.has_deadline for late in incident.kinds)  # than the ends of the failed jobs
+    if has_other_requests or not impacts:
         impacts.append(_describe_waits(incident))
     return ", and ".join(impacts)
 
 
 def _describe_waits(incident: Incident) -> str:
     who = name_late_kinds(incident) or "new requests"
-    verb = "have waited" if incident.until is None and not incident.is_recovering else "waited"
+    verb = "waited"
+    if incident.until is None and not incident.is_recovering:
+        verb = "has waited" if incident.request_count == 1 else "have waited"
     given_up = f" ({incident.cancelled_count:,} given up unserved)" if incident.cancelled_count else ""
     return f"{who} {verb} {format_delay(incident)} for the operator{given_up}"
 

@@ -1,11 +1,35 @@
-"""Says that KubeRay fails jobs which it sees too late: as a reason to prepare, and as the risk of a restart.
+"""Says that KubeRay fails jobs which it sees too late: as a reason to prepare, in a restart, and in an incident.
 
-Both functions return whole sentences, or "" where that cannot happen.
+All functions return whole sentences, or "" where that cannot happen.
 """
+
+from typing import Final
 
 from advisor.knowledge.deadlines import SUBMITTER_DEADLINE, SUBMITTER_TIMEOUT_SECONDS
 from advisor.model.advice import JobRisk, Recommendation
 from advisor.model.formatting import capitalise
+from advisor.model.harm import FAILED_JOB
+from advisor.model.incident import Incident
+
+LIST_FAILED_JOBS: Final = (
+    "kubectl get rayjobs -A -o custom-columns=:.metadata.namespace,:.metadata.name,:.status.message"
+    " | grep 'submitter finished'"
+)
+
+
+def describe_incident_risk(incident: Incident) -> str:
+    """Say that jobs may fail in an incident, where no watcher counts them. `LIST_FAILED_JOBS` follows the text."""
+    are_failures_counted = incident.request_count is not None or any(
+        harms.kind == FAILED_JOB for harms in incident.harms
+    )
+    if are_failures_counted or not any(phase.endangers_jobs for phase in incident.phases):
+        return ""
+    major, minor = SUBMITTER_DEADLINE.first_release
+    is_present = incident.until is None and not incident.is_recovering and incident.leading_phase.endangers_jobs
+    return (
+        f"RayJobs {'are' if is_present else 'were'} at risk: from {major}.{minor} on, KubeRay fails even a successful "
+        f"job if its end waits over {SUBMITTER_TIMEOUT_SECONDS:g} s. To list such jobs:"
+    )
 
 
 def describe_backlog_risk(recommendation: Recommendation) -> str:

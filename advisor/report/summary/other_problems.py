@@ -82,7 +82,7 @@ def _make_worst_other_problem(report: Report, changes: str) -> Iterator[Block]:
     """Yield one entry on the incident with the most waiting, apart from the incident of the headline.
 
     Incidents are compared by the sum of their waits. An incident from metrics has no such sum, and its longest wait is
-    compared instead. The remaining incidents are only counted.
+    compared instead. An incident that has harmed objects comes first. The remaining incidents are only counted.
 
     Without such an incident, the entry is about a past period of the data that has a problem. Without that either, the
     entry only gives the ``changes`` of settings. If these are "" too, nothing is yielded.
@@ -91,7 +91,9 @@ def _make_worst_other_problem(report: Report, changes: str) -> Iterator[Block]:
     leading_incident = get_leading_incident(report)
     incidents = [incident for incident in report.incidents if incident is not leading_incident]
     if incidents:
-        worst = max(incidents, key=lambda incident: incident.total_seconds or incident.longest_seconds)
+        worst = max(
+            incidents, key=lambda incident: (bool(incident.harms), incident.total_seconds or incident.longest_seconds)
+        )
         further = f" Further incidents: {len(incidents) - 1}." if len(incidents) > 1 else ""
         description = Paragraph(describe_incident(worst, report.data_until) + further)
         yield Entry(_choose_label(report, worst.since), [description, settings_for_next_time], rank=IMPORTANT_RANK)

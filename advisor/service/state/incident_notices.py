@@ -25,6 +25,7 @@ from advisor.report.summary.incident_wording import (
     describe_incident,
     name_late_requests,
 )
+from advisor.report.summary.job_risk_wording import LIST_FAILED_JOBS, describe_incident_risk
 from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
 from advisor.report.summary.recommendation_wording import describe_status
 from advisor.service.record.values import RecordedIncident
@@ -62,7 +63,9 @@ def describe_turn(recorded: RecordedIncident, time: float, report: Report | None
         notice = _add_end(notice, incident, report)
     elif report is not None:
         notice = _add_begin(notice, recorded, report)
-    harm_lines = (line for harm in describe_harms(incident) for line in (harm.detail, harm.command))
+    harm_lines = [line for harm in describe_harms(incident) for line in (harm.detail, harm.command)]
+    if risk := describe_incident_risk(incident):
+        harm_lines += (risk, LIST_FAILED_JOBS)
     return replace(notice, summary=join_lines(notice.summary, *harm_lines))
 
 

@@ -55,9 +55,14 @@ def list_request_loads(
 
 
 def is_late_load(requests: Iterable[Request], now: float, objective: Objective) -> bool:
-    """Whether a load missed the objective: by the share of its own requests that were in time up to ``now``."""
+    """Whether a load missed the objective: by the share of its own requests that were in time up to ``now``.
+
+    The objective allows no share for the ends of jobs that pass KubeRay's deadline.
+    """
     measure = measure_requests(requests, -math.inf, now, objective)
-    return measure is not None and not measure.delay.is_met
+    if measure is None:
+        return False
+    return not measure.delay.is_met or any(wait.has_deadline for wait in measure.late)
 
 
 def get_slow_seconds(delays: Sequence[float], objective: Objective) -> float | None:

@@ -33,7 +33,7 @@ from advisor.report.document_model import (
 from advisor.report.report_wording import select_evidence
 from advisor.report.summary import incident_wording as wording
 from advisor.report.summary.action_wording import ActionText
-from advisor.report.summary.entries import make_action_blocks
+from advisor.report.summary.entries import make_action_blocks, make_risk_entries
 from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.phase_wording import describe_outlook, join_phases, list_past_phases
 from advisor.report.summary.server_failures import make_failure_entries
@@ -194,6 +194,7 @@ def make_view(service: Service, number: int) -> View:
     text = f"Incident {number}: {_make_title(incident)}"
     blocks = [make_export_menu(), *_advise(service, recorded), Paragraph(describe_outlook(incident.outlook))]
     badge = "recovering" if incident.is_recovering else recorded.ending.value
+    blocks += make_risk_entries(incident)
     blocks += _list_server_failures(service, recorded, now)
     if is_export():
         blocks.insert(0, Paragraph(_summarise(recorded, now)))

@@ -1,0 +1,47 @@
+"""Three jobs that a real KubeRay 1.8.0 has failed, cut from a run in the lab.
+
+The submitter of "broken-0" exits early beside a punctual operator. The two other jobs succeed during an outage of two
+minutes: "retry-0" has a backoffLimit, and "deadline-0" an activeDeadlineSeconds that passes in the outage.
+"""
+
+from contextlib import closing
+
+import pytest
+
+from advisor.sources.net.endpoint import ScrapeAccess
+from advisor.sources.recordings.sidecar import parse_sidecar_url, read_requests
+from fakes.paths import ROOT
+from lab.shift.inputs import read_scrapes
+from lab.shift.replayed_sidecar import ReplayedSidecar
+
+INPUTS = ROOT / "tests" / "data" / "job-endings"
+FAILED_BY_DELAY = {"retry-0": True, "deadline-0": False}
+"""With whether each runs again."""
+
+
+def count_failed_jobs(watcher):
+    (sample,) = (one for one in watcher.list_samples() if one.name == "kuberay_advisor_jobs_failed_by_delay_total")
+    return sample.value
+
+
+@pytest.mark.long_except("whole-run")
+@pytest.mark.parametrize(
+    ("start_seconds", "has_log", "expected"),
+    [
+        pytest.param(None, True, FAILED_BY_DELAY, id="whole-run"),
+        pytest.param(None, False, FAILED_BY_DELAY, id="without-log"),
+        pytest.param(320, True, FAILED_BY_DELAY, id="started-in-the-outage"),
+        pytest.param(420, True, {}, id="started-after-the-failures"),
+    ],
+)
+def test_watcher_counts_and_serves_the_jobs_that_the_outage_has_failed(start_seconds, has_log, expected):
+    times = [scrape.time for scrape in read_scrapes(INPUTS)]
+    start = None if start_seconds is None else times[0] + start_seconds
+    with closing(ReplayedSidecar(INPUTS, start=start, has_log=has_log)) as watcher:
+        assert count_failed_jobs(watcher) == 0
+        for now in range(int(start or times[0]), int(times[-1])):
+            watcher.advance(now)
+        served = read_requests(parse_sidecar_url(watcher.url), ScrapeAccess()).harms
+        assert {harm.name: harm.is_retried for harm in served} == expected
+        assert watcher.held.measurements().harms == served
+        assert count_failed_jobs(watcher) == len(expected)
