@@ -65,6 +65,7 @@ LONG = {
     "standing/critical-and-no-change",
     "standing/sweep-from-prometheus",
     "standing/sweep-is-forgotten",
+    "starved/jobs-from-metrics",
     "steps/late-again-after-the-advice",
     "steps/one-worker-behind-a-webhook",
     "steps/the-same-from-metrics",

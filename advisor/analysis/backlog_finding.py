@@ -143,6 +143,7 @@ def _measure(
         used_qps=(usage[SettingName.QPS] or 0.0) if writes is None else writes.per_second,
         used_cores=usage[SettingName.CPU] or 0.0,
         has_priorities=case.signals.queue == "priority",
+        has_starved_objects=bool(case.signals.starved),
     )
 
 

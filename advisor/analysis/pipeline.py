@@ -107,7 +107,7 @@ def _read_inputs(loaded: LoadedInput, diagnosed: Diagnosed, options: Options, *,
     case, episodes = diagnosed.decisive.case, [diagnosis.case.episode for diagnosis in diagnosed.diagnoses]
     points = list_operating_points(loaded, episodes, case.episode.window)
     findings = read_findings(diagnosed.decisive, diagnosed.present, options.policy, points)
-    if diagnosed.measure is not None and any(wait.is_waiting for wait in diagnosed.measure.select_counting()):
+    if diagnosed.measure is not None and diagnosed.measure.is_behind:
         findings = dataclasses.replace(findings, is_behind=any(found.until is None for found in diagnosed.incidents))
     settings = case.whole.settings
     # The episode adds stated limits, and the workers of its controller. A service would take those for a change.

@@ -32,6 +32,11 @@ class Families:
         """Return the top object of each family."""
         return list(self._families)
 
+    def list_owners(self, kind: str) -> list[ObjectChange]:
+        """Return all RayJobs, or all RayServices."""
+        owners = (family.owner for family in self._families.values())
+        return [owner for owner in owners if owner is not None and owner.kind == kind]
+
     def get(self, top: ObjectId) -> Family | None:
         """Return the family of a top object; None if neither that object nor any RayCluster of it exists.
 

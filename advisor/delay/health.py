@@ -58,6 +58,7 @@ _QUEUE_FIELD_BY_SERIES: Final = {
     "workqueue_longest_running_processor_seconds": "longest_running_seconds",
     "workqueue_queue_duration_seconds_count": "handed_out",
     "workqueue_queue_duration_seconds_sum": "waited_seconds",
+    "controller_runtime_active_workers": "active_workers",
 }
 SCRAPED_SERIES: Final = (*_QUEUE_FIELD_BY_SERIES, _API_REQUEST_SERIES)
 """The names of all metrics that `Scrape.from_samples` reads."""
@@ -76,6 +77,7 @@ class Queue(NamedTuple):
             of the initial list, which a new operator process makes of all existing objects, have that priority.
         handed_out: the number of keys that workers have taken since the operator started.
         waited_seconds: the time that all those keys have spent in the queue, added up.
+        active_workers: the number of reconciles that are running.
     """
 
     depth: float = 0.0
@@ -83,6 +85,12 @@ class Queue(NamedTuple):
     low_priority_depth: float = 0.0
     handed_out: float = 0.0
     waited_seconds: float = 0.0
+    active_workers: float = 0.0
+
+    @property
+    def high_priority_depth(self) -> float:
+        """The number of waiting keys that overtake those of low priority."""
+        return self.depth - self.low_priority_depth
 
 
 class Scrape(NamedTuple):

@@ -32,13 +32,15 @@ from msgspec.structs import replace
 from advisor.delay.blame import UNEXPLAINED, OperatorActivity, Wait
 from advisor.delay.downtimes import Downtimes
 from advisor.delay.families import Families
-from advisor.delay.health import SETTLE_SECONDS, Scrape
+from advisor.delay.health import SETTLE_SECONDS, Queue, Scrape
 from advisor.delay.job_ends import JobEnds
 from advisor.delay.judging import judge_wait
 from advisor.delay.open_request import OpenRequest, begin_wait, clear_step
+from advisor.delay.overtaking import POLL_SECONDS
 from advisor.delay.policies import PolicyOutages
 from advisor.delay.recent_namespaces import RecentNamespaces
 from advisor.delay.request_keys import RequestKeys
+from advisor.delay.starvation import Starvation, is_polled
 from advisor.delay.state import Family, is_ray_pod
 from advisor.delay.steps import Behaviour, OperatorStep, Owed, list_owed
 from advisor.delay.steps.owed import get_details
@@ -85,6 +87,7 @@ class Ledger:
         self._policies = PolicyOutages(self._families, activity.served_at)
         self.downtimes = Downtimes()
         self._job_ends = JobEnds(activity, self.downtimes)
+        self._starvations = [Starvation(kind, activity.log) for kind in POLL_SECONDS]
         self._harms: list[Harm] = []
         self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}  # by the top of their family
         self._keys = RequestKeys()
@@ -154,6 +157,7 @@ class Ledger:
             self._job_ends.queue.add(scrape.time, scrape.queues["rayjob"])
         else:
             self._job_ends.queue.add_idle(scrape.time, self._worked_at)
+        self._follow_starvation(scrape)
         self.review(scrape.time)
 
     def add_failed_scrape(self, time: float, *, has_no_pod: bool = False) -> None:
@@ -217,8 +221,13 @@ class Ledger:
         self._finished += late_ends
         self._harms += failed_jobs
 
+    def list_starving(self) -> list[Harm]:
+        """Return the running objects that get no polls. Each goes to `take_harms` once that is over."""
+        starving = (harm for starvation in self._starvations for harm in starvation.list_starving())
+        return [replace(harm, is_ongoing=True) for harm in starving]
+
     def take_harms(self) -> list[Harm]:
-        """Return the jobs that were found to have failed by the operator's delay since the last call."""
+        """Return the harms that have become final since the last call: failed jobs, and starvations that are over."""
         harms = self._harms
         self._harms = []
         return harms
@@ -272,6 +281,21 @@ class Ledger:
                 if owed.job_end is not None:
                     self._job_ends.owe(job.id, owed.job_end, min(self._worked_at, self._blind_since))
         self._job_ends.close(job)
+
+    def _follow_starvation(self, scrape: Scrape) -> None:
+        """Find the running objects that get no polls. A blind ledger does not know which objects run."""
+        for starvation in self._starvations:
+            queue = scrape.queues.get(starvation.kind.lower(), Queue())
+            can_starve = queue.low_priority_depth > 0.0 and self._blind_since is None
+            running = self._list_polled(starvation.kind) if can_starve else []
+            self._harms += starvation.add_scrape(scrape.time, queue, running)
+
+    def _list_polled(self, kind: str) -> list[ObjectId]:
+        """Return the running objects of a kind, in the namespaces that this operator watches."""
+        running = [owner.id for owner in self._families.list_owners(kind) if is_polled(owner)]
+        if self._behaviour.namespaces:
+            return [subject for subject in running if subject.namespace in self._behaviour.namespaces]
+        return [subject for subject in running if self._is_watched(subject.namespace)]
 
     def _list_requests(self) -> Iterator[OpenRequest]:
         for requests in self._open.values():

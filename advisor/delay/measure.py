@@ -205,6 +205,16 @@ class Measure:
         is_ongoing = self.now - latest.end < _MAX_SCRAPE_AGE_SECONDS
         return is_ongoing and latest.seconds >= USUAL_HANDOVER_SECONDS
 
+    @property
+    def has_starving_objects(self) -> bool:
+        """Whether the latest scrape shows running objects that get no polls."""
+        return any(harm.is_ongoing for harm in self.harms)
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether objects starve now, or a late request that counts towards an incident still waits."""
+        return self.has_starving_objects or any(wait.is_waiting for wait in self.select_counting())
+
     def sum_waiting(self, window: Window) -> float:
         """Return the seconds that all late requests together have waited within a window.
 
@@ -365,7 +375,7 @@ class Measure:
         since = min(wait.since for wait in group)
         until = max(wait.until for wait in group)
         observed_waits = [wait for wait in group if wait.request is not None]
-        waits = observed_waits or group
+        waits = observed_waits or [wait for wait in group if not wait.is_harmful] or group
         longest_first = sorted(waits, key=attrgetter("seconds"), reverse=True)
         requests = [wait.request for wait in longest_first if wait.request is not None]
 

@@ -39,7 +39,9 @@ because they date the last late request only to the nearest scrape."""
 
 
 def is_calm(measure: Measure, incident: Incident) -> bool:
-    """Whether the operator has worked for a while without a late request or a failed write."""
+    """Whether the operator has worked for a while without a late request, a starving object or a failed write."""
+    if measure.has_starving_objects:
+        return False
     recent = Window(measure.now - _MIN_CALM_SECONDS[measure.delay.origin], measure.now)
     is_late = incident.last_late > recent.start or any(wait.is_waiting for wait in measure.late)
     was_down = any(downtime.end > recent.start for downtime in measure.downtimes)

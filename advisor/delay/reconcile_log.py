@@ -12,11 +12,13 @@ until 200 s, it also shows that the operator has not tried "a" again. All times 
 import math
 from array import array
 from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from advisor.delay.recent_namespaces import RecentNamespaces
 from advisor.delay.reconciles import ReconcileAssembler
+from advisor.delay.rounds import Rounds
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import ObjectId
 
@@ -59,6 +61,7 @@ class ReconcileLog:
         until: when the latest logged reconcile began; minus infinity while the log is empty.
         namespaces: the namespaces in which the operator has reconciled any object; at most the `MAX_NAMESPACES` most
             recent.
+        rounds: the progress of each controller.
     """
 
     def __init__(self) -> None:
@@ -67,6 +70,7 @@ class ReconcileLog:
         self.since = math.inf
         self.until = -math.inf
         self.namespaces = RecentNamespaces()
+        self.rounds = defaultdict[str, Rounds](Rounds)
 
     def add(self, record: LogRecord) -> None:
         """Add the next line of the log. A line that is not about any object is ignored.
@@ -87,6 +91,7 @@ class ReconcileLog:
             is_previous_running = len(log.ends) < len(log.begins)
             if is_previous_running:
                 log.ends.append(record.time)
+            self.rounds[record.controller].add(reconcile.began, log.begins[-1] if log.begins else -math.inf)
             log.begins.append(reconcile.began)
             log.outcomes.append(None)
             self.since = min(self.since, record.time)
@@ -116,6 +121,14 @@ class ReconcileLog:
         indices = range(bisect_left(log.begins, since), min(len(log.ends), bisect_right(log.begins, until)))
         return [Reconcile(log.begins[index], log.ends[index], log.outcomes[index]) for index in indices]
 
+    def get_last_begin(self, subject: ObjectId, now: float) -> float:
+        """Return when the latest reconcile of an object began, up to ``now``; minus infinity if the log has none."""
+        log = self._get_object_log(subject)
+        if log is None:
+            return -math.inf
+        begun_count = bisect_right(log.begins, now)
+        return log.begins[begun_count - 1] if begun_count else -math.inf
+
     def shows_no_reconcile(self, subject: ObjectId, since: float, until: float) -> bool:
         """Whether the log proves that no reconcile of an object began after ``since`` and up to ``until``.
 
@@ -134,6 +147,8 @@ class ReconcileLog:
         Each other object keeps its last `_MAX_KEPT_RECONCILES` reconciles.
         """
         self._assembler.forget_before(time)
+        for rounds in self.rounds.values():
+            rounds.forget_before(time)
         self._objects = {key: log for key, log in self._objects.items() if log.begins[-1] >= time}
         for log in self._objects.values():
             dropped_count = max(0, len(log.begins) - _MAX_KEPT_RECONCILES)

@@ -64,7 +64,7 @@ class RecordedRequests:
 
     def take_harms(self) -> tuple[Harm, ...]:
         """Return the objects that the operator's delay has harmed. Call `finish` first."""
-        return tuple(self._ledger.take_harms())
+        return (*self._ledger.take_harms(), *self._ledger.list_starving())
 
     def list_downtimes(self) -> tuple[tuple[float, float], ...]:
         """Return the start and end of each time in which the operator was down. Call `finish` first.

@@ -106,7 +106,7 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     the whole episode, it is the first of ``causes``. If that controller's waits are too short to explain
     `_MIN_QUEUE_SHARE` of the delay, it is the first of ``causes`` that is not about busy workers. The finding in the
     result is None if nothing fits. Reconciles that hang in most workers of that controller are the cause whatever its
-    worker time is.
+    worker time is. If running objects starve while no request is late, `_explain_starvation` decides.
 
     Args:
         incident: The incident, or a part of it.
@@ -116,6 +116,9 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
         causes: The findings of ``during`` that can delay requests, the most important first.
     """
     case = during.case
+    starvation = _get_finding(causes, FindingCode.PRIORITY_STARVATION)
+    if starvation is not None and case.signals.starved and not incident.has_late_requests:
+        return _explain_starvation(starvation, during, before, causes, is_over=incident.until is not None)
     late_controller = _find_late_controller(incident, case)
     if _has_waited_for_failing_writes(incident, case, late_controller, causes):
         finding = _get_finding(causes, FindingCode.ERROR_RETRIES) or error_retries.describe_failing_writes(case)
@@ -138,6 +141,22 @@ def explain_wait(incident: Incident, during: Diagnosis, before: Case | None, cau
     queue_cause = _find_cause_of_queue(late_controller, time, during, before, causes)
     account = _describe_queue(queue_cause, time, case, is_over=incident.until is not None)
     return WaitCause(queue_cause, account, time)
+
+
+def _explain_starvation(
+    starvation: Finding, during: Diagnosis, before: Case | None, causes: Sequence[Finding], *, is_over: bool
+) -> WaitCause:
+    """Return why running objects starve: what holds their controller's workers up, or else their low priority."""
+    case = during.case
+    controller = case.signals.controller(starvation.subject)
+    time = None if controller is None else account_for(controller, case.signals)
+    if time is None:
+        return WaitCause(starvation)
+    general_codes = (*CIRCUMSTANCES, FindingCode.WORKERS_SATURATED)
+    specific = (finding for finding in causes if finding.code not in general_codes and _is_about_busy_workers(finding))
+    borne_out = [finding for finding in specific if _is_borne_out(finding, time, case)]
+    cause = _choose_by_worker_time(time, during, before, borne_out) or starvation
+    return WaitCause(cause, _describe_queue(cause, time, case, is_over=is_over), time)
 
 
 def _get_finding(findings: Sequence[Finding], code: FindingCode) -> Finding | None:

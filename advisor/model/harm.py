@@ -4,7 +4,8 @@ The objective allows a share of the requests to be late, but it allows no harm. 
 or joins the open one. Harmed objects are counted apart from requests. All times are Unix seconds.
 """
 
-from collections.abc import Iterable
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from operator import attrgetter
 from typing import Final
 
@@ -12,7 +13,10 @@ import msgspec
 
 FAILED_JOB: Final = "failed-job"
 """KubeRay has failed a RayJob without asking Ray, because the operator looked at it only after a deadline."""
-HARM_KINDS: Final = (FAILED_JOB,)
+STARVED: Final = "starved"
+"""A running RayJob or RayService gets no polls, because newer objects overtake it. While that lasts, the harm is
+reported again and again, with a later end."""
+HARM_KINDS: Final = (FAILED_JOB, STARVED)
 """The worst comes first. The kinds are no enum, so that a reader can skip a kind that a later release adds."""
 MAX_HARMS: Final = 10_000
 """The watcher, and an incident of the service, keep at most this many harms: the latest."""
@@ -23,11 +27,13 @@ class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """One object that got no turn from ``since`` to ``until``, and was harmed by that."""
 
     kind: str
-    subject: str  # "Kind namespace/name"
+    subject: str  # "Kind namespace/name"; only "Kind" for objects that metrics have counted
     since: float  # of a failed job: its submitter's end, which is the same for every watcher
     until: float
     is_retried: bool = False  # the failed job runs again, and KubeRay has deleted its submitter
     submitter_pod: str = ""  # the head Pod, if the failed job's submitter was a sidecar in it
+    count: int = 1  # of objects without a name: how many they were at least
+    is_ongoing: bool = False  # the object still starved when this was reported
 
     @property
     def identity(self) -> tuple[str, str, float]:
@@ -40,13 +46,18 @@ class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return self.until - self.since
 
     @property
+    def object_kind(self) -> str:
+        """The kind of the object, such as "RayJob"."""
+        return self.subject.partition(" ")[0]
+
+    @property
     def namespace(self) -> str:
         """The namespace of the object."""
         return self.subject.partition(" ")[2].partition("/")[0]
 
     @property
     def name(self) -> str:
-        """The name of the object."""
+        """The name of the object; "" if metrics have only counted it."""
         return self.subject.partition("/")[2]
 
 
@@ -57,33 +68,68 @@ class HarmCount(msgspec.Struct, frozen=True, kw_only=True):
     count: int  # an object that was harmed several times counts once
     retried_count: int = 0  # of failed jobs: those that run again
     examples: tuple[Harm, ...] = ()  # the few that waited longest; jobs that run again come last
+    object_kinds: tuple[str, ...] = ()  # such as "RayJob"
+    until: float = 0.0  # when the last of them was seen without a turn
+    remaining_count: int = 0  # those that had no turn until then
 
 
 def select_harms(harms: Iterable[Harm], kind: str) -> list[Harm]:
     """Return the latest harm of one kind for each object, the longest wait first.
 
-    Jobs that run again come last, since nothing is left to do about them.
+    Jobs that run again come last, since nothing is left to do about them. Metrics may have counted the same objects
+    that a log names at other times, so such a count is left out unless it is the larger one.
     """
     latest = {harm.subject: harm for harm in sorted(harms, key=attrgetter("until")) if harm.kind == kind}
-    return sorted(latest.values(), key=lambda harm: (harm.is_retried, -harm.seconds))
+    named_counts = Counter(harm.object_kind for harm in latest.values() if harm.name)
+    selected = [harm for harm in latest.values() if harm.name or harm.count > named_counts[harm.object_kind]]
+    return sorted(selected, key=lambda harm: (harm.is_retried, -harm.seconds))
 
 
 def count_harms(harms: Iterable[Harm]) -> tuple[HarmCount, ...]:
     """Count the harmed objects of each kind that has any, the worst kind first."""
-    listed = list(harms)
-    return tuple(
-        HarmCount(
-            kind=kind,
-            count=len(selected),
-            retried_count=len([harm for harm in selected if harm.is_retried]),
-            examples=tuple(selected[:_MAX_EXAMPLES]),
-        )
-        for kind in HARM_KINDS
-        if (selected := select_harms(listed, kind))
+    by_kind: dict[str, list[Harm]] = {}
+    for harm in harms:
+        by_kind.setdefault(harm.kind, []).append(harm)
+    return tuple(_count_kind(by_kind[kind], kind) for kind in HARM_KINDS if kind in by_kind)
+
+
+def _count_kind(harms: Sequence[Harm], kind: str) -> HarmCount:
+    selected = select_harms(harms, kind)
+    until = max(harm.until for harm in harms)
+    return HarmCount(
+        kind=kind,
+        count=_count_objects(selected),
+        retried_count=len([harm for harm in selected if harm.is_retried]),
+        examples=tuple(selected[:_MAX_EXAMPLES]),
+        object_kinds=tuple(sorted({harm.object_kind for harm in selected})),
+        until=until,
+        remaining_count=_count_objects([harm for harm in harms if harm.until == until]),
     )
 
 
+def _count_objects(harms: Sequence[Harm]) -> int:
+    """Count the objects of some harms. The objects that metrics have counted include the named ones of their kind."""
+    named = Counter(harm.object_kind for harm in harms if harm.name)
+    counted = Counter({harm.object_kind: harm.count for harm in harms if not harm.name})
+    return (named | counted).total()
+
+
 def merge_harms(known: Iterable[Harm], reported: Iterable[Harm]) -> list[Harm]:
-    """Return each harm once, as it was last reported, in the order of their ends."""
-    by_identity = {harm.identity: harm for harm in (*known, *reported)}
-    return sorted(by_identity.values(), key=attrgetter("until"))[-MAX_HARMS:]
+    """Return each harm once, in the order of their ends.
+
+    Reports of one object that overlap in time are one harm, since a source may no longer show when a long one began.
+    """
+    by_object: dict[tuple[str, str], list[Harm]] = {}
+    for harm in sorted((*known, *reported), key=attrgetter("since")):
+        own = by_object.setdefault((harm.kind, harm.subject), [])
+        if own and harm.since <= own[-1].until:
+            own[-1] = _join(own[-1], harm)
+        else:
+            own.append(harm)
+    merged = (harm for own in by_object.values() for harm in own)
+    return sorted(merged, key=attrgetter("until"))[-MAX_HARMS:]
+
+
+def _join(earlier: Harm, later: Harm) -> Harm:
+    until = max(earlier.until, later.until)
+    return msgspec.structs.replace(later, since=earlier.since, until=until, count=max(earlier.count, later.count))

@@ -220,6 +220,11 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     harms: tuple[HarmCount, ...] = ()  # the objects that the delay has harmed, such as failed jobs; the worst first
 
     @property
+    def has_late_requests(self) -> bool:
+        """Whether requests were late, as observed or estimated. Otherwise it consists only of its `harms`."""
+        return bool(self.kinds) or self.high_seconds is not None or not self.harms
+
+    @property
     def window(self) -> Window:
         """The time in which its late requests have waited."""
         return Window(self.since, self.last_late)

@@ -15,7 +15,7 @@ from advisor.knowledge.openshift_ai import adapt_to_build
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
 from advisor.model.advice import PodSpan
 from advisor.model.handover import USUAL_HANDOVER_SECONDS, Handover, StartKind
-from advisor.model.harm import Harm
+from advisor.model.harm import STARVED, Harm
 from advisor.model.incident import Request
 from advisor.model.inputs.change import Rollout, list_changed_values
 from advisor.model.inputs.settings import Setting, Settings
@@ -52,6 +52,7 @@ from advisor.signals.requests.bursts import Creations
 from advisor.signals.requests.estimate import OperatorSeries
 from advisor.signals.requests.found_loads import FoundLoads
 from advisor.signals.requests.handovers import measure_handover
+from advisor.signals.requests.starved import estimate_starved
 from advisor.signals.requests.stops import (
     Stop,
     count_failed_writes,
@@ -173,7 +174,16 @@ class Observations:
             self._lease_outages,
             {name: seconds for name, seconds in pauses.items() if seconds is not None},
             self.starts,
+            {"rayjob": self.activity.unfinished_jobs},
         )
+
+    def list_harms(self) -> Sequence[Harm]:
+        """Return the objects that the operator's delay has harmed. Without objects, metrics count those that starve."""
+        return self.harms if self.harms or self._objects.changes else self._estimated_harms
+
+    @cached_property
+    def _estimated_harms(self) -> list[Harm]:
+        return estimate_starved(self.controllers, self.activity.running)
 
     def find_handover(self, start: float) -> Handover:
         """Return the handover of one of the `starts` or `all_rollouts`. Each is measured only once."""
@@ -396,6 +406,7 @@ class Observations:
             work=self._digest.work.sum_by_purpose(window, self.activity.list_running(window)),
             lacking_workers=self._objects.find_lacking_workers(window.end),
             failing_writes=self.failing_writes,
+            starved=self._list_starved(window),
             lost_leases=self._lost_leases,
             throttled_time_share=self._process.measure_throttled_share(window),
             cpu_resize=self._find_cpu_resize(window),
@@ -403,6 +414,10 @@ class Observations:
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_signals(measured, self.stated)
+
+    def _list_starved(self, window: Window) -> tuple[Harm, ...]:
+        starved = (harm for harm in self.list_harms() if harm.kind == STARVED)
+        return tuple(harm for harm in starved if window.overlap(harm.since, harm.until))
 
     @cached_property
     def _lease_outages(self) -> tuple[Stop, ...]:

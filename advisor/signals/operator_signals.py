@@ -5,6 +5,7 @@ import msgspec
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.handover import Handover
+from advisor.model.harm import Harm
 from advisor.model.inputs.work import Purpose
 from advisor.model.signal import Window
 from advisor.model.signals import (
@@ -81,6 +82,7 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     lacking_workers: dict[tuple[str, str], LackingWorkers] = msgspec.field(default_factory=dict)
     lost_leases: tuple[Window, ...] = ()  # likewise, in which the operator lost its lease or could not get it
     handovers: tuple[Handover, ...] = ()  # those that overlap the window; only samples show them
+    starved: tuple[Harm, ...] = ()  # the running objects that got no polls at some time of the window
 
     def controller(self, name: str) -> ControllerSignals | None:
         """Return the controller with this label, or None."""

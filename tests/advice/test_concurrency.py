@@ -167,7 +167,6 @@ def test_unknown_busy_time_gives_no_number() -> None:
         (FindingCode.NOT_LEADER, "keeps restarting"),
         (FindingCode.MEMORY_LIMITED, "memory limit"),
         (FindingCode.QUEUE_LIMITER_BOUND, "retry bucket"),
-        (FindingCode.PRIORITY_STARVATION, "low-priority"),
         (FindingCode.SETTING_NOT_APPLIED, "does not take effect"),
         (FindingCode.METRICS_MISREAD, "summary of metrics-misread"),
     ],

@@ -267,7 +267,7 @@ ROWS: Final = (
         "changes starve the initial list",
         case(saturated(depth_by_priority=priorities(p0=10.0, m100=300.0)), loaded_client()),
         FindingCode.PRIORITY_STARVATION,
-        (KEEP, KEEP, KEEP),
+        (RAISE, KEEP, KEEP),
     ),
     Row(
         "the classic queue's retry bucket is full",

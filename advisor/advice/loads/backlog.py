@@ -124,6 +124,7 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
     clearing_seconds: float | None = None
     # Whether the operator has a priority queue, in which a restart puts all waiting objects behind the new ones.
     has_priorities: bool = False
+    has_starved_objects: bool = False  # running objects get no polls; that counts as late, even if no request is
 
     @property
     def awaits_effect(self) -> bool:

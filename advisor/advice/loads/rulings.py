@@ -216,9 +216,10 @@ def has_queued(diagnosis: Diagnosis) -> bool:
 def is_resync(diagnosis: Diagnosis) -> bool:
     """Whether the operator was reconciling all of its objects in this period, after its start or in a resync.
 
-    Settings are not sized for such a period. The result is always false for figures from a facts file.
+    Settings are not sized for such a period. The result is always false for figures from a facts file, and while
+    running objects starve, since that does not pass by itself.
     """
-    if diagnosis.case.scrapes is None:
+    if diagnosis.case.scrapes is None or diagnosis.case.signals.starved:
         return False
     has_resync_finding = any(finding.code is FindingCode.RESYNC_LOAD for finding in diagnosis.findings)
     return has_resync_finding or diagnosis.case.episode.kind is EpisodeKind.STARTUP
@@ -346,8 +347,10 @@ def _delays_nobody(case: Case) -> bool:
     """Whether samples show that queue waits are short and that nothing is created, so that no user is held up.
 
     Short means that no controller's wait is worth a warning. The result is false if the waits or the rate of creations
-    are unknown, and for figures from a facts file.
+    are unknown, and for figures from a facts file. It is also false while running objects starve.
     """
+    if case.signals.starved:
+        return False
     creates_nothing = case.signals.client.post_requests_per_second.value == 0.0
     return case.scrapes is not None and case.waiting_is_short and creates_nothing
 

@@ -298,7 +298,8 @@ def _find_origin(state: RecommendationState, advice: Advice, inputs: AdviceInput
     If a change is to be undone, that change is the event. Otherwise it is the first of these that applies:
 
     1. The API server's capacity, if it is known and fewer workers are recommended. The time is when it was met.
-    2. The present backlog, if no request is late yet or the state is `FIRST_STEP`. The time is the end of the data.
+    2. The present backlog, if no request is late yet, running objects starve or the state is `FIRST_STEP`. The time is
+       the end of the data.
     3. A kept load that has been late. Of several, the one whose modelled occurrence ended last counts, with that end.
     4. A forecast that a load would be late, if settings are to change and some kept load is not proven to be in time
        with the present ones. The time is the end of the data.
@@ -316,6 +317,8 @@ def _find_origin(state: RecommendationState, advice: Advice, inputs: AdviceInput
     backlog = inputs.backlog
     if backlog is not None and not backlog.is_late:
         return now, "Lasting work is rising, and has nearly filled the reconcile workers."
+    if backlog is not None and backlog.has_starved_objects:
+        return now, "Running objects get no turn, because newer ones fill the reconcile workers."
     if backlog is not None and state is RecommendationState.FIRST_STEP:
         return now, f"A backlog from {format_time(backlog.since)} misses the objective."
 

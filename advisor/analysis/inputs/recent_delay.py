@@ -10,7 +10,7 @@ from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.observed_delay import list_scrape_delays, measure_delay
-from advisor.signals.samples.series_names import OBJECT_SERIES, SELECTION
+from advisor.signals.samples.series_names import JOB_STATUS, OBJECT_SERIES, SELECTION
 
 _PREFIXES: Final = (
     *("workqueue_", "controller_runtime_active_workers", "controller_runtime_max_concurrent_reconciles"),
@@ -20,7 +20,7 @@ _PREFIXES: Final = (
 _SELECTION: Final = replace(
     SELECTION,
     names=frozenset(name for name in SELECTION.names if name.startswith(_PREFIXES)),
-    aggregated={name: SELECTION.aggregated[name] for name in OBJECT_SERIES.values()},
+    aggregated={name: SELECTION.aggregated[name] for name in (*OBJECT_SERIES.values(), JOB_STATUS)},
 )
 
 

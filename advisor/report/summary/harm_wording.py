@@ -1,13 +1,21 @@
 """Puts into words what a late operator has done to objects, the same for reports, pages and notices."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Final, NamedTuple
 
 from advisor.knowledge.deadlines import SUBMITTER_CONTAINER
-from advisor.model.harm import FAILED_JOB, Harm, HarmCount
+from advisor.model.formatting import format_age
+from advisor.model.harm import FAILED_JOB, STARVED, Harm, HarmCount
 from advisor.model.incident import Incident
 from advisor.model.reason import ObjectId
 from advisor.reasons.chains.draft_link import format_kubectl
+
+_UNNOTICED: Final = {
+    "RayJob": "that a job without a submitter has ended, so its RayCluster stays",
+    "RayService": "that a service has become unhealthy",
+}
+_MAX_SCRAPE_AGE_SECONDS: Final = 60.0
+"""Objects still starve if a scrape has shown that within this time before the incident's latest wait."""
 
 
 class HarmText(NamedTuple):
@@ -21,7 +29,7 @@ class HarmText(NamedTuple):
 
 def describe_harms(incident: Incident) -> list[HarmText]:
     """Return the text of each kind of harm in an incident, the worst first."""
-    return [_WORDINGS[harms.kind](harms) for harms in incident.harms if harms.kind in _WORDINGS]
+    return [_WORDINGS[harms.kind](harms, incident) for harms in incident.harms if harms.kind in _WORDINGS]
 
 
 def format_result_command(failed: Harm) -> str:
@@ -34,7 +42,7 @@ def format_result_command(failed: Harm) -> str:
     return format_kubectl("logs", ObjectId("Job", failed.namespace, failed.name), "--tail=5")
 
 
-def _describe_failed_jobs(failed: HarmCount) -> HarmText:
+def _describe_failed_jobs(failed: HarmCount, _incident: Incident) -> HarmText:
     """A submitter also exits with 0 after a job that has failed, so only its log shows the true result."""
     jobs = f"{failed.count:,} RayJob{'' if failed.count == 1 else 's'}"
     sentences = [f"{_name_examples(failed)}: the operator looked too late, and did not ask Ray."]
@@ -46,10 +54,40 @@ def _describe_failed_jobs(failed: HarmCount) -> HarmText:
     return HarmText("Failed", f"KubeRay failed {jobs} that may have succeeded", " ".join(sentences), command)
 
 
+def describe_unnoticed(object_kinds: Iterable[str]) -> str:
+    """Say what the operator misses while it does not poll running objects of these kinds."""
+    events = ", or ".join(_UNNOTICED.get(kind, "that an object needs it") for kind in object_kinds)
+    return f"Without a turn, the operator does not notice {events}."
+
+
+def _describe_starved(starved: HarmCount, incident: Incident) -> HarmText:
+    is_recent = incident.last_late - starved.until <= _MAX_SCRAPE_AGE_SECONDS
+    is_ongoing = is_recent and incident.until is None and not incident.is_recovering
+    is_named = all(harm.name for harm in starved.examples)
+    duration = format_age(max((harm.seconds for harm in starved.examples), default=0.0))
+    if starved.count == 1:
+        objects = f"1 running {starved.object_kinds[0]}"
+        verb = "has had" if is_ongoing else "had"
+    else:
+        objects = f"{starved.count:,} running {' and '.join(f'{kind}s' for kind in starved.object_kinds)}"
+        verb = "have had" if is_ongoing else "had"
+        duration = f"up to {duration}"
+    impact = f"{objects} {verb} no turn for {duration}"
+    unnoticed = describe_unnoticed(starved.object_kinds)
+    if not is_named:
+        which = "Metrics do not name them: look at those that ran before the operator's last restart."
+        return HarmText("Starved", f"at least {impact}", f"{which} {unnoticed}")
+    remaining = f"; {starved.remaining_count:,} still waiting" if is_ongoing else ""
+    return HarmText("Starved", impact, f"{_name_examples(starved)}{remaining}. {unnoticed}")
+
+
 def _name_examples(harms: HarmCount) -> str:
     names = ", ".join(harm.subject for harm in harms.examples)
     unnamed_count = harms.count - len(harms.examples)
     return f"{names} and {unnamed_count:,} more" if unnamed_count > 0 else names
 
 
-_WORDINGS: Final[Mapping[str, Callable[[HarmCount], HarmText]]] = {FAILED_JOB: _describe_failed_jobs}
+_WORDINGS: Final[Mapping[str, Callable[[HarmCount, Incident], HarmText]]] = {
+    FAILED_JOB: _describe_failed_jobs,
+    STARVED: _describe_starved,
+}

@@ -337,6 +337,8 @@ def describe_affected(report: Report) -> list[str]:
     incident = get_leading_incident(report)
     if incident is not None and incident.objects:
         return [name_late_requests(incident)]
+    if incident is not None and not incident.has_late_requests:
+        return []  # its harmed objects have their own entries
     stuck_groups = get_stuck_clusters(report).groups
     if stuck_groups:
         return _describe_stuck_groups(stuck_groups)

@@ -76,8 +76,8 @@ def describe_impact(incident: Incident) -> str:
     Harmed objects come first, as in "KubeRay failed 3 RayJobs that may have succeeded, and 60 RayJobs waited ...".
     """
     impacts = [harm.impact for harm in describe_harms(incident)]
-    has_other_requests = any(not late.has_deadline for late in incident.kinds)  # than the ends of the failed jobs
-    if has_other_requests or not impacts:
+    are_all_job_ends = bool(incident.kinds) and all(late.has_deadline for late in incident.kinds)
+    if not impacts or (incident.has_late_requests and not are_all_job_ends):
         impacts.append(_describe_waits(incident))
     return ", and ".join(impacts)
 

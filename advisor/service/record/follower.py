@@ -244,6 +244,7 @@ class Follower:
             measure or self._make_empty_measure(now),
             downtimes=[Window(*downtime) for downtime in recent.downtimes],
             started_at=recent.working_since,
+            harms=recent.harms,
         )
         incidents = self._find_incidents(recent_waits, observed, CALM_SECONDS)
         return self._make_entry(incidents, observed, intervals, present_measure)
@@ -284,6 +285,7 @@ class Follower:
         progress.estimated_intervals = _count_estimates(clip_windows(observed, settled_until, until), measure, ranges)
         progress.estimated_until = settled_until
         progress.vanished_at = measure.vanished_at
+        progress.harms = merge_harms(progress.harms, (harm for harm in measure.harms if harm.until > start))
 
         # If the watcher has stopped answering, the waits of its last answer still belong to the incident.
         request_waits = self._settle_requests(self._measure_requests(), progress.answered_at - _SETTLING_SECONDS)

@@ -12,7 +12,7 @@ from advisor.delay.health import SCRAPED_SERIES, Scrape
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour, OperatorStep
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
-from advisor.model.harm import MAX_HARMS, Harm
+from advisor.model.harm import FAILED_JOB, MAX_HARMS, Harm
 from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
 from advisor.reasons.matching import find_fault
@@ -185,12 +185,13 @@ class RequestMeter:
             return tuple(request for time, request in self._finished if time >= since), tuple(unfinished)
 
     def list_harms(self, since: float) -> tuple[Harm, ...]:
-        """Return the harms that were found since a time."""
+        """Return the harms that were found since a time, and those that go on."""
         with self._lock:
             return self._list_harms(since)
 
     def _list_harms(self, since: float) -> tuple[Harm, ...]:
-        return tuple(harm for time, harm in self._harms if time >= since)
+        final = (harm for time, harm in self._harms if time >= since)
+        return (*final, *self._ledger.list_starving()[:MAX_HARMS])
 
     def list_waiting(self) -> list[tuple[float, str]]:
         """Return begin and subject of each wait for a step of the operator, without judging them again."""
@@ -221,9 +222,10 @@ class RequestMeter:
             self._counted.discard(request.identity)
             # A change may be stamped before an answer and arrive after it. Its reader asks from that answer's time on.
             self._finished.append((max(time, self._answered_at), request))
-        for failed_job in self._ledger.take_harms():
-            self.failed_job_count += 1
-            self._harms.append((max(time, self._answered_at), failed_job))
+        for harm in self._ledger.take_harms():
+            if harm.kind == FAILED_JOB:
+                self.failed_job_count += 1
+            self._harms.append((max(time, self._answered_at), harm))
         self._shrink(time)
 
     def _count_if_late(self, request: Request, now: float) -> None:

@@ -21,19 +21,19 @@ from advisor.knowledge.defaults import (
 from advisor.knowledge.reconcile_programs import WRITE_VERBS
 from advisor.model.advice import OUTAGE_RATIO, Writes
 from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.reason import FINISHED_STATES
 from advisor.model.signal import Window, divide
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries
 from advisor.signals.metrics.server_parts import Calls
 from advisor.signals.samples.curves import Gauge, increase, increases
 from advisor.signals.samples.instances import Instances
-from advisor.signals.samples.series_names import OBJECT_SERIES, PROVISIONED
+from advisor.signals.samples.series_names import JOB_STATUS, OBJECT_SERIES, PROVISIONED
 
 _POLL_SECONDS: Final = {"RayJob": RAYJOB_POLL_SECONDS, "RayService": RAYSERVICE_POLL_SECONDS}
 """The timer of each kind of polled object."""
 _CLUSTERS: Final = OBJECT_SERIES["RayCluster"]
 _DURATION: Final = "kuberay_cluster_provisioned_duration_seconds"
-_JOB_STATUS: Final = "kuberay_job_deployment_status"
 _POLLED_STATUSES: Final = ("Initializing", "Running")
 _TRUNCATED_SECONDS: Final = 0.5
 """Mean excess of that duration, which counts from a creation timestamp in whole seconds."""
@@ -242,11 +242,19 @@ class ActivitySeries:
 
     def list_running(self, window: Window) -> dict[str, Sequence[float]]:
         """Return the number of running RayJobs and of RayServices at each scrape of a window, by controller."""
-        return {controller: count.slice(window)[1] for controller, count in self._running.items()}
+        return {controller: count.slice(window)[1] for controller, count in self.running.items()}
 
     @cached_property
-    def _running(self) -> dict[str, Gauge]:
-        jobs = (job for job in self._store.get(_JOB_STATUS) if job.labels.get("deployment_status") == "Running")
+    def unfinished_jobs(self) -> Gauge:
+        """The number of RayJobs that have not finished; without samples if the release does not count them."""
+        jobs = self._store.get(JOB_STATUS)
+        unfinished = (job for job in jobs if job.labels.get("deployment_status") not in FINISHED_STATES)
+        return self._instances.count_objects(unfinished)
+
+    @cached_property
+    def running(self) -> dict[str, Gauge]:
+        """The number of running RayJobs and of RayServices, by controller."""
+        jobs = (job for job in self._store.get(JOB_STATUS) if job.labels.get("deployment_status") == "Running")
         services = self._store.get(OBJECT_SERIES["RayService"])
         return {"rayjob": self._instances.count_objects(jobs), "rayservice": self._instances.count_objects(services)}
 
@@ -259,7 +267,7 @@ class ActivitySeries:
 
     def _count_polled(self, kind: str, times: Sequence[float], objects: Sequence[float] | None) -> Sequence[float]:
         """Count the polled objects by their status, or else by Little's law: each waits for its timer or a worker."""
-        controller, statuses = self._controllers.get(kind.lower()), self._store.get(_JOB_STATUS)
+        controller, statuses = self._controllers.get(kind.lower()), self._store.get(JOB_STATUS)
         if controller is None:
             return [0.0] * len(times)
         if kind == "RayJob" and statuses:

@@ -159,6 +159,10 @@ def _estimate_queue(controller: ControllerSeries, times: Sequence[float], series
     poll_seconds = series.poll_seconds.get(controller.name)
     if poll_seconds is not None:  # by Little's law, each polled object pauses, is reconciled, or waits in the queue
         polled_count = served_count / window.seconds * (poll_seconds + reconciles.mean_seconds) + depth
+        # Finished jobs wait among the starved ones after a restart, but each of them needs only one more reconcile.
+        unfinished = series.unfinished_counts.get(controller.name)
+        if unfinished is not None:
+            polled_count = min(polled_count, unfinished.peak(window) or polled_count)
         # Two reconciles of which one hangs do not show that half of all objects do. Only those that were seen count.
         polling_workers = min(polled_count, reconciles.total) * reconciles.measure_polling_share(poll_seconds)
     return counted._replace(

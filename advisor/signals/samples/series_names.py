@@ -159,6 +159,7 @@ OBJECT_SERIES: Final = {
     "RayService": "kuberay_service_info",
 }
 """The series that counts each kind of Ray object."""
+JOB_STATUS: Final = "kuberay_job_deployment_status"
 PROVISIONED: Final = "kuberay_cluster_condition_provisioned"
 
 CORE_SERIES = (

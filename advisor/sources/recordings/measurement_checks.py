@@ -58,6 +58,8 @@ def check_harms(harms: Sequence[Harm], end: float | None) -> None:
     """Raise a ValueError for harms that are impossible at the end of an observation."""
     if any(harm.seconds <= 0.0 for harm in harms):
         raise ValueError("a harm does not end after its begin")
+    if any(not 1 <= harm.count <= _MAX_PODS for harm in harms):
+        raise ValueError("the count of a harm is below 1 or too large")
     _check_times((time for harm in harms for time in (harm.since, harm.until)), end)
 
 

@@ -1,4 +1,5 @@
 import pytest
+from msgspec.structs import replace
 
 from advisor.model.finding import Confidence, FindingCode, Severity
 from advisor.model.signals import EpisodeKind
@@ -9,6 +10,7 @@ from tests.diagnosis.builders import (
     controller,
     examine,
     get_check_results,
+    key,
     must_find,
     priorities,
     saturated,
@@ -60,3 +62,9 @@ def test_single_priority_gives_no_finding(given: Given) -> None:
 
 def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller(), controller("rayjob"))) is None
+
+
+@pytest.mark.parametrize(("hot_share", "writer", "count"), [(0.9, "argo", 1), (0.9, "", 0), (None, "argo", 0)])
+def test_only_the_writer_of_a_hot_object_is_blamed(hot_share: float | None, writer: str, count: int) -> None:
+    finding = must_find(CODE, case(starving(), replace(key(share=0.9), hot_share=hot_share, writer=writer)))
+    assert ["argo" in step for step in finding.next_steps] == [True] * count

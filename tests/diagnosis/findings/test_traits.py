@@ -11,7 +11,7 @@ NOT_ABOUT_LOAD = {"bottleneck-elsewhere", "cache-lag", "hot-key", "queue-not-ser
 
 @table(
     "trait, value, codes",
-    bottlenecks=("is_bottleneck", True, NEED_HIGHER_VALUE),
+    bottlenecks=("is_bottleneck", True, NEED_HIGHER_VALUE | {"priority-starvation"}),
     only_waits=("is_about_waits", True, NEED_HIGHER_VALUE | {"api-server-slow", "contention", "resync-load"}),
     capacity=("is_about_capacity", True, {"workers-saturated", "external-call-slow", "api-server-slow"}),
     more_workers_harm=("forbids_more_workers", True, {"api-server-slow", "contention", "memory-limited"}),

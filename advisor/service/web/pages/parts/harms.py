@@ -4,9 +4,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from advisor.model.formatting import format_age
-from advisor.model.harm import FAILED_JOB, Harm, select_harms
+from advisor.model.harm import FAILED_JOB, STARVED, Harm, select_harms
 from advisor.report.document_model import Block, Fold, Heading, Paragraph, Row, Section, Span, Table
-from advisor.report.summary.harm_wording import format_result_command
+from advisor.report.summary.harm_wording import describe_unnoticed, format_result_command
 from advisor.service.web.page_layout import make_time_span
 
 _OPEN_ROWS: Final = 5
@@ -15,6 +15,8 @@ _FAILED_NOTE: Final = (
     "The operator looked at these jobs too late after their submitters had ended, so KubeRay failed them without "
     "asking Ray. They may have succeeded. The last lines of a submitter's log have Ray's result, while its Pod exists."
 )
+_STARVED_HEADS: Final = ("object", "kind", "no turn since", "for")
+_STARVED_NOTE: Final = "A restart left these running objects at low priority, and newer ones kept all workers busy."
 
 
 def list_harm_sections(harms: Sequence[Harm]) -> Iterator[Section]:
@@ -24,6 +26,21 @@ def list_harm_sections(harms: Sequence[Harm]) -> Iterator[Section]:
         for team, jobs in _group_by_team(failed_jobs):
             blocks += _list_team(team, _FAILED_HEADS, [_make_failed_row(job) for job in jobs])
         yield Section("Failed jobs", blocks, "failed-jobs")
+    if starved := select_harms(harms, STARVED):
+        yield Section("Starved objects", list(_list_starved(starved)), "starved")
+
+
+def _list_starved(starved: Sequence[Harm]) -> Iterator[Block]:
+    yield Paragraph(f"{_STARVED_NOTE} {describe_unnoticed(sorted({harm.object_kind for harm in starved}))}")
+    named = [harm for harm in starved if harm.name]
+    if len(named) < len(starved):
+        yield Paragraph("Metrics only count them. Their names need a watcher that reads the whole log.", is_note=True)
+    for team, objects in _group_by_team(named):
+        yield from _list_team(team, _STARVED_HEADS, [_make_starved_row(harm) for harm in objects])
+
+
+def _make_starved_row(starved: Harm) -> Row:
+    return Span(starved.name, "name"), starved.object_kind, make_time_span(starved.since), format_age(starved.seconds)
 
 
 def _group_by_team(harms: Sequence[Harm]) -> list[tuple[str, list[Harm]]]:
