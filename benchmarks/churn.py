@@ -69,7 +69,7 @@ def _serve_watcher(parent: Connection) -> None:
         held=sidecar.data.held(lambda: None),
         is_alive=lambda: True,
         is_ready=lambda: True,
-        list_requests=lambda since: sidecar.data.requests.list_recent(now, since),
+        list_requests=lambda since: sidecar.data.list_recent(now, since),
     )
     server = Server("127.0.0.1", 0, served)
     threading.Thread(target=server.run, args=(threading.Event(),), daemon=True).start()

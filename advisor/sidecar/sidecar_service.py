@@ -133,7 +133,7 @@ class Sidecar:
 
     def _list_requests(self, since: float) -> RecentRequests | None:
         self._note_blindness()
-        return self._data.requests.list_recent(self._life.clock.wall(), since)
+        return self._data.list_recent(self._life.clock.wall(), since)
 
     def _note_blindness(self) -> None:
         """Check the watches. Whatever judges requests calls it first, since the main loop lacks CPU when they do.

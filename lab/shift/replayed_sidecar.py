@@ -146,7 +146,7 @@ class ReplayedSidecar:
             held=self.held,
             is_alive=lambda: True,
             is_ready=lambda: True,
-            list_requests=lambda since: data.requests.list_recent(self._now, since),
+            list_requests=lambda since: data.list_recent(self._now, since),
         )
         self._server, self._stop = Server(_HOST, 0, served), threading.Event()
         threading.Thread(target=self._server.run, args=(self._stop,), name="sidecar", daemon=True).start()

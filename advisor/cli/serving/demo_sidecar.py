@@ -71,7 +71,7 @@ class DemoSidecar:
             held=self._held,
             is_alive=lambda: True,
             is_ready=lambda: True,
-            list_requests=lambda since: self._data.requests.list_recent(self._time, since),
+            list_requests=lambda since: self._data.list_recent(self._time, since),
         )
         self._server = Server(_HOST, 0, data)
         threading.Thread(target=self._server.run, args=(self._stop,), name="sidecar", daemon=True).start()

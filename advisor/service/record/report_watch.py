@@ -14,6 +14,8 @@ from advisor.diagnosis.engine import is_cause
 from advisor.model.finding import Finding, FindingCode
 
 _FIRST_PAUSE_SECONDS: Final = 60.0
+_HOT_PAUSE_SECONDS: Final = 300.0
+"""A hot object is news only after this long without any, so objects that come and go cost few analyses."""
 
 
 class ReportWatch:
@@ -24,6 +26,7 @@ class ReportWatch:
         self._problem_due_at = math.inf
         self._process_due_times: list[float] = []
         self._starts_known_until: float | None = None  # by the source's clock
+        self._hot_seen_at = -math.inf
 
     def add_report(self, time: float, findings: Iterable[Finding]) -> None:
         """Note the findings of an analysis that began at ``time``. The youngest ongoing problem sets the next pause."""
@@ -43,6 +46,12 @@ class ReportWatch:
         elif started_at is not None and started_at > self._starts_known_until:
             self._starts_known_until = max(started_at, data_until)
             self._process_due_times = [now, now + _FIRST_PAUSE_SECONDS]
+
+    def add_hot_object(self, now: float) -> None:
+        """Note that the watcher sees a client keep an object hot. That may be over by the next regular analysis."""
+        if abs(now - self._hot_seen_at) >= _HOT_PAUSE_SECONDS:
+            self._problem_due_at = now
+        self._hot_seen_at = now
 
     def take_due(self, now: float) -> bool:
         """Return whether an analysis is due. Each is due only once, so that one which fails is not repeated."""

@@ -227,6 +227,8 @@ class Recorder:
         """Return the source's new requests if it has requests, or else the estimate from metrics."""
         now = target.context.clock.wall()
         if (recent := target.read_requests(follower.answered_at)) is not None:
+            if recent.has_hot_writer:
+                watch.last_report.add_hot_object(now)
             return follower.add_requests(recent)
         # A watcher sends all its samples in one answer, which is too much for each scrape.
         if target.spec.sidecar is not None and 0.0 <= now - watch.estimated_at < target.context.check_seconds:

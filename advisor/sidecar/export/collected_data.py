@@ -29,6 +29,7 @@ from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
 from advisor.sources.kubernetes.webhooks import WebhookConfigurations
 from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.webhook_samples import list_webhook_samples
+from advisor.sources.recordings.sidecar import RecentRequests
 
 _MARK_SECONDS = 5.0
 _LEAD_SECONDS = 3600.0
@@ -219,6 +220,14 @@ class CollectedData:
             measurements=lambda: self._measure(get_outage_time()),
             interval_seconds=interval_seconds,
         )
+
+    def list_recent(self, now: float, since: float) -> RecentRequests | None:
+        """Return the answer of ``/requests``; None without fresh watches."""
+        recent = self.requests.list_recent(now, since)
+        if recent is None:
+            return None
+        has_hot_writer = any(key.writer for key in self.observer.list_hot_keys(now))
+        return msgspec.structs.replace(recent, has_hot_writer=has_hot_writer)
 
     def view(self, now: float) -> SidecarView:
         """Return the operator's state for ``/metrics``."""

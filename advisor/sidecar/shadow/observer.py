@@ -229,6 +229,11 @@ class Observer:
                 key_state=self._key_state.view(now),
             )
 
+    def list_hot_keys(self, now: float) -> tuple[HotKey, ...]:
+        """Return the keys that are hot, or just were."""
+        with self._lock:
+            return self._hot(now)
+
     def export_work(self, since: float) -> Work | None:
         """Return the totals by key and the hot keys from a Unix time on; None without a logged reconcile."""
         with self._lock:

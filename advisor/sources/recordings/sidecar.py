@@ -80,6 +80,7 @@ class RecentRequests(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     requests: tuple[Request, ...]
     downtimes: tuple[tuple[float, float], ...] = ()  # the recent ones; see `Measurements`
     working_since: float | None = None  # when the operator's present process was first seen to work
+    has_hot_writer: bool = False  # an object is hot now, and one client makes most of its changes
     harms: tuple[Harm, ...] = ()  # those that were found since the time that was asked for
 
 

@@ -52,3 +52,13 @@ def test_new_process_is_analysed_immediately_and_when_it_has_the_lease(earlier_s
 
 def test_failed_analysis_is_not_hurried_again():
     assert list_analyses(warnings=[(FindingCode.HOT_KEY, 0, math.inf)], do_analyses_fail=True) == [60]
+
+
+def test_hot_object_is_analysed_when_it_appears_and_not_again_while_it_comes_and_goes():
+    watch, times = ReportWatch(), []
+    for now in (0, 15, 30, 200, 400, 900):
+        watch.add_hot_object(now)
+        if watch.take_due(now):
+            times.append(now)
+
+    assert times == [0, 900]
