@@ -223,8 +223,7 @@ class Ledger:
 
     def list_starving(self) -> list[Harm]:
         """Return the running objects that get no polls. Each goes to `take_harms` once that is over."""
-        starving = (harm for starvation in self._starvations for harm in starvation.list_starving())
-        return [replace(harm, is_ongoing=True) for harm in starving]
+        return [harm for starvation in self._starvations for harm in starvation.list_starving()]
 
     def take_harms(self) -> list[Harm]:
         """Return the harms that have become final since the last call: failed jobs, and starvations that are over."""

@@ -26,6 +26,9 @@ from advisor.model.reason import ObjectId
 
 _STARVING_SECONDS: Final = 60.0
 """An object starves once its poll has been due for this long."""
+_GATHERING_SECONDS: Final = 30.0
+"""The first starving objects are listed only after this further time. The last round of polls at -100 is slow, so a
+notice would otherwise count one object when dozens are about to follow."""
 _MIN_LOGGED_SHARE: Final = 0.9
 """A whole log has at least this share of a minute's reconciles. The lines of the last seconds may not be read yet."""
 _GAUGE_LAG_SECONDS: Final = 2.0
@@ -47,11 +50,12 @@ class Starvation:
         self._log = log
         self._overtaking = Overtaking(kind)
         self._named: dict[ObjectId, Harm] = {}
+        self._none_named_at = 0.0  # the latest scrape after which `_named` was empty
         self._unnamed: Harm | None = None
 
     def add_scrape(self, time: float, queue: Queue, running: Sequence[ObjectId]) -> list[Harm]:
         """Add a scrape with the objects that run, and return the starvations that it shows to be over."""
-        before = self.list_starving()
+        before = self._list_all()
         if not self._overtaking.is_continued_by(time, queue):
             self._named = {}
         self._overtaking.add(time, queue, len(running))
@@ -66,11 +70,18 @@ class Starvation:
             self._unnamed = None
         else:
             self._unnamed = self._overtaking.starved
-        lasting = {harm.identity for harm in self.list_starving()}
+        if not self._named:
+            self._none_named_at = time
+        lasting = {harm.identity for harm in self._list_all()}
         return [harm for harm in before if harm.identity not in lasting]
 
     def list_starving(self) -> list[Harm]:
-        """Return the objects that starve at the latest scrape."""
+        """Return the objects that starve at the latest scrape, as ongoing."""
+        gathered_at = self._none_named_at + _GATHERING_SECONDS
+        listed = (harm for harm in self._list_all() if not harm.name or harm.until > gathered_at)
+        return [replace(harm, is_ongoing=True) for harm in listed]
+
+    def _list_all(self) -> list[Harm]:
         named = list(self._named.values())
         return named if self._unnamed is None else [*named, self._unnamed]
 

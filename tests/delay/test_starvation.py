@@ -113,6 +113,11 @@ def test_objects_starve_after_a_minute_and_until_their_next_turn(burst_seconds, 
     assert [harm.seconds for harm in harms] == count * [pytest.approx(burst_seconds, abs=SCRAPE_SECONDS)]
 
 
+@pytest.mark.parametrize(("seconds", "count"), [(100, 0), (130, 3)])
+def test_first_starving_objects_are_reported_together(seconds, count):
+    assert len(find_harms([*make_old(3), *make_new(12)], seconds=seconds)) == count
+
+
 def test_object_that_stops_running_stops_starving():
     (harm,) = find_harms([Queued("old", LOW, ends_at=205), *make_new(12)])
 

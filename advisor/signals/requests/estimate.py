@@ -61,9 +61,7 @@ class OperatorSeries:
     lease_outages: Sequence[Stop] = ()
     poll_seconds: Mapping[str, float] = field(default_factory=dict)  # by controller, the pause between two polls
     starts: Sequence[float] = ()  # Unix times at which a process of the operator started
-    unfinished_counts: Mapping[str, Gauge] = field(
-        default_factory=dict
-    )  # of objects, by controller
+    unfinished_counts: Mapping[str, Gauge] = field(default_factory=dict)  # of objects, by controller
 
     @cached_property
     def downtimes(self) -> list[Stop]:
