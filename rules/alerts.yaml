@@ -281,7 +281,7 @@ groups:
           severity: warning
         annotations:
           summary: Objects of low priority get no reconcile worker.
-          description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} objects wait at low priority, because objects of priority 0 keep all workers busy. Finding priority-starvation: Low-priority objects get no reconcile worker. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: {{ $value | humanize }} objects wait at low priority, because objects of priority 0 keep all workers busy. Finding priority-starvation: Objects at low priority get no reconcile worker. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
           runbook: A restart puts all running RayJobs and RayServices at this priority. While they wait, a job's end or a service's failure can go unnoticed. With a watcher, the advisor's incident names them. Do not trust the wait histogram, which counts an object only after it leaves the queue.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
   - name: kuberay-advisor.alerts.client
@@ -610,7 +610,7 @@ groups:
           severity: warning
         annotations:
           summary: A key of low priority has waited for more than a resync period.
-          description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Low-priority objects get no reconcile worker. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
+          description: '{{ $labels.controller }}: the oldest key of priority {{ $labels.priority }} has been ready for {{ $value | humanizeDuration }}. Finding priority-starvation: Objects at low priority get no reconcile worker. The advisor''s standing recommendation says whether a setting should change, and to what: see the operator''s page, or the metric kuberay_advisor_recommended.'
           runbook: The advisor's web page Queues shows how many keys wait, and what overtakes them.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayExpectationBlocked
