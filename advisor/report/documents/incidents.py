@@ -23,7 +23,7 @@ def _make_row(incident: Incident) -> Row:
     return (
         Span(f"{format_utc(incident.since)} UTC", instant=format_instant(incident.since)),
         "ongoing" if incident.until is None else format_age(incident.until - incident.since),
-        name_late_kinds(incident) or "not counted",
+        name_late_kinds(incident) or ("not counted" if incident.has_late_requests else "none"),
         format_delay(incident),
         ("" if is_exact else "at least ") + format_age(incident.longest_seconds),
         cause,

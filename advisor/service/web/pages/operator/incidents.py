@@ -233,7 +233,10 @@ def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> I
     yield make_tile("length", "Length", _format_length(recorded), ("from ", make_time_span(incident.since)), "quarter")
     is_exact = incident.request_count is not None and not incident.is_lower_bound
     longest = ("" if is_exact else "at least ") + format_age(incident.longest_seconds)
-    if incident.request_count is None:
+    if not incident.has_late_requests:
+        yield make_tile("waited", "Late requests", "None", "the objects below are counted apart", "quarter")
+        title = "Time without a turn"
+    elif incident.request_count is None:
         yield make_tile("waited", "Waited", "Not counted", "metrics show no single requests", "quarter")
         title = "Operator delay"
     else:

@@ -11,7 +11,8 @@ from advisor.model.formatting import format_age, format_kind
 from advisor.model.report import Report
 from advisor.model.results.load_history import ControllerPriorities, KeyHistory, PriorityHistory
 from advisor.model.setting_table import SettingName
-from advisor.report.document_model import Block, Bullets, Fold, Headline, Html, Paragraph, Section
+from advisor.report.document_model import Block, Bullets, Fold, Headline, Html, Paragraph, Section, Span
+from advisor.report.summary.harm_wording import describe_harms
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.service_state import Service
 from advisor.service.web.json_values import MAX_KEYS, make_key_values, make_priority_values
@@ -61,6 +62,7 @@ def make_view(service: Service, name: str) -> View:
             queue_figures.list_charts(queue, queues.bounds, limits, _get_scrape_seconds(queues)), "queue"
         )
         figures = [queue_figures.make_table(queue), *queue_figures.list_remarks(queue), *_quote_starvation(report)]
+        figures += _link_harms(service, name)
         sections = [Section("Over time", [charts], "over-time", "plots"), Section("By priority", figures, "priorities")]
     sections += _list_load(service, name, span, keys)
     sections.append(Section("Details", list(_list_details(name, span, keys, queue, report)), "details"))
@@ -133,6 +135,14 @@ def _list_limits(service: Service, name: str, history: PriorityHistory, report: 
                 ends = zip(limits, history.bounds[1:], strict=True)
                 limits = [float(changed.before) if end <= change.since else limit for limit, end in ends]
     return tuple(limits)
+
+
+def _link_harms(service: Service, name: str) -> Iterator[Block]:
+    """Yield what the waits have done to objects in the ongoing incident, whose page names them."""
+    for recorded in service.store.record.get_ongoing(name).values():
+        link = Span(f"Incident {recorded.id}", href=url_for("pages.incident", number=recorded.id))
+        for harm in describe_harms(recorded.incident):
+            yield Paragraph((link, f": {harm.impact}."))
 
 
 def _quote_starvation(report: Report | None) -> Iterator[Block]:
