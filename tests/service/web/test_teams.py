@@ -41,3 +41,23 @@ def test_list_has_the_overviews_share_and_sorts_by_it() -> None:
     _, late, calm = page(world, "/?sort=share").rows
     assert (late[4], calm[4]) == ("91.6%", "100%")
     assert late[4] in page(world, "/operators/one").text
+
+
+def test_deleted_object_is_found_by_any_form_of_its_name_in_the_oldest_incident() -> None:
+    starts = (OBSERVED.start + 900.0 * number for number in range(1, 8))
+    world = make_world(*(Window(start, start + 300.0) for start in starts))
+    wait = next(row for row in page(world, "/incidents/1").rows if row[1] == "RayJob")
+    namespace, name = wait[0].split("/")
+    searches = (
+        f"?q={text}" for text in (name, name.upper(), wait[0], f"rayjob/{name}", f"{name}&namespace={namespace}")
+    )
+    for address in (*searches, f"/{namespace}/rayjob/{name}"):
+        assert page(world, f"/objects{address}").rows[1:] == [[*wait, "1"]]
+    assert [*wait, "1"] in page(world, f"/objects?q={name[1:]}").rows
+    for other in ("namespace=other", "kind=rayservice", "operator=other"):
+        assert page(world, f"/objects?q={name}&{other}").rows == []
+    assert world.client().get(f"/objects/{namespace}/rayservice/{name}").status_code == 404
+
+
+def test_search_without_a_result_says_what_the_record_keeps() -> None:
+    assert "longest waits of each incident" in page(make_world(PAST), "/objects?q=unheard-of").text

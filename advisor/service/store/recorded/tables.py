@@ -3,7 +3,7 @@
 import math
 import sqlite3
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple, TypeVar
 
 import msgspec
@@ -97,6 +97,19 @@ class Record:
             return IncidentDetails()
         details = self._read_details(recorded)
         return details if recorded.incident.until is not None else replace(details, delay=self._draw(recorded))
+
+    def search_details(
+        self, operator: str | None, words: Sequence[str]
+    ) -> Iterator[tuple[RecordedIncident, IncidentDetails]]:
+        """Yield the incidents whose stored details have all of some lower-case words anywhere, the newest first.
+
+        Only those are decoded, so that a search for one name can go through the whole record.
+        """
+        wanted = [word.encode(errors="replace") for word in words]
+        for recorded in self.list_incidents(operator, limit=-1):
+            row = self._read_details_row(recorded)
+            if row is not None and _may_have_words(row[1], wanted):
+                yield recorded, self._decode("incident_details", row, IncidentDetails) or IncidentDetails()
 
     def list_observed(self, operator: str, window: Window = _ALWAYS) -> list[Window]:
         """Return the parts of a window in which an operator's delay was observed."""
@@ -255,9 +268,11 @@ class Record:
         return make_chart(starts, self._read_intervals(recorded.operator, starts), list_gaps(observed, window))
 
     def _read_details(self, recorded: RecordedIncident) -> IncidentDetails:
+        return self._decode("incident_details", self._read_details_row(recorded), IncidentDetails) or IncidentDetails()
+
+    def _read_details_row(self, recorded: RecordedIncident) -> Any:
         with self._connections.read() as connection:
-            row = connection.execute("SELECT id, data FROM incident_details WHERE id = ?", (recorded.id,)).fetchone()
-        return self._decode("incident_details", row, IncidentDetails) or IncidentDetails()
+            return connection.execute("SELECT id, data FROM incident_details WHERE id = ?", (recorded.id,)).fetchone()
 
     def _write_details(self, recorded: RecordedIncident, details: IncidentDetails) -> None:
         with self._connections.write() as connection:
@@ -300,6 +315,14 @@ class Record:
         except (msgspec.MsgspecError, zlib.error, TypeError, UnicodeDecodeError) as error:
             self._unreadable.add(table, row_id, error)
             return None
+
+
+def _may_have_words(packed: bytes, words: Sequence[bytes]) -> bool:
+    try:
+        text = compression.unpack(packed).lower()
+    except (zlib.error, TypeError):
+        return True  # so that decoding it counts it as unreadable
+    return all(word in text for word in words)
 
 
 def _pack(value: object) -> bytes:

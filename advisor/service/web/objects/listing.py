@@ -73,7 +73,7 @@ def _make_list_view(service: Service, list_more: _ListMore) -> View:
     is_filtered = bool(query.text or query.filters)
     content: list[Block] = [_make_table(known, shown)]
     if not rows:
-        nothing = "It was not there at the last analysis." if "incident" in request.args else "No object matches."
+        nothing = "No object matches among those that were there at the last analysis."
         content = [Paragraph(nothing if is_filtered else "None is known.", style="empty")]
     content.append(make_pager(page, len(groups), lambda number: query.get_address(page=number)))
     title = f"{len(rows):,} matching" if is_filtered else "Not ready"

@@ -58,7 +58,8 @@ class KnownObjects:
         found = self.objects.find(key, request.args.get("operator", ""))
         if not found:
             why = "it was deleted, is newer than the last analysis, or its operator's objects are not all known"
-            abort(HTTPStatus.NOT_FOUND, f"the object {key!r} is unknown: {why}; the page Objects lists all")
+            kept = "of deleted objects, only the longest waits in incidents are kept"
+            abort(HTTPStatus.NOT_FOUND, f"the object {key!r} is unknown: {why}; {kept}; the page Objects lists all")
         return found
 
     def list_gaps(self) -> dict[str, list[str]]:

@@ -9,7 +9,7 @@ from functools import partial
 from flask import Blueprint, Response, abort
 
 from advisor.service.state.service_state import Service
-from advisor.service.web.objects import listing, object_page
+from advisor.service.web.objects import listing
 from advisor.service.web.page_layout import OPERATORS, View, find_asset, render_view
 from advisor.service.web.pages import about, changes, compare, data, findings, fleet, past_waits, whatif
 from advisor.service.web.pages.operator import advisory, incidents, overview, queues, reports
@@ -29,7 +29,7 @@ def create_pages(service: Service) -> Blueprint:
         "latest_report": ("/reports/latest/<path:name>", partial(reports.make_latest_view, draw=draw)),
         "report": ("/reports/<int:number>", partial(reports.make_report_view, draw=draw)),
         "advisory": ("/advisory/<path:name>", advisory.make_view),
-        "object": ("/objects/<path:key>", object_page.make_view),
+        "object": ("/objects/<path:key>", past_waits.make_object_view),
         "keys": ("/keys/<path:name>", queues.make_view),
         "priorities": ("/priorities/<path:name>", queues.make_view),
         "changes": ("/changes/<path:name>", changes.make_view),

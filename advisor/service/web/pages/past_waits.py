@@ -1,13 +1,18 @@
 """What the record has about a team or one of its objects, which outlasts the objects themselves."""
 
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
 
 from flask import request, url_for
 
-from advisor.report.document_model import Paragraph, Row, Section, Span, Table
+from advisor.model.incident import Request
+from advisor.report.document_model import Headline, Paragraph, Row, Section, Span, Table
+from advisor.service.record.follower import MAX_NAMED_REQUESTS
+from advisor.service.record.values import RecordedIncident
 from advisor.service.state.service_state import Service
-from advisor.service.web.objects.queries import ObjectQuery
+from advisor.service.web.objects import object_page
+from advisor.service.web.objects.queries import KnownObjects, ObjectQuery
+from advisor.service.web.page_layout import View
 from advisor.service.web.pages.operator.incidents import (
     REQUEST_HEADS,
     list_team_incidents,
@@ -17,32 +22,104 @@ from advisor.service.web.pages.operator.incidents import (
 
 _MAX_INCIDENTS: Final = 5
 _MAX_REQUESTS: Final = 20
+"""Of a team or a part of a name. An object's own name gives all of its requests."""
+_WHAT_IS_KEPT: Final = (
+    f"The record names the {MAX_NAMED_REQUESTS} longest waits of each incident that a watcher has measured. It keeps "
+    "no other wait by name, and neither the status nor the Events of a deleted object."
+)
+
+
+class _PastWait(NamedTuple):
+    """A late request, and its incident."""
+
+    recorded: RecordedIncident
+    late: Request
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The ways to write its object; the first is the key in the address of the object's page."""
+        kind, _, path = self.late.subject.casefold().partition(" ")
+        namespace, _, name = path.partition("/")
+        return f"{namespace}/{kind}/{name}", f"{kind}/{name}", path, name
+
+    def matches(self, query: ObjectQuery) -> bool:
+        """Whether its object has all words of a query, and its namespace and kind."""
+        namespace, kind, _ = self.names[0].split("/", 2)
+        if query.filters.get("namespace", namespace) != namespace or query.filters.get("kind", kind) != kind:
+            return False
+        return all(word in " ".join(self.names) for word in query.text.casefold().split())
 
 
 def list_sections(service: Service, query: ObjectQuery) -> Iterator[Section]:
-    """Yield late requests and incidents, if the query is a team's namespace or an object's ``namespace/name``."""
-    namespace, _, name = query.text.partition("/") if query.text else (query.filters.get("namespace", ""), "", "")
+    """Yield the late requests that match a search, and a team's incidents if the search is for its namespace."""
+    text = query.text.casefold()
+    namespace = text.removesuffix("/") or query.filters.get("namespace", "")
     if not namespace:
         return
     operator = query.filters.get("operator")
     incidents = list_team_incidents(service, operator, namespace)
+    if incidents:
+        yield from _list_team_sections(service, query, namespace, incidents)
+    elif text:
+        waits = _search(service, query)
+        named = [wait for wait in waits if text in wait.names]
+        yield _make_request_section(named or waits[:_MAX_REQUESTS], len(named or waits))
+
+
+def make_object_view(service: Service, key: str) -> View:
+    """Return the page of an object; of one that is gone, what the record has."""
+    operator = request.args.get("operator", "")
+    if KnownObjects.read(service).objects.find(key, operator):
+        return object_page.make_view(service, key)
+    query = ObjectQuery(key, {"operator": operator} if operator else {})
+    waits = [wait for wait in _search(service, query) if wait.names[0] == key]
+    if not waits:
+        return object_page.make_view(service, key)  # says why it is unknown
+    headline = Headline(f"{waits[0].late.subject} was not there at the last analysis, but its wait is on record")
+    data = {"objects": [], "late_requests": [{"incident": wait.recorded.id, "request": wait.late} for wait in waits]}
+    sections = [_make_request_section(waits, len(waits))]
+    return View(title=key, headline=headline, sections=sections, data=data, operator=waits[0].recorded.operator)
+
+
+def _search(service: Service, query: ObjectQuery) -> list[_PastWait]:
+    """Return the matching waits of all incidents, the newest incident first."""
+    parts = query.text.casefold().replace("/", " ").split()
+    found = service.store.record.search_details(query.filters.get("operator"), parts)
+    waits = (_PastWait(recorded, late) for recorded, details in found for late in details.requests)
+    return [wait for wait in waits if wait.matches(query)]
+
+
+def _list_team_sections(
+    service: Service, query: ObjectQuery, namespace: str, incidents: Sequence[RecordedIncident]
+) -> Iterator[Section]:
+    """Yield the latest incidents of a team, and its longest waits in those."""
+    operator = query.filters.get("operator")
     # A link from an incident names it, so that later incidents do not displace it.
     linked = request.args.get("incident", "")
     shown = sorted(incidents, key=lambda recorded: f"{recorded.id}" != linked)[:_MAX_INCIDENTS]
+    address = url_for("pages.incidents", operator=operator, namespace=namespace)
+    more = Paragraph(Span(f"All {len(incidents):,} on record", href=address), is_note=True)
+    listed = make_incident_list(shown, has_operators=operator is None)
+    yield Section(f"Incidents in which {namespace} waited", [listed, more], "incidents")
+
+    waits = [
+        _PastWait(recorded, late)
+        for recorded in shown
+        for late in service.store.record.get_details(recorded.id).requests
+        if f" {namespace}/" in late.subject
+    ]
+    yield _make_request_section(waits[:_MAX_REQUESTS], sum(recorded.teams[namespace] for recorded in incidents))
+
+
+def _make_request_section(waits: Sequence[_PastWait], total: int) -> Section:
+    if not waits:
+        return Section("Late requests", [Paragraph(f"None is on record. {_WHAT_IS_KEPT}", is_note=True)], "requests")
     rows: list[Row] = []
-    for recorded in shown:
-        requests = service.store.record.get_details(recorded.id).requests
-        of_team = (late for late in requests if f" {namespace}/" in late.subject)
-        wanted = [late for late in of_team if not name or late.subject.endswith(f"/{name}")]
+    for recorded, late in waits:
         link = Span(f"{recorded.id}", href=url_for("pages.incident", number=recorded.id))
-        rows += ((*row, link) for row in make_request_rows(recorded, wanted[: _MAX_REQUESTS - len(rows)]))
-    if shown and not name:
-        address = url_for("pages.incidents", operator=operator, namespace=namespace)
-        more = Paragraph(Span(f"All {len(incidents):,} on record", href=address), is_note=True)
-        listed = make_incident_list(shown, has_operators=operator is None)
-        yield Section(f"Incidents in which {namespace} waited", [listed, more], "incidents")
-    if rows:
-        total = sum(recorded.teams[namespace] for recorded in incidents)
-        note = "" if name or total <= len(rows) else f"{len(rows):,} of {total:,}: the longest of the latest incidents."
-        table = Table("Late requests", (*REQUEST_HEADS, "incident"), rows, (4,))
-        yield Section("Late requests", [table, Paragraph(note, is_note=True)], "requests")
+        rows += ((*row, link) for row in make_request_rows(recorded, [late]))
+    note = _WHAT_IS_KEPT
+    if total > len(rows):
+        note = f"{len(rows):,} of {total:,}: the longest of the latest incidents. Search for a name to find another."
+    table = Table("Late requests", (*REQUEST_HEADS, "incident"), rows, (4,))
+    return Section("Late requests", [table, Paragraph(note, is_note=True)], "requests")
