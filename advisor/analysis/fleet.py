@@ -155,6 +155,7 @@ def _summarise_readiness(recommendation: Recommendation | None) -> FleetReadines
         running_count=readiness.present.running_count,
         is_assumed=readiness.is_assumed,
         preparation=tuple(values.items()),
+        is_cpu_minimum=recommendation.preparation is not None and bool(recommendation.preparation.min_cpu_cores),
     )
 
 

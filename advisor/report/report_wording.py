@@ -20,8 +20,8 @@ from advisor.model.formatting import (
     get_setting_name,
 )
 from advisor.model.report import EpisodeReport, Figure, Report
-from advisor.model.results.fleet import FleetVerdict
-from advisor.model.setting_table import RESOURCE_LIMITS
+from advisor.model.results.fleet import FleetReadiness, FleetVerdict
+from advisor.model.setting_table import RESOURCE_LIMITS, SIZING_SETTINGS, SettingName
 from advisor.model.signal import MAX_SHOWN_SPREAD, Unit
 from advisor.model.start import START_PHASES, StartPhase
 
@@ -130,16 +130,34 @@ def profile_line(report: Report, *, verbose: bool = False) -> str:
     return f"Profile {used.name} ({used.title}): {used.why}."
 
 
+def format_advised_change(name: str, current: float | None, value: float | None) -> str:
+    """Format one advised change. An unknown CPU limit may be higher already, so its new value is a minimum."""
+    if name == SettingName.CPU and current is None and value:
+        return f"CPU limit to at least {format_setting(name, value)}"
+    return format_setting_change(name, current, value)
+
+
+def format_preparation(readiness: FleetReadiness) -> str:
+    """Format the values with which an operator is prepared for a burst."""
+    values = dict(readiness.preparation)
+    parts = []
+    for name in SIZING_SETTINGS:
+        if name in values:
+            bound = "at least " if name == SettingName.CPU and readiness.is_cpu_minimum else ""
+            parts.append(f"{get_setting_name(name)} {bound}{format_setting(name, values[name])}")
+    return ", ".join(parts)
+
+
 def format_setting_changes(advice: Advice | FleetVerdict) -> str:
     """Format the advised changes of settings; "" if there is none."""
     moved = ((name, knob) for name, knob in advice.knobs() if knob.moves)
-    return ", ".join(format_setting_change(name, knob.current, knob.value) for name, knob in moved)
+    return ", ".join(format_advised_change(name, knob.current, knob.value) for name, knob in moved)
 
 
 def summarise_advice(report: Report) -> str:
     """Summarise the advice: what to set, what to keep, or which figure would decide."""
     knobs = report.advice.knobs()
-    changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if knob.should_change]
+    changed = [format_advised_change(name, knob.current, knob.value) for name, knob in knobs if knob.should_change]
     first = report.findings[0]
     if report.advice.upgrade is not None:
         moved = format_setting_changes(report.advice)

@@ -64,6 +64,7 @@ class FleetReadiness(msgspec.Struct, frozen=True, kw_only=True):
     running_count: int
     is_assumed: bool
     preparation: tuple[tuple[str, float], ...] = ()  # each setting that it changes, with its new value
+    is_cpu_minimum: bool = False  # the present CPU limit is unknown, so keep it if it is above that of the preparation
 
 
 class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):

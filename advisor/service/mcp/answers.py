@@ -6,7 +6,6 @@ from itertools import islice
 from typing import Final
 
 from advisor.advice.load_model import DELAY
-from advisor.advice.loads.naming import format_values
 from advisor.analysis.whatif import wording as whatif_wording
 from advisor.analysis.whatif.answer import read_answer
 from advisor.diagnosis.leading import get_leading_incident
@@ -82,7 +81,7 @@ def _describe_verdict(verdict: FleetVerdict) -> Iterator[str]:
     moved = report_wording.format_setting_changes(verdict)
     purpose = " for the next such load" if moved and verdict.is_over else ""
     if verdict.readiness is not None and verdict.readiness.preparation:
-        yield f"optional, to prepare for a burst: {format_values(dict(verdict.readiness.preparation))}"
+        yield f"optional, to prepare for a burst: {report_wording.format_preparation(verdict.readiness)}"
     else:
         yield f"advised{purpose}: {moved or 'no change of settings'}"
 

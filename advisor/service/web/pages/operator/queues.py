@@ -123,7 +123,7 @@ def _make_headline(
     if queue is None or queue.wait_seconds_mean is None:
         return Headline(f"No queue wait is known for the {span.words}")
     wait = format_seconds(queue.wait_seconds_mean)
-    return Headline(f"{format_kind(queue.controller)}s waited {wait} for a worker, on average")
+    return Headline(f"{format_kind(queue.controller)}s waited {wait} on average for each reconcile")
 
 
 def _list_limits(service: Service, name: str, history: PriorityHistory, report: Report | None) -> Values:

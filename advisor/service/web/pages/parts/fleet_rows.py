@@ -7,7 +7,6 @@ from typing import Final, NamedTuple
 from flask import request, url_for
 from msgspec.structs import replace
 
-from advisor.advice.loads.naming import format_values
 from advisor.model.advice import DAY_SECONDS
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, format_age
@@ -16,7 +15,7 @@ from advisor.model.signal import Window
 from advisor.report.document_model import Chart, Line, Row, Span
 from advisor.report.rendering.html_renderer import render_line
 from advisor.report.rendering.markup import Markup, element
-from advisor.report.report_wording import format_setting_changes
+from advisor.report.report_wording import format_preparation, format_setting_changes
 from advisor.report.summary.incident_wording import format_share
 from advisor.service.state.collecting import COLLECTING, find_collecting
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds
@@ -199,7 +198,7 @@ class FleetRows:
 def _link_advice(row: ReportRow) -> Line:
     advisory, readiness = url_for("pages.advisory", name=row.operator), row.verdict.readiness
     if readiness is not None and readiness.preparation:
-        return Span(f"prepare for a burst: {format_values(dict(readiness.preparation))}", href=advisory)
+        return Span(f"prepare for a burst: {format_preparation(readiness)}", href=advisory)
     changes = format_setting_changes(row.verdict)
     return Span(use_arrows(f"set {changes}"), href=advisory) if changes else "nothing"
 
