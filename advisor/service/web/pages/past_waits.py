@@ -5,7 +5,9 @@ from typing import Final, NamedTuple
 
 from flask import request, url_for
 
+from advisor.model.harm import Harm
 from advisor.model.incident import Request
+from advisor.model.reason import ObjectId
 from advisor.report.document_model import Headline, Paragraph, Row, Section, Span, Table
 from advisor.service.record.follower import MAX_NAMED_REQUESTS
 from advisor.service.record.values import RecordedIncident
@@ -19,6 +21,7 @@ from advisor.service.web.pages.operator.incidents import (
     make_incident_list,
     make_request_rows,
 )
+from advisor.service.web.pages.parts.harms import list_harm_sections
 
 _MAX_INCIDENTS: Final = 5
 _MAX_REQUESTS: Final = 20
@@ -35,19 +38,27 @@ class _PastWait(NamedTuple):
     recorded: RecordedIncident
     late: Request
 
-    @property
-    def names(self) -> tuple[str, ...]:
-        """The ways to write its object; the first is the key in the address of the object's page."""
-        kind, _, path = self.late.subject.casefold().partition(" ")
-        namespace, _, name = path.partition("/")
-        return f"{namespace}/{kind}/{name}", f"{kind}/{name}", path, name
 
-    def matches(self, query: ObjectQuery) -> bool:
-        """Whether its object has all words of a query, and its namespace and kind."""
-        namespace, kind, _ = self.names[0].split("/", 2)
-        if query.filters.get("namespace", namespace) != namespace or query.filters.get("kind", kind) != kind:
-            return False
-        return all(word in " ".join(self.names) for word in query.text.casefold().split())
+class _Found(NamedTuple):
+    """What the incidents have about some objects, the newest incident first."""
+
+    waits: Sequence[_PastWait]
+    harms: Sequence[Harm]
+
+    @property
+    def subjects(self) -> list[str]:
+        """The object of each wait and each harm."""
+        return [*(wait.late.subject for wait in self.waits), *(harm.subject for harm in self.harms)]
+
+    def select_named(self, name: str) -> "_Found":
+        """Return the part about the objects that have exactly this name, in any way to write it."""
+        waits = [wait for wait in self.waits if name in _list_names(wait.late.subject)]
+        return _Found(waits, [harm for harm in self.harms if name in _list_names(harm.subject)])
+
+    def list_sections(self, limit: int | None = None) -> Iterator[Section]:
+        """Yield the harms and the waits, of each at most ``limit``."""
+        yield from list_harm_sections(self.harms[:limit])
+        yield _make_request_section(self.waits[:limit], len(self.waits))
 
 
 def list_sections(service: Service, query: ObjectQuery) -> Iterator[Section]:
@@ -61,9 +72,9 @@ def list_sections(service: Service, query: ObjectQuery) -> Iterator[Section]:
     if incidents:
         yield from _list_team_sections(service, query, namespace, incidents)
     elif text:
-        waits = _search(service, query)
-        named = [wait for wait in waits if text in wait.names]
-        yield _make_request_section(named or waits[:_MAX_REQUESTS], len(named or waits))
+        found = _search(service, query)
+        named = found.select_named(text)
+        yield from named.list_sections() if named.subjects else found.list_sections(_MAX_REQUESTS)
 
 
 def make_object_view(service: Service, key: str) -> View:
@@ -72,21 +83,43 @@ def make_object_view(service: Service, key: str) -> View:
     if KnownObjects.read(service).objects.find(key, operator):
         return object_page.make_view(service, key)
     query = ObjectQuery(key, {"operator": operator} if operator else {})
-    waits = [wait for wait in _search(service, query) if wait.names[0] == key]
-    if not waits:
+    found = _search(service, query).select_named(key)
+    if not found.subjects or key != _list_names(found.subjects[0])[0]:
         return object_page.make_view(service, key)  # says why it is unknown
-    headline = Headline(f"{waits[0].late.subject} was not there at the last analysis, but its wait is on record")
-    data = {"objects": [], "late_requests": [{"incident": wait.recorded.id, "request": wait.late} for wait in waits]}
-    sections = [_make_request_section(waits, len(waits))]
-    return View(title=key, headline=headline, sections=sections, data=data, operator=waits[0].recorded.operator)
+    headline = Headline(f"{found.subjects[0]} was not there at the last analysis, but its wait is on record")
+    waits = [{"incident": wait.recorded.id, "request": wait.late} for wait in found.waits]
+    data = {"objects": [], "late_requests": waits, "harms": found.harms}
+    return View(title=key, headline=headline, sections=list(found.list_sections()), data=data, operator=operator)
 
 
-def _search(service: Service, query: ObjectQuery) -> list[_PastWait]:
-    """Return the matching waits of all incidents, the newest incident first."""
+def _search(service: Service, query: ObjectQuery) -> _Found:
     parts = query.text.casefold().replace("/", " ").split()
-    found = service.store.record.search_details(query.filters.get("operator"), parts)
-    waits = (_PastWait(recorded, late) for recorded, details in found for late in details.requests)
-    return [wait for wait in waits if wait.matches(query)]
+    waits, harms = list[_PastWait](), list[Harm]()
+    for recorded, details in service.store.record.search_details(query.filters.get("operator"), parts):
+        waits += (_PastWait(recorded, late) for late in details.requests if _matches(late.subject, query))
+        harms += (harm for harm in details.harms if _matches(harm.subject, query))
+    return _Found(waits, harms)
+
+
+def _split_subject(subject: str) -> ObjectId:
+    kind, _, path = subject.casefold().partition(" ")
+    namespace, _, name = path.partition("/")
+    return ObjectId(kind, namespace, name)
+
+
+def _list_names(subject: str) -> tuple[str, ...]:
+    """Return the ways to write an object: as in the address of its page, as kubectl does, and the shorter ones."""
+    kind, namespace, name = _split_subject(subject)
+    return f"{namespace}/{kind}/{name}", f"{kind}/{name}", f"{namespace}/{name}", name
+
+
+def _matches(subject: str, query: ObjectQuery) -> bool:
+    """Whether an object has all words of a query, and its namespace and kind."""
+    kind, namespace, _ = _split_subject(subject)
+    if query.filters.get("namespace", namespace) != namespace or query.filters.get("kind", kind) != kind:
+        return False
+    names = " ".join(_list_names(subject))
+    return all(word in names for word in query.text.casefold().split())
 
 
 def _list_team_sections(
