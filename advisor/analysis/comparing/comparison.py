@@ -17,7 +17,7 @@ from advisor.analysis.comparing.figures import EVERYTHING, Obstacle, judge_figur
 from advisor.analysis.comparing.notes import list_costs, list_notes
 from advisor.analysis.comparing.predictions import check_predictions
 from advisor.analysis.comparing.quantities import compare_quantities
-from advisor.analysis.comparing.report_pair import ReportFigures, ReportPair, compare_load
+from advisor.analysis.comparing.report_pair import LoadComparison, ReportFigures, ReportPair, compare_load
 from advisor.analysis.options import ComparisonRules
 from advisor.diagnosis.leading import get_measured_period
 from advisor.model.advice import Capacity, RolloutTrial
@@ -177,13 +177,18 @@ def _explain_missing_partner(awaited: LoadDelay | None, busiest_after: LoadDelay
     return f"no similar load was served on both sides: the busiest was {before} before, and {after} after"
 
 
-def _find_other_times(pair: ReportPair, deciding: DelayChange) -> Iterator[Obstacle]:
+def _find_other_times(pair: ReportPair, deciding: DelayChange, counted: LoadComparison) -> Iterator[Obstacle]:
     """Yield an obstacle for each report whose figures are not about the load that decides."""
     for (name, view), load in zip(pair.sides, (deciding.before, deciding.after), strict=True):
         period = get_measured_period(view.report)
         served = load.until + load.typical_seconds
         if period is None or period.episode.window.end < load.since or period.episode.window.start > served:
             yield Obstacle(f"the figures {name} the change do not cover the compared load", EVERYTHING)
+    if counted.known and not counted.alike:
+        # `list_obstacles` says which figures that affects, but its counts would seem to contradict the verdict's.
+        yield Obstacle(
+            "they are means of each report's busiest period, and those periods had unequal work", frozenset()
+        )
 
 
 def _make_delay_quantity(change: DelayChange, rules: ComparisonRules) -> Quantity:
@@ -212,7 +217,7 @@ def _compare_figures(pair: ReportPair, rules: ComparisonRules, verdict: DelayVer
     load, deciding = compare_load(pair, rules), None if verdict is None else verdict.deciding
     obstacles = list(list_obstacles(pair, load, rules))
     if deciding is not None:
-        obstacles = [*_find_other_times(pair, deciding), *obstacles]
+        obstacles = [*_find_other_times(pair, deciding, load), *obstacles]
     unjudged = frozenset(scaling for obstacle in obstacles for scaling in obstacle.unjudged)
     quantities = compare_quantities(pair, load, rules, unjudged)
     if obstacles:

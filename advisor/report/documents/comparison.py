@@ -28,7 +28,7 @@ def make_comparison_document(comparison: Comparison, *, verbose: bool = False) -
     sections = [
         Section("Why", why, "why"),
         Section("Settings", [changes if settings else Paragraph("No known setting changed.")], "settings"),
-        Section("Load", [make_load_table(comparison)], "load"),
+        Section("Load", [make_load_table(comparison), *_note_other_load(comparison)], "load"),
         Section(
             ("Figures", Span(" (* decides)", views=~View.HTML)),
             list(_make_figures(comparison.quantities, verbose=verbose)),
@@ -57,6 +57,16 @@ def make_load_table(comparison: Comparison) -> Table:
     """Build the table of the load on both sides."""
     rows: list[Row] = [(*cells, Span(judged, "word")) for *cells, judged in map(wording.load_cells, comparison.load)]
     return Table("Load", wording.LOAD_HEADS, rows, (1, 2))
+
+
+def _note_other_load(comparison: Comparison) -> Iterator[Block]:
+    """Say that counts which are too different are not those of the verdict."""
+    has_own_evidence = bool(comparison.delays) or comparison.trial is not None
+    if has_own_evidence and any(measure.alike is False for measure in comparison.load):
+        note = (
+            "These counts are of each report's busiest period, like the other figures. The verdict does not use them."
+        )
+        yield Paragraph(note, is_note=True)
 
 
 def _make_figures(quantities: Sequence[Quantity], *, verbose: bool) -> Iterator[Block]:

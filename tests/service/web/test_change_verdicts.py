@@ -43,7 +43,7 @@ from tests.diagnosis.advising import make_inputs
 from tests.messages import Mentions
 from tests.service.web.api_answers import assert_matches_schema
 from tests.service.web.pages import page
-from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before
+from tests.service.web.setting_changes import BEGIN, RULES, Watched, advised, before, quiet
 from tests.service.web.simulated_changes import NAME, Run, period, watch
 
 
@@ -385,3 +385,21 @@ def test_advice_to_go_back_outlasts_the_incident_until_the_load_is_in_time_again
     calm = [operator.then(running(FindingCode.HEALTHY, qps=300, loads=())) for _ in range(3)]
     assert [(report.change, report.advice.qps.value) for report in calm] == [(None, 100)] * 3
     assert not operator.then(running(FindingCode.HEALTHY, qps=300)).advice.changes_settings
+
+
+def test_fold_of_a_change_has_the_loads_of_its_verdict() -> None:
+    after = advised(BEGIN + 1100.0)
+    fewer_pods = replace(after.figures["demand.pods_created"], value=123.0)
+    watched = Watched()
+    watched.sees(BEGIN, before())
+    watched.sees(BEGIN + 300.0, quiet(BEGIN + 270.0))
+    watched.sees(BEGIN + 1200.0, replace(after, figures=after.figures | {"demand.pods_created": fewer_pods}))
+    (change,) = watched.changes()
+    assert change.outcome is Outcome.BETTER
+    assert any(measure.alike is False for measure in change.measured.comparison.load)
+    shown = page(watched.world(), "/changes/one")
+    loads = [row[2] for row in shown.rows if row[0] in ("before", "after")]
+    assert len(loads) == 2
+    assert all(load in explain_verdict(change) for load in loads)
+    assert "123" not in shown.text
+    assert "too different" not in shown.text

@@ -10,7 +10,7 @@ from advisor.advice.action import asks_to_go_back
 from advisor.analysis.options import ComparisonRules
 from advisor.model.advice import Prediction
 from advisor.model.formatting import UNKNOWN, describe_quantity, format_age
-from advisor.model.results.comparison import Outcome, PredictionResult
+from advisor.model.results.comparison import Comparison, Outcome, PredictionResult
 from advisor.report.charts import Interval, draw_before_after
 from advisor.report.document_model import (
     Block,
@@ -30,6 +30,7 @@ from advisor.report.documents.comparison_wording import format_figure, make_list
 from advisor.report.report_wording import format_utc
 from advisor.report.summary.action_wording import describe_changes
 from advisor.report.summary.entries import choose_patches, make_patch_code
+from advisor.report.summary.load_wording import format_load_delay, name_load
 from advisor.service.state.change_forecasts import RESULTS, check_expectation
 from advisor.service.state.change_log import Change, list_changes
 from advisor.service.state.change_wording import VERDICTS, describe_forecast, explain_verdict, get_wait, judge_forecast
@@ -186,8 +187,21 @@ def _list_details(change: Change) -> Iterator[Block]:
     comparison = change.measured.comparison
     yield Bullets([line for _, lines in make_lists(comparison) for line in lines])
     yield Bullets([] if change.predicted.reason else unchecked_lines(comparison.predictions), is_note=True)
-    yield make_load_table(comparison)
+    yield from _list_compared_loads(comparison)
     link = Span("Full comparison", href=url_for("pages.compare", a=change.predicted.report, b=change.measured.report))
     before, after = make_time_span(change.predicted.time), make_time_span(change.measured.time)
     parts = (link, " of the reports at ", before, " and ", after, " (available while both are stored).")
     yield Paragraph(parts, is_note=True)
+
+
+def _list_compared_loads(comparison: Comparison) -> Iterator[Block]:
+    """Yield the loads on which the verdict rests. The reports' own counts can be of other times."""
+    if comparison.delays:
+        pair = comparison.delays[0]
+        rows: list[Row] = [
+            (side, make_time_span(load.since), name_load(load), format_load_delay(load))
+            for side, load in (("before", pair.before), ("after", pair.after))
+        ]
+        yield Table("Compared loads", ("side", "since", "load", "operator delay"), rows, (3,))
+    elif comparison.trial is None:
+        yield make_load_table(comparison)
