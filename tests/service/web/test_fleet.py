@@ -2,7 +2,9 @@
 
 import pytest
 
+from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.results.fleet import FleetKnob, FleetReadiness
 from advisor.model.signal import Window
 from advisor.report.rendering.markdown_text import escape_markdown
 from advisor.report.summary import make_summary
@@ -162,3 +164,17 @@ def test_kept_rows_follow_reports_and_time() -> None:
     assert "77 s" in change(0.0)
     assert "check the source" not in change(899.0)
     assert "check the source" in change(2.0)
+
+
+@pytest.mark.parametrize("present_cores", [None, 0.1])
+@pytest.mark.parametrize("is_preparation", [False, True])
+def test_cpu_limit_is_a_minimum_if_the_present_one_is_unknown(present_cores, is_preparation) -> None:
+    capability = {"kind": "RayJob", "burst_count": 9, "per_minute": 9, "running_count": 9, "is_assumed": False}
+    readiness = FleetReadiness(**capability, preparation=(("cpu_cores", 0.5),), is_cpu_minimum=present_cores is None)
+    knob = FleetKnob(direction=Direction.RAISE, current=present_cores, value=0.5)
+    advice = {"readiness": readiness} if is_preparation else {"cpu_cores": knob}
+    world = World()
+    world.analysed("one", severity=Severity.INFO, finding=FindingCode.HEALTHY, **advice)
+    text = page(world, "/").text
+    assert "0.5 cores" in text
+    assert ("at least 0.5 cores" in text) == (present_cores is None)

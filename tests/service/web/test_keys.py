@@ -130,6 +130,13 @@ class TestSidecar:
         name, *_, why = page(world, "/queues/one").rows[1]
         assert (name, why) == ("n/a", Mentions("Hot key since before ... written by annotator"))
 
+    def test_formerly_hot_key_shows_the_share_that_it_reached(self) -> None:
+        world = World(kind=SIDECAR)
+        views = [keys_view(key("n/a", busy), key("n/b", 1.0), hot_keys=(hot("n/a"),)) for busy in (1.0, 2.0)]
+        store_views(world, [*views, *(keys_view(key("n/a", 2.0), key("n/b", busy)) for busy in (1.0, 1.0, 100.0))])
+        name, _, share, why = page(world, "/queues/one").rows[1]
+        assert (name, share, why) == ("n/a", "1%", Mentions("reached 100%"))
+
     def test_formerly_hot_key_shows_its_duration(self) -> None:
         world = World(kind=SIDECAR)
         views = [keys_view(key("n/a", busy), hot_keys=(hot("n/a"),) if busy < 3.0 else ()) for busy in (1.0, 2.0, 3.0)]

@@ -48,7 +48,10 @@ def describe_driver(key: KeyPast) -> Line:
     driver = f", written by {', '.join(key.writers)}" if key.writers else ""
     driver = f", in a loop: {key.loop}" if key.loop else driver
     if key.hot_since is None:
-        return f"Was a hot key for {format_age(key.hot_seconds)}{driver}"
+        # Its share of the whole period can be tiny, which would not explain why it was hot.
+        peak = max(filter(None, key.shares), default=0.0)
+        at_peak = f"; its share reached {peak:.0%}" if peak > (key.busy_share or 0.0) else ""
+        return f"Was a hot key for {format_age(key.hot_seconds)}{driver}{at_peak}"
     since = " since before " if key.hot_throughout else " since "
     return Span("Hot key", "stale"), since, make_minute_span(key.hot_since), driver
 
