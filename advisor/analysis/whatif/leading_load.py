@@ -26,6 +26,7 @@ from advisor.model.readiness import Readiness
 from advisor.model.report import Report
 from advisor.model.setting_table import FLAG_SETTINGS, SettingName
 from advisor.model.setting_values import UNLIMITED, SettingValues
+from advisor.model.signal import Window
 from advisor.report.forecast_wording import make_burst_forecast, name_burst
 from advisor.simulator.parameters import OperatorSettings
 
@@ -55,6 +56,12 @@ class LeadingLoad(msgspec.Struct, frozen=True, kw_only=True):
         reproduction = self.reproduction
         base = OperatorSettings() if reproduction is None else reproduction.point.settings
         return apply_values(base, self.settings.values)
+
+    def is_within(self, window: Window) -> bool:
+        """Whether the load came in a window of the input. A preparation's burst has never come."""
+        if self.kept is None:
+            return self.readiness is None
+        return self.kept.model.window.overlap(window.start, window.end) > 0.0
 
     def forecast(self, settings: OperatorSettings, *, has_interval: bool = True) -> DelayForecast | None:
         """Return the mean operator delay with these settings; None if the recommendation's method cannot tell."""

@@ -104,7 +104,8 @@ def _make_forecast(
     yield Table("Every combination", [*heads, "note"], lines, range(len(heads)), styles, views=views)
     yield Paragraph(wording.INTERVAL_NOTE, is_note=True, views=views)
     if result.advised is not None and wording.has_leading_delays(result):
-        yield Paragraph(f"The delay is that of {result.advised.load}.", is_note=True, views=views)
+        about = wording.describe_other_load(result) or f"The delay is that of {result.advised.load}."
+        yield Paragraph(about, is_note=True, views=views)
     used = "".join(map(_select_marks, rows))
     legend = [
         (Span(_WORD_BY_MARK[mark], "code"), f": {text}") for mark, text in wording.make_legend(result) if mark in used

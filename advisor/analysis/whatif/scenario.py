@@ -118,7 +118,7 @@ def scenario_from_inputs(
         scenario = scenario_from_points(points, (*list_measured_values(points[0]), *further), noted, progress)
         analysed = analysed or analyse_input(source, Options())
         # Several inputs calibrate the model better than the one that the recommendation has.
-        return replace(scenario, advised=analysed.advised, leading=None if inputs[1:] else analysed.leading)
+        return _add_advice(scenario, window, analysed.advised, None if inputs[1:] else analysed.leading)
     calibration = _calibrate(points, progress)
     first, notes = points[0], (*calibration.notes, *noted)
     name, file = load
@@ -255,7 +255,14 @@ def scenario_from_snapshot(snapshot: WhatIfSnapshot, progress: Progress = ignore
         fitted = fit_point_to_rates(snapshot.name, snapshot.rates)
         point, notes = fitted.loaded.point, (fitted.note,)
     scenario = scenario_from_points((point,), (*list_measured_values(point), *snapshot.beside), notes, progress)
-    return replace(scenario, advised=snapshot.advised, leading=snapshot.leading)
+    return _add_advice(scenario, snapshot.window, snapshot.advised, snapshot.leading)
+
+
+def _add_advice(scenario: Scenario, window: Window, advised: Advised | None, leading: LeadingLoad | None) -> Scenario:
+    """Return the scenario of the load in a window with the recommendation, which may be about another load."""
+    if advised is not None and leading is not None:
+        advised = msgspec.structs.replace(advised, is_other_load=not leading.is_within(window))
+    return replace(scenario, advised=advised, leading=leading)
 
 
 def _restore_scenario(snapshot: WhatIfSnapshot, point: OperatingPoint, calibration: Calibration) -> Scenario:

@@ -126,6 +126,16 @@ def has_leading_delays(result: WhatIf) -> bool:
     return any(cell.forecast is not None for cell in result.cells if not cell.is_now)
 
 
+def describe_other_load(result: WhatIf) -> str:
+    """Say that only the delay is that of the recommendation's load; "" if all figures are of one load."""
+    if result.advised is None or not result.advised.is_other_load or not has_leading_delays(result):
+        return ""
+    return (
+        f"Only the operator delay is forecast for {result.advised.load}. All other figures are for the load that was "
+        "observed last, which may gain much less."
+    )
+
+
 def describe_now(result: WhatIf, quantity: str) -> str:
     """Describe a quantity with the settings in force: as measured, else as modelled; "" if it is neither."""
     if (measured := result.get_measured(quantity)) is not None:

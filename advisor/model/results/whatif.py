@@ -96,6 +96,7 @@ class Advised(msgspec.Struct, frozen=True, kw_only=True):
     summary: str = ""  # the recommendation in one line, which may also be a preparation
     load: str = ""  # the name of the load for which the recommendation gives its forecast
     forecast: DelayForecast | None = None  # that forecast
+    is_other_load: bool = False  # whether the other figures of the result are of another load than that
 
 
 class WhatIf(msgspec.Struct, frozen=True, kw_only=True):

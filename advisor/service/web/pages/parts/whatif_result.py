@@ -11,6 +11,7 @@ from advisor.analysis.whatif.wording import (
     INTERVAL_NOTE,
     describe_calibration,
     describe_load,
+    describe_other_load,
     describe_settings,
     describe_unfinished,
     format_interval,
@@ -85,7 +86,10 @@ def result_sections(
     if limitations := list(_list_limitations(now, then, around, report)):
         yield Section("Limitations", [Bullets(limitations)], "guards")
     figures = Fold("Queue wait, time until ready and use of resources", list(_prediction(answer, now, then)))
-    yield Section("Other figures", [figures], "prediction")
+    if other_load := describe_other_load(answer):
+        yield Section("Another load: the last observed", [Paragraph(other_load), figures], "prediction")
+    else:
+        yield Section("Other figures", [figures], "prediction")
     if around is not None:
         yield from _render_alternatives(answer, around, link, selected)
     yield Section("Basis of the model", [Fold("The simulated load and its parameters", list(_basis(answer)))], "basis")
@@ -127,10 +131,16 @@ def _change(before: Interval | None, after: Interval | None) -> str:
         return UNKNOWN
     if abs(after.value - before.value) <= _SAME_RATIO * max(abs(before.value), abs(after.value)):
         return "same"
+    if _includes(before, after.value) and _includes(after, before.value):
+        return "within the noise"
     if before.value <= 0.0 or after.value <= 0.0:
         return "more" if after.value > before.value else "less"
     ratio = after.value / before.value
     return f"{ratio:.1f} times" if ratio >= _MIN_FACTOR else f"{ratio - 1.0:+.0%}"
+
+
+def _includes(interval: Interval, value: float) -> bool:
+    return interval.low is not None and interval.high is not None and interval.low <= value <= interval.high
 
 
 def _list_limitations(
@@ -199,6 +209,7 @@ def _get_rate(cell: SettingsCell) -> float:
 
 def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selected: str) -> Iterator[Section]:
     now, then = _get_cells(answer)
+    of_load = ", for the last observed load" if describe_other_load(answer) else ""
     limit = then.cpu_limit_cores
     shown = _with_limit(around, limit)
     unfinished = describe_unfinished(around).replace("Interrupted", "Stopped at the time limit")
@@ -208,13 +219,13 @@ def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selecte
     if maps:
         about += " Select a cell to see all its figures."
         content = [*notes, Html(element("div", maps, class_="charts")), Paragraph(about, is_note=True)]
-        yield Section("Queue wait by concurrency and QPS", content, "map")
+        yield Section(f"Queue wait by concurrency and QPS{of_load}", content, "map")
     cell = next((cell for cell in shown.cells if name_cell(cell) == selected), None)
     if cell is not None:
-        yield Section("The selected settings", list(_prediction(answer, now, cell)), "cell")
+        yield Section(f"The selected settings{of_load}", list(_prediction(answer, now, cell)), "cell")
     curves = blocks(_curves(shown, now, then))
     if curves:
-        yield Section("By concurrency", [*notes, Html(element("div", curves, class_="charts"))], "curves")
+        yield Section(f"By concurrency{of_load}", [*notes, Html(element("div", curves, class_="charts"))], "curves")
 
 
 def _with_limit(around: WhatIf, limit: float | None) -> WhatIf:
