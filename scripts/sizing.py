@@ -71,12 +71,11 @@ CPU is the mean over the load. Memory is for Pods of unknown size, and encloses 
 ## Compared with the real operator
 
 Each row is one run of the real KubeRay 1.8.0 in [the lab](../lab/trials.md), with three worker Pods a cluster.
-The lab's API server is real too, but slow, because it shares two cores with the operator. So the simulated columns use
-options that imitate it: the column "created a second" as `--per-second`, and
+The simulated columns imitate its small API server, with the column "created a second" as `--per-second`, and
 `--request-ms {request_ms} --api-writes-per-second {capacity} --pod-start {pod_start:g}s --pod-bytes {pod_bytes}`.
 
 `--request-ms` and `--api-writes-per-second` were fitted to the rows marked "calibration", so only the other rows test
-the forecast of "all ready". The bounds of CPU and memory were chosen with all these runs. How memory grows with larger
+the forecast of "all ready". The bounds of CPU and memory are fitted to all rows. How memory grows with larger
 Pods was not measured.
 
 {recorded}
@@ -95,14 +94,9 @@ whose images had to be pulled, and the run time of all jobs to the row of 200.
 
 {jobs}
 
-Two things that were not published could each explain why 5,000 RayJobs took longer:
-
-- **The time of a dashboard call.** In 1.1.1 a single worker polls the Ray dashboard of every running job, so that time
-  counts thousands of times in each round. The workload files assume none; the last column has one fitted value.
-- **The nodes.** The 15,000 Pods request 2 GiB each, 29 TiB in all. The simulator never lacks a node.
-
-The results for 10,000 are left out. The RayJobs' wait has the same nine decimals as that of 5,000, and 40,000 Pods
-of RayClusters cannot be created in the published 1,604 s at QPS 20.
+With thousands of running RayJobs, the forecast depends on the time of a dashboard call. That was not published, so the
+last column has a fitted value. The simulator also never lacks a node. The published results for 10,000 objects are
+inconsistent, and are left out.
 
 `make sizing` writes this page.
 """

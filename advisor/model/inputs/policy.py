@@ -34,8 +34,9 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     noticed_gain_seconds: float = 1.0
     """Time that new settings have to save at least: a change costs a restart of the operator."""
     first_step_workers: Positive = 10.0
-    """Workers that may be advised before any parallel writes were measured, and the fewest for a backlog that needs
-    more than it has: the example in Ray's manual (ray-project/ray#55236)."""
+    """Workers of the first step for a late load, before any parallel writes were measured, and the fewest for a backlog
+    that needs more than it has: the example in Ray's manual (ray-project/ray#55236). A preparation on a quiet day is no
+    such step: it may have up to 16 workers, or more for a larger `planned_burst`."""
     max_write_seconds: Positive | None = None
     """Time that the creation of a Pod may take after a step, if the API server or a webhook turns out to be full
     already. So slow writes make a step smaller, and a step after which Pods queue for longer is taken back. It is unset
