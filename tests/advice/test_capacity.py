@@ -342,3 +342,16 @@ def test_failures_count_beyond_chance(before, after, has_more):
 def test_capacity_is_described_with_its_failures(unchecked_count, names_webhook):
     text = describe_capacity(learn(ONE, replace(TIMING_OUT, unchecked_count=unchecked_count)))
     assert ("240 of 480" in text, "webhook" in text) == (True, names_webhook)
+
+
+@pytest.mark.parametrize(("unchecked_count", "workers"), [(400, 3), (0, 8)])
+def test_workers_that_served_before_a_webhook_shrank_do_not_end_the_step_back(unchecked_count, workers):
+    shrunk = make_pods(16, 2.0, failed_count=400, unchecked_count=unchecked_count)
+    assert list_advised(follow(make_pods(10, 10.0), make_pods(16, 16.0), shrunk))["concurrency"] == workers
+
+
+@pytest.mark.parametrize(("pods_per_second", "harmful_workers"), [(2.0, 16), (8.0, None)])
+def test_quick_row_of_few_workers_clears_many_only_if_it_exceeds_their_rate(pods_per_second, harmful_workers):
+    history = (make_pods(1, 1.0), make_pods(16, 4.0), make_pods(4, 1.0), make_pods(4, pods_per_second))
+    capacity = learn(*(replace(make_row(pods), can_skip_unseen=True) for pods in history))
+    assert (capacity and capacity.tried_workers) == harmful_workers

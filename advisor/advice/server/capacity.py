@@ -64,6 +64,7 @@ def _search_workers(harm: Capacity, failed_workers: float, rows: Sequence[Row]) 
 
     If those workers have not even queued since the harm, the result is halfway to the workers that failed, by ratio.
     """
+    rows = _drop_better_times(harm, rows)
     below = [row for row in rows if row.pressure is Pressure.BACKLOG and row.workers < failed_workers]
     served_workers = max((row.workers for row in below if not row.pods.failed_count), default=0.0)
     workers = max(harm.workers, served_workers)
@@ -78,6 +79,18 @@ def _search_workers(harm: Capacity, failed_workers: float, rows: Sequence[Row]) 
     if harm.lets_pods_skip:  # no step back undoes that, so the measured rate has to answer all workers in time
         halfway = min(halfway, (pods.per_second * TIMEOUT_SHARE * harm.after.seconds) // 1.0)
     return max(workers, halfway)
+
+
+def _drop_better_times(harm: Capacity, rows: Sequence[Row]) -> list[Row]:
+    """Return the rows since the server last had clearly more capacity than during a harm.
+
+    A webhook that has judged 15 Pods a second would answer 16 parallel Pods in about a second. If these now take 3 s,
+    it has shrunk, and the workers that served before prove nothing.
+    """
+    min_per_second = CLEAR_FACTOR * harm.after.parallel / harm.after.seconds
+    earlier = (row for row in rows if row.until < harm.time and not row.pods.is_blurred)
+    better_until = max((row.until for row in earlier if row.pods.per_second >= min_per_second), default=-math.inf)
+    return [row for row in rows if row.until > better_until]
 
 
 def describe_capacity(capacity: Capacity) -> str:

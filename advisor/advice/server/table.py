@@ -16,7 +16,14 @@ import msgspec
 from msgspec.structs import replace
 
 from advisor.advice.server.capacity import find_capacity
-from advisor.advice.server.rows import MIN_SERVED_WRITES, SAME_FACTOR, Pressure, Row, has_more_failures
+from advisor.advice.server.rows import (
+    MIN_SERVED_WRITES,
+    SAME_FACTOR,
+    Pressure,
+    Row,
+    gets_as_many_through,
+    has_more_failures,
+)
 from advisor.model.advice import CREATIONS_PER_POD, KEPT_SECONDS, Capacity, Recommendation, Writes
 
 _MAX_RECENT_ROWS: Final = 3
@@ -62,11 +69,21 @@ def _drop_contradicted(rows: Sequence[Row], new: Row, capacity: Capacity | None)
     if capacity is None or new.since < capacity.time or new.pods.is_blurred:
         return rows
     if _gets_more_through(new, rows, capacity):
-        return [row for row in rows if not _was_limited(row.pods, new.pods)]
+        return [row for row in rows if not _was_limited(row.pods, new.pods) or _is_beyond(row, new, capacity)]
     has_as_many = new.pressure is Pressure.BACKLOG and new.workers >= capacity.tried_workers
     if has_as_many and not new.pods.failed_count and _has_ended_failures(new.pods, capacity.after):
         return [row for row in rows if not row.pods.failed_count or row.workers > new.workers]
     return rows
+
+
+def _is_beyond(row: Row, new: Row, capacity: Capacity) -> bool:
+    """Whether a row had more workers than a refuted capacity, and the new row has not clearly exceeded its rate.
+
+    Suppose that 16 workers did harm at 4 Pods a second, and then 4 workers at 1. If these now get 2 through, that
+    clears the 4 workers, but says nothing about 16.
+    """
+    had_more_workers = row.workers > max(capacity.tried_workers, new.workers)
+    return had_more_workers and gets_as_many_through(row.pods, new.pods)
 
 
 def _has_ended_failures(pods: Writes, failed: Writes) -> bool:
