@@ -264,14 +264,15 @@ class LoadModel:
         A controller needs its busy workers divided by the target utilisation, or the workers for its steady work if
         those are more. The controller that needs most decides. During a burst, a controller that usually polls is
         mostly busy with writes. So it counts in a burst only if it spends its time on slow calls to other services.
+        Only the time of a poll itself counts, not that of the writes between the polls (`Queue.poll_share`).
         """
         needed_workers = 0.0
         for queue in self.queues:
-            is_polling = queue.waits_for_calls or (queue.mostly_reads and not self.is_burst)
+            is_polling = queue.waits_for_calls or (queue.max_rate_factor is not None and not self.is_burst)
             if is_polling:
                 busy_workers = (queue.utilisation or 0.0) * queue.working_workers
                 workers_at_target = busy_workers / self._policy.target_utilisation
-                needed_workers = max(needed_workers, workers_at_target, queue.steady_workers)
+                needed_workers = max(needed_workers, queue.poll_share * max(workers_at_target, queue.steady_workers))
         return needed_workers
 
     @cached_property

@@ -96,7 +96,9 @@ def test_curve_falls_through_the_forecast(shape, workers):
 
 
 def test_promise_names_the_unknown_setting_that_it_rests_on():
-    polls = load_of(saturated("rayjob"), loaded_client(), settings(concurrency=1.0, qps=None, burst=None))
+    polls = load_of(
+        saturated("rayjob"), loaded_client(api_seconds=1.0), settings(concurrency=1.0, qps=None, burst=None)
+    )
     standing = decide([polls]).recommendation
     assert standing.meets_objective
     assert "QPS" in describe_status(standing)

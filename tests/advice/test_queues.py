@@ -328,3 +328,18 @@ def test_objects_bound_the_workers_that_can_be_busy(objects, keys):
 def test_only_controllers_with_slow_calls_wait_for_them(share, callers):
     queues = measure_all(saturated(), saturated("rayjob"), budget(external=estimated("external", share, low=share)))
     assert [queue.controller for queue in queues if queue.waits_for_calls] == callers
+
+
+@pytest.mark.parametrize(
+    ("requests", "share"),
+    [
+        pytest.param({"api_seconds": 10.0}, 0.9, id="few writes"),
+        pytest.param({"api_seconds": 90.0}, 0.1, id="a burst at a full API server"),
+        pytest.param({"api_seconds": 150.0}, 0.0, id="Events are sent beside the workers"),
+        pytest.param({"api_seconds": None, "write_requests_per_second": 1.5}, 0.25, id="untimed writes"),
+    ],
+)
+def test_poll_takes_only_the_time_that_api_requests_leave(requests, share):
+    jobs = controller("rayjob", busy_worker_seconds=100.0, **POLLS)
+    queue = measure(jobs, loaded_client(limiter_wait_seconds=0.0, **requests))
+    assert queue.poll_share == pytest.approx(share)

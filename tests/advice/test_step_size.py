@@ -219,3 +219,10 @@ def test_trials_decide_whether_to_go_to_a_capacity(known, workers, then):
     models, inputs = make_models([known], workers)
     sizing = capacity_step.find_step_to_capacity(models, find_limits(inputs), inputs)
     assert (sizing and sizing.concurrency) == then
+
+
+@pytest.mark.parametrize(("poll_share", "workers"), [(0.1, 32), (0.6, 64), (0.9, math.inf)])
+def test_only_the_time_of_a_poll_itself_exceeds_a_step(poll_share, workers):
+    jobs = make_queue(10.0, controller="rayjob", steady_speedup=10.0, max_rate_factor=5.0, poll_share=poll_share)
+    known = make_kept(replace(occur(10), writes=None), load=STEADY, queues=(jobs,))
+    assert get_step_workers(known, policy=Policy()) == workers

@@ -13,6 +13,7 @@ import msgspec
 from advisor.advice.loads.usage import (
     estimate_max_server_speedup,
     estimate_stretch,
+    measure_poll_share,
     measure_used_cores,
     measure_used_qps,
 )
@@ -32,6 +33,8 @@ _MIN_OVERLOAD_FACTOR: Final = 1.1
 """Arriving work counts as too much for the workers only if it needs at least this many times the workers that there
 are. A smaller excess may come from the rounding of rates. This margin applies only to a controller that is short of
 workers, and not if a facts file shows that its queue keeps growing."""
+_MIN_READING_SHARE: Final = 0.75
+"""A controller mostly reads if its polls take at least this share of its mean reconcile."""
 LONGEST_WAIT_FACTOR: Final = 2.0
 """When a burst arrives, its first request does not wait at all, and its last request waits twice as long as the mean.
 This factor converts between the mean wait and the longest wait."""
@@ -136,6 +139,7 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     waits_for_calls: bool = False
     poll_seconds: float | None = None  # the pause between two polls of an object
     polled_count: float | None = None  # the mean number of objects that are polled, by Little's law
+    poll_share: float = 1.0  # for a controller that polls, the share of its mean reconcile that a poll itself takes
     # The time that the workers need for the objects that still wait when the data ends. It is None if no more objects
     # wait than there are workers, if `is_held`, or if this is not the last period of the samples. No advice reads it,
     # but it is a released key of exported histories.
@@ -184,7 +188,8 @@ class Queue(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
         More workers for such a controller add hardly any parallel writes.
         """
-        return self.waits_for_calls or self.max_rate_factor is not None
+        has_calls = self.waits_for_calls or self.max_rate_factor is not None
+        return has_calls and self.poll_share >= _MIN_READING_SHARE
 
     @property
     def steady_workers(self) -> float:
@@ -363,6 +368,7 @@ def _measure_queue(case: Case, controller: ControllerSignals, workers: float, po
         waits_for_calls=controller in case.external_controllers and bool(causes.is_external_bound(case)),
         poll_seconds=poll_seconds,
         polled_count=polled_count,
+        poll_share=1.0 if poll_seconds is None else measure_poll_share(case, controller),
         # Behind a few very long reconciles, the mean time of a reconcile says nothing about the time that is left.
         left_seconds=None if is_held else _estimate_left_seconds(case, controller, workers),
         is_held=is_held,

@@ -16,7 +16,9 @@ from typing import Final
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.work import Purpose
 from advisor.model.setting_table import SettingName
+from advisor.model.signals import ControllerSignals
 
 _MIN_LIMITER_SHARE: Final = 0.5
 """If the client limiter is proven to be the bottleneck but its waits are not measured, the workers are taken to spend
@@ -76,6 +78,39 @@ def _estimate_limiter_share(case: Case, workers: float) -> float:
     write_seconds = signals.client.write_api_seconds_mean.or_else(case.thresholds.usual_write_seconds)
     served_share = write_seconds * signals.settings.values.get_limit(SettingName.QPS) / workers
     return max(_MIN_LIMITER_SHARE, 1.0 - served_share)
+
+
+def measure_poll_share(case: Case, controller: ControllerSignals) -> float:
+    """Return the share of a controller's mean reconcile that a poll itself is known to take.
+
+    A poll asks Ray's dashboard, and writes nothing. But during a burst, the same controller also creates objects. If
+    its mean reconcile then takes 500 ms at a full API server, and a poll takes 50 ms, the share is 0.1. The log times
+    the polls. Metrics show only the time that API requests leave unexplained. A facts file describes no burst.
+    """
+    reconcile_seconds = controller.work_seconds_mean.value
+    if case.scrapes is None or not reconcile_seconds:
+        return 1.0
+    share = _estimate_share_without_writes(case)
+    work = case.signals.work.get(controller.controller)
+    if work is not None and work.poll_count:
+        poll_seconds = work.seconds.get(Purpose.POLLS, 0.0) / work.poll_count
+        share = max(share, poll_seconds / reconcile_seconds)
+    return min(1.0, max(0.0, share))
+
+
+def _estimate_share_without_writes(case: Case) -> float:
+    """Return the share of their time that the controllers which call other services spend outside API requests."""
+    client = case.signals.client
+    calling_seconds = sum(caller.busy_worker_seconds.or_else(0.0) for caller in case.external_controllers)
+    if client.api_seconds.known and calling_seconds:
+        busy_seconds = sum(controller.busy_worker_seconds.or_else(0.0) for controller in case.signals.controllers)
+        request_seconds = client.api_seconds.or_else(0.0) + client.limiter_wait_seconds.or_else(0.0)
+        return (busy_seconds - request_seconds) / calling_seconds
+    # KubeRay before 1.7 does not time its API requests. Unless calls hang, each write may have taken a whole reconcile.
+    reconciles_per_second = sum(caller.reconciles_per_second.or_else(0.0) for caller in case.external_controllers)
+    if causes.calls_never_end(case) or not reconciles_per_second:
+        return 1.0
+    return 1.0 - client.write_requests_per_second.or_else(0.0) / reconciles_per_second
 
 
 def measure_used_qps(case: Case, policy: Policy) -> float | None:

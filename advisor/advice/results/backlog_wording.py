@@ -47,7 +47,9 @@ def explain_needed_workers(backlog: Backlog, chosen: Sizing, inputs: AdviceInput
     """
     demand = backlog.find_largest_demand(inputs.policy)
     needed_workers = demand.count_needed_workers(inputs.policy)
-    text = _explain_demand(demand, format_amount(needed_workers), is_late=backlog.is_late)
+    queues = (queue for queue in backlog.load.queues if queue.controller == demand.work.controller)
+    has_writes = any(queue.poll_seconds and not queue.mostly_reads for queue in queues)
+    text = _explain_demand(demand, format_amount(needed_workers), is_late=backlog.is_late, has_writes=has_writes)
     if round(needed_workers) > chosen.concurrency:
         return f"{text} This step goes only to {chosen.concurrency:g}."
     if 2.0 * needed_workers < chosen.concurrency:
@@ -55,7 +57,7 @@ def explain_needed_workers(backlog: Backlog, chosen: Sizing, inputs: AdviceInput
     return text
 
 
-def _explain_demand(demand: Demand, needed_workers: str, *, is_late: bool) -> str:
+def _explain_demand(demand: Demand, needed_workers: str, *, is_late: bool, has_writes: bool = False) -> str:
     """Say which work calls for the needed number of workers, which the caller has already formatted.
 
     If the polls (the regular reconciles of running objects) need more workers than the new work does, the text names
@@ -66,7 +68,8 @@ def _explain_demand(demand: Demand, needed_workers: str, *, is_late: bool) -> st
     # The figures leave out the time in which workers only wait for the client limiter or the CPU quota.
     share = demand.working_share
     if work.polling_workers > work.arriving_workers:
-        polls = f"The polls of the running {format_kind(work.controller)}s"
+        reconciles = "polls and writes" if has_writes else "polls"
+        polls = f"The {reconciles} of the running {format_kind(work.controller)}s"
         polling_workers = format_amount(share * work.polling_workers)
         return f"{polls} need {polling_workers} reconcile workers, and {needed_workers} with room."
 
