@@ -23,7 +23,7 @@ class WebhookLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     since: float
     until: float
-    call_count: float
+    call_count: float  # if no call was read, one for each of the operator's Pods
     call_seconds: float  # of all those calls together
     failed_ratio: float = 0.0  # the share of the calls that failed open, or whose timeout refused a Pod
     own_ratio: float = 1.0  # the share of the calls that can have been the operator's
@@ -31,9 +31,15 @@ class WebhookLoad(msgspec.Struct, frozen=True, kw_only=True):
     pod_count: int = 0  # of the operator
     pod_seconds: float | None = None  # the most that the webhook can have spent on one; null in earlier releases
 
+    def __post_init__(self) -> None:
+        """Let the operator's Pods stand in for unread calls. Earlier releases divide by their number and time."""
+        if self.pod_seconds and not self.mean_seconds:
+            msgspec.structs.force_setattr(self, "call_count", float(self.pod_count))
+            msgspec.structs.force_setattr(self, "call_seconds", self.pod_count * self.pod_seconds)
+
     @property
     def mean_seconds(self) -> float:
-        """The mean time of a call, whether or not it was answered; 0 if no call was read."""
+        """The mean time of a call, whether or not it was answered; 0 without calls."""
         return self.call_seconds / self.call_count if self.call_count else 0.0
 
     @property

@@ -3,6 +3,7 @@
 from itertools import accumulate
 from typing import NamedTuple
 
+import msgspec
 import pytest
 from msgspec.structs import replace
 
@@ -266,3 +267,11 @@ def test_pseudonyms_hide_only_the_name():
     pseudonyms, webhook = Pseudonyms(), replace(POLICY, is_called_for_events=True)
     hidden = store(*map(pseudonyms.series, export([webhook])))
     assert list_pod_webhooks(hidden) == [replace(webhook, name=pseudonyms.get(POLICY.name))]
+
+
+def test_load_without_read_calls_is_stored_with_figures_that_earlier_releases_can_divide_by():
+    load = WebhookLoad(
+        since=0.0, until=60.0, call_count=0.0, call_seconds=0.0, workers=1.0, pod_count=8, pod_seconds=0.5
+    )
+    stored = msgspec.to_builtins(load)
+    assert stored["call_seconds"] / stored["call_count"] == 0.5
