@@ -15,6 +15,7 @@ import click
 import msgspec
 
 from advisor.analysis import Options
+from advisor.analysis.options import list_settings
 from advisor.cli.commands import cli
 from advisor.diagnosis.findings import RULES
 from advisor.knowledge.metrics.catalogue import METRICS, render_markdown
@@ -176,12 +177,15 @@ def _settings() -> str:
     return "\n\n".join(parts) + "\n"
 
 
-def _documented_fields(section: type, values: object) -> Iterator[tuple[str, float | tuple[()] | None, str]]:
+def _documented_fields(
+    section: type[msgspec.Struct], values: object
+) -> Iterator[tuple[str, float | tuple[()] | None, str]]:
     """Yield name, default and docstring of each field, from the source: attributes have no docstrings at run time."""
     tree = ast.parse(inspect.getsource(section)).body[0]
     assert isinstance(tree, ast.ClassDef)
+    names = {setting.name for setting in list_settings(section)}
     for field, text in zip(tree.body, tree.body[1:], strict=False):
-        if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name):
+        if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name) and field.target.id in names:
             assert isinstance(text, ast.Expr)
             assert isinstance(text.value, ast.Constant)
             reason = " ".join(str(text.value.value).split())

@@ -52,6 +52,7 @@ from advisor.model.action import Action, ActionKind, OtherSettings, Situation
 from advisor.model.advice import Knob, Occurrence, Recommendation, RecommendationState, Status
 from advisor.model.finding import Question, Severity
 from advisor.model.handover import USUAL_HANDOVER_SECONDS
+from advisor.model.inputs.change import ChangedSetting
 from advisor.model.phase import BacklogTrend, PhaseKind
 from advisor.model.reason import ReasonKind
 from advisor.model.report import Report
@@ -316,10 +317,12 @@ def _is_server_full(report: Report) -> bool:
 
     Higher settings would gain little if the recommendation's state is `AT_CAPACITY`, or if the advice is marked as
     settled (`Advice.is_settled`). The remaining limit is usually the API server's capacity. The result is False if the
-    advice has no sentence on the limit. Only the incident that the first finding causes counts.
+    advice has no sentence on the limit. Only the incident that the first finding causes counts. A hard limit of the
+    user that forbids higher settings is named in the same way.
     """
     would_gain_little = has_state(report, RecommendationState.AT_CAPACITY) or report.advice.is_settled
-    return get_lasting_incident(report) is not None and would_gain_little and bool(report.advice.next_limit)
+    is_limited = would_gain_little or bool(report.advice.limiting_maximum)
+    return get_lasting_incident(report) is not None and is_limited and bool(report.advice.next_limit)
 
 
 def _is_backlog_draining(report: Report) -> bool:
@@ -497,8 +500,13 @@ def asks_to_go_back(report: Report) -> bool:
     """
     if report.change is None:
         return has_state(report, RecommendationState.GOING_BACK)
+    return restores_all(report, report.change.settings)
+
+
+def restores_all(report: Report, settings: Iterable[ChangedSetting]) -> bool:
+    """Whether each of some changed settings is to get its old value again. A limit may allow only a part of the way."""
     if report.recommendation is None:
         return True
     knobs: dict[str, Knob] = dict(report.advice.knobs())
-    changes = (changed for changed in report.change.settings if changed.setting in knobs)
+    changes = (changed for changed in settings if changed.setting in knobs)
     return all(knobs[changed.setting].value == changed.before for changed in changes)

@@ -61,7 +61,7 @@ def search_within(models: Sequence[LoadModel], limits: Limits, standing: Sizing,
         return chosen
     if chosen.concurrency > current.concurrency:
         chosen = complete_first_step(chosen, allowed[SettingName.CONCURRENCY], inputs.policy)
-    return _drop_needless_limit(chosen, allowed, inputs)
+    return _drop_needless_limit(chosen, allowed, limits, inputs)
 
 
 def _can_stay(
@@ -105,7 +105,7 @@ def step_within(model: LoadModel, limits: Limits, inputs: AdviceInputs) -> Sizin
     out.
     """
     allowed = list_allowed([model], limits, inputs)
-    return _drop_needless_limit(size_try(model, allowed, inputs), allowed, inputs)
+    return _drop_needless_limit(size_try(model, allowed, inputs), allowed, limits, inputs)
 
 
 def list_allowed(
@@ -117,7 +117,7 @@ def list_allowed(
 
     A ceiling ends a list, and becomes its last value: a ceiling of 6 turns 1, 4, 8 and 10 into 1, 4 and 6. A ceiling
     above the last value adds nothing. If the present value is above the ceiling already, the present value ends the
-    list instead. An unknown present value is infinite here.
+    list instead. The first value of the list stands for an unknown present value.
     """
     allowed = {
         name: inputs.candidates.get(name) or _list_values(name, models, inputs.target, inputs.policy)
@@ -125,14 +125,15 @@ def list_allowed(
     }
     ceilings = limits.list_ceilings(Purpose.STEP)
     for name in allowed.keys() & ceilings.keys():
-        highest = max(inputs.present.get_limit(name), min(allowed[name][-1], ceilings[name].value))
+        present_value = inputs.present.get_limit(name) if inputs.present.is_known(name) else allowed[name][0]
+        highest = min(allowed[name][-1], max(present_value, ceilings[name].value))
         lower_values = [value for value in allowed[name] if value < highest]
         allowed[name] = [*lower_values, highest]
     return allowed
 
 
 def _drop_needless_limit(
-    chosen: Sizing, allowed: Mapping[SettingName, Sequence[float]], inputs: AdviceInputs
+    chosen: Sizing, allowed: Mapping[SettingName, Sequence[float]], limits: Limits, inputs: AdviceInputs
 ) -> Sizing:
     """Return the chosen settings without their CPU limit, if the present limit is unknown and may well be enough.
 
@@ -151,7 +152,8 @@ def _drop_needless_limit(
     needs_more_cpu = chosen.cpu_cores > allowed[SettingName.CPU][0]
     if changes_only_cpu or not needs_more_cpu:
         return without_limit
-    return chosen.with_value(SettingName.CPU, max(chosen.cpu_cores, inputs.applied.get(SettingName.CPU, 0.0)))
+    applied_cores = limits.cap(inputs.applied, Purpose.STEP).get(SettingName.CPU, 0.0)
+    return chosen.with_value(SettingName.CPU, max(chosen.cpu_cores, applied_cores))
 
 
 def raise_to(sizing: Sizing, values: SettingValues) -> Sizing:

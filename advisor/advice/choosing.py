@@ -55,12 +55,19 @@ def choose_values(inputs: AdviceInputs, limits: Limits, earlier: Choice | None) 
     Without kept loads, only such a quick analysis uses it again.
     """
     basis = make_basis(inputs, limits)
-    if earlier is None:
+    if earlier is None or _exceeds_permanent_limits(earlier, limits):
         return replace(_choose(inputs, limits), basis=basis)
     reused = reuse_choice(earlier, basis, inputs)
     if reused is not None:
         return reused
     return add_earlier_forecasts(replace(_choose(inputs, limits), basis=basis), earlier, inputs)
+
+
+def _exceeds_permanent_limits(choice: Choice, limits: Limits) -> bool:
+    """Whether an earlier choice raises a setting beyond a limit that has been stated or measured since."""
+    limits = dataclasses.replace(limits.select_permanent(), present=choice.advice.present_values)
+    values = choice.advice.after_upgrade().new_values
+    return limits.cap(values, Purpose.STEP) != values
 
 
 def _choose(inputs: AdviceInputs, limits: Limits) -> Choice:

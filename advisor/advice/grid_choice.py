@@ -107,12 +107,13 @@ def _list_candidates(
     no values, so a present value is returned only if another cell has it too. If the table has no value of a setting in
     that range, all of its values are returned. Every combination of the returned values has a finished cell, because a
     concurrency that lacks one of its cells is left out. The result is empty if no concurrency has been simulated with
-    every QPS and CPU limit.
+    every QPS and CPU limit. A rise beyond a hard limit is never returned.
     """
     other_sizings = [sizing for sizing in cells if sizing != current]
     candidates: dict[SettingName, Sequence[float]] = {}
     for name in SIZING_SETTINGS:
-        simulated_values = sorted({sizing.get(name) for sizing in other_sizings})
+        maximum = max(current.get(name), policy.hard_maxima.get(name, math.inf))
+        simulated_values = sorted({sizing.get(name) for sizing in other_sizings if sizing.get(name) <= maximum})
         highest = get_highest(name, current.get(name), policy, is_late=is_late)
         allowed_values = [value for value in simulated_values if current.get(name) <= value <= highest]
         candidates[name] = allowed_values or simulated_values
@@ -126,4 +127,4 @@ def _list_candidates(
     candidates[SettingName.CONCURRENCY] = [
         workers for workers in candidates[SettingName.CONCURRENCY] if has_all_cells(workers)
     ]
-    return candidates if candidates[SettingName.CONCURRENCY] else {}
+    return candidates if all(candidates.values()) else {}

@@ -7,6 +7,7 @@ Too few workers always make users wait, so little holds workers back:
 - The API server's capacity: Pods have failed with more workers, or the last step has gained little (`server`).
 - A webhook that fails open (`webhook_rates.py`). No step back undoes a skipped call, so that limit is never tried.
 - An earlier change that did worse (`changes.py`).
+- The user's word, with `policy.hard_limits`.
 """
 
 import math
@@ -19,6 +20,7 @@ from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import KeptLoad
 from advisor.advice.loads.load import Load
 from advisor.advice.loads.rulings import Effect
+from advisor.advice.results.upgrade import find_qps_release
 from advisor.advice.search import get_highest
 from advisor.advice.server.capacity import describe_capacity
 from advisor.advice.server.rows import FAR_FACTOR, MIN_SERVED_WRITES, SAME_FACTOR
@@ -44,6 +46,7 @@ def find_limits(inputs: AdviceInputs) -> Limits:
     for known in inputs.bounding_webhooks:
         if known.load is not None:
             bounds.append(_bound_by_webhook(known.webhook, estimate_rate(known.webhook, known.load), inputs))
+    bounds += _list_user_bounds(inputs)
     if inputs.costs is not None:
         bounds += _list_precautions(inputs.costs.pod_seconds, inputs)
     return Limits(tuple(bounds), inputs.present, inputs.valid_changes)
@@ -80,6 +83,18 @@ def _list_ruled_bounds(load: Load, inputs: AdviceInputs, *, refusals: Source | N
         memory_bytes = values.get_limit(SettingName.MEMORY) if ruling.is_for_memory else math.inf
         if source is not None and inputs.present.get(SettingName.MEMORY, 0.0) <= memory_bytes:
             yield Bound(name, values.get_limit(name), source, ruling.reason, memory_bytes=memory_bytes)
+
+
+def _list_user_bounds(inputs: AdviceInputs) -> Iterator[Bound]:
+    """Yield the user's hard limits. A release without a flag for QPS can only get the default of a newer one."""
+    release = find_qps_release(inputs.target.settings)
+    for name, maximum in inputs.policy.hard_maxima.items():
+        value = maximum
+        if name is SettingName.CONCURRENCY and math.isfinite(maximum):
+            value = float(math.floor(maximum))
+        elif name is SettingName.QPS and release is not None and maximum < release.default_qps:
+            value = min(maximum, inputs.present.get_limit(name))
+        yield Bound(name, value, Source.USER, f"your limit {inputs.policy.describe_maximum(name)} allows no more")
 
 
 def _list_server_bounds(capacity: Capacity, inputs: AdviceInputs) -> Iterator[Bound]:

@@ -35,6 +35,7 @@ class Source(enum.Enum):
     SKIPPED_CALLS = enum.auto()  # Pods have skipped a webhook, which has answered this many workers in time
     WEBHOOK = enum.auto()  # a webhook that fails open is known to bear this many workers
     WORSE_CHANGE = enum.auto()  # a change from this value did worse
+    USER = enum.auto()  # a maximum that the user has stated, with `policy.hard_limits`
     PRECAUTION = enum.auto()  # nobody watches the first burst, so what was not measured is assumed
 
 
@@ -65,6 +66,7 @@ APPLIES: Final[Mapping[Source, Mapping[Purpose, Force]]] = {
         Source.SKIPPED_CALLS: (Force.CAP, Force.CAP, Force.CAP),
         Source.WEBHOOK: (Force.CAP, Force.CAP, Force.CAP),
         Source.WORSE_CHANGE: (Force.CAP, Force.NONE, Force.VETO),
+        Source.USER: (Force.CAP, Force.CAP, Force.CAP),
         Source.PRECAUTION: (Force.NONE, Force.NONE, Force.CAP),
     }.items()
 }
@@ -84,7 +86,7 @@ class Bound(NamedTuple):
     @property
     def is_permanent(self) -> bool:
         """Whether the bound exists on quiet days too. Nobody waits for its end, and it is named only where it binds."""
-        return self.source is Source.WEBHOOK
+        return self.source in (Source.WEBHOOK, Source.USER)
 
 
 @dataclass(frozen=True, slots=True)

@@ -77,6 +77,11 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
         msgspec.structs.force_setattr(self, "policy", policy)
 
 
+def list_settings(section: type[msgspec.Struct]) -> list[msgspec.structs.FieldInfo]:
+    """Return the fields of a section that a user can set."""
+    return [field for field in msgspec.structs.fields(section) if field.name != "unstated"]
+
+
 def override(options: Options, assignments: tuple[str, ...]) -> Options:
     """Return options with ``SECTION.NAME=VALUE`` applied, such as ``thresholds.wait_target_seconds=10``.
 
@@ -93,7 +98,7 @@ def override(options: Options, assignments: tuple[str, ...]) -> Options:
                 where=f"--set {text}",
                 hint=nearest(section_name, [field.name for field in msgspec.structs.fields(Options)]),
             )
-        known = {field.encode_name: field for field in msgspec.structs.fields(section)}
+        known = {field.encode_name: field for field in list_settings(type(section))}
         if name not in known:
             raise UnknownNameError(
                 f"{section_name} has no {name!r}", where=f"--set {text}", hint=nearest(name, sorted(known))
@@ -119,4 +124,6 @@ def with_setting(options: Options, section_name: str, name: str, value: float | 
     sections = {
         changed: msgspec.structs.replace(getattr(options, changed), **{name: value}) for changed in section_names
     }
+    if section_name == "policy":
+        sections["policy"] = sections["policy"].mark_stated(name)
     return msgspec.structs.replace(options, **sections)

@@ -61,3 +61,11 @@ def test_cheapest_cell_within_the_wait_target_is_chosen(cells, place):
 @pytest.mark.parametrize(("measured_seconds", "place"), [(4.0, 0), (8.0, 1)])
 def test_measured_wait_counts_for_the_present_settings(measured_seconds, place):
     assert choose([now(1, 1.0), cell(4, 0.5)], measured_seconds) == place
+
+
+@pytest.mark.parametrize(("max_workers", "workers"), [(16, 16), (12, None), (2, None)])
+def test_cell_beyond_a_hard_limit_is_not_chosen(max_workers, workers):
+    cells = (now(7, 20.0), cell(8, 9.0), cell(16, 1.0))
+    policy = Policy(max_workers=max_workers, hard_limits=True)
+    chosen = choose_cell(Grid(cells, len(cells)), Objective(), policy, TARGET_SECONDS)
+    assert (chosen and chosen.settings.concurrency) == workers

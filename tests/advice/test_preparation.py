@@ -1,5 +1,6 @@
 """A quiet operator gets settings for a burst: once, within all bounds, and without a word in the released keys."""
 
+import math
 from itertools import groupby
 from random import Random
 
@@ -21,7 +22,7 @@ from advisor.model.readiness import Costs
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
 from advisor.report.summary import readiness_wording
 from advisor.report.summary.recommendation_wording import describe_status, is_offer
-from tests.advice.trials import keep, make_change, make_inputs, make_model, make_settings, occur
+from tests.advice.trials import keep, make_change, make_inputs, make_kept, make_model, make_settings, occur
 
 QUICK = Costs(pod_seconds=0.05, assumed=(), measured_pods=50)
 SLOW = replace(QUICK, pod_seconds=0.6)
@@ -154,6 +155,18 @@ def test_offer_for_a_small_burst_does_not_lower_the_prepared_values():
     joined = decide(SLOW, last=prepared, loads=in_time, cores=None)
     assert (joined.state, joined.revision, joined.advice) == (State.OFFERED, 0, joined.preparation)
     assert alone.advice.concurrency.value < joined.advice.concurrency.value == prepared.preparation.concurrency.value
+
+
+def test_offer_of_few_workers_does_not_displace_the_first_preparation():
+    measured = [make_kept(occur(1, delay_seconds=8.0), request_count=20)]
+    assert decide(None, loads=measured).advice.concurrency.value == 4
+    joined = decide(loads=measured)
+    assert (joined.state, joined.advice, list_prepared(joined)) == (State.OFFERED, joined.preparation, FIRST_STEP)
+
+
+@pytest.mark.parametrize("name", ["max_workers", "max_qps", "max_cpu_cores"])
+def test_infinite_maximum_gives_the_usual_preparation(name):
+    assert list_prepared(decide(policy=Policy(**{name: math.inf}))) == FIRST_STEP
 
 
 def test_answer_without_observations_is_marked_and_gives_way_to_measured_costs():

@@ -9,6 +9,7 @@ from advisor.analysis import Options, make_report, override
 from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.inputs.source_opening import open_source
+from advisor.analysis.options import list_settings
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.inputs.source_data import Setup
 from advisor.model.report import Report
@@ -50,6 +51,7 @@ WITNESSES = {
     "policy.lower_headroom=0.01 policy.fewest_workers=2": "c024",
     "policy.first_step_workers=0.1": "c014",
     "policy.good_wait_seconds=25": "c006",
+    "policy.max_workers=1 policy.hard_limits=true": "grid-1.7.0-c1-q100",
     "policy.largest_burst_of_qps=0.1": "c005",
     "policy.largest_step=0.04": "c010",
     "policy.lower_headroom=400": "c024",
@@ -152,7 +154,7 @@ def decide(inputs: str, *assignments: str) -> object:
 
 def test_every_setting_has_a_witness() -> None:
     sections = msgspec.structs.fields(Options)
-    names = {f"{part.name}.{field.encode_name}" for part in sections for field in msgspec.structs.fields(part.type)}
+    names = {f"{part.name}.{field.encode_name}" for part in sections for field in list_settings(part.type)}
     witnessed = {assignments.split()[-1].partition("=")[0] for assignments in WITNESSES}
     # No recording has a slow start that ends; tests/diagnosis/findings/test_bottleneck_elsewhere.py builds one.
     # None has webhook configurations; tests/advice/test_webhook_bound.py builds them.

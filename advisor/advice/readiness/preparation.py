@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.limits import Bound, Limits, Purpose
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.patches import add_patches
 from advisor.advice.readiness.burst import estimate_capability, forecast_burst
 from advisor.advice.readiness.kept_costs import MIN_MEASURED_PODS
@@ -34,6 +34,7 @@ from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.knowledge.versions import latest
 from advisor.model.advice import Advice, Recommendation, RecommendationState, raise_setting
 from advisor.model.formatting import capitalise
+from advisor.model.inputs.policy import with_finite_values
 from advisor.model.readiness import REFERENCE_BURST, Costs, Readiness
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.setting_values import SettingValues, Sizing
@@ -67,17 +68,21 @@ def prepare(
         return Prepared(readiness)
 
     ceiling = limits.get_ceiling(SettingName.CONCURRENCY, Purpose.PREPARATION)
-    values = _choose_values(readiness, ceiling, inputs, was_bounded=bool(earlier and earlier.bound))
+    values = _choose_values(readiness, limits, inputs, was_bounded=bool(earlier and earlier.bound))
     is_measured = readiness.costs.measured_pods >= MIN_MEASURED_PODS
     readiness = replace(readiness, values=values, is_final=readiness.is_final or (is_measured and bool(values)))
-    raised = _select_raised(values, inputs)
+    raised = _select_raised(limits.cap(values, Purpose.PREPARATION), inputs)
     workers = raised.get(SettingName.CONCURRENCY, inputs.present.workers)
     if _needs_preparation(readiness, inputs) and workers >= _round_down(ceiling.value):
         readiness = replace(readiness, bound=f"{capitalise(ceiling.reason)}.", limiting_webhook=ceiling.webhook)
     if not raised or limits.for_values(raised).has_veto(inputs.present.with_values(raised), Purpose.PREPARATION):
         return Prepared(readiness)
 
-    for name, offered in get_values(list_moves(advice)).items():
+    offer = get_values(list_moves(advice))
+    adds_to_offer = any(value > offer.get(name, 0.0) for name, value in raised.items())
+    if not adds_to_offer and not readiness.is_stated:  # the offer has the forecast of a real load
+        return Prepared(readiness)
+    for name, offered in offer.items():
         raised[name] = max(offered, raised.get(name, offered))
     preparation = _make_advice(raised, readiness, inputs)
     settings = inputs.present.with_values(get_values(list_moves(preparation)))
@@ -109,14 +114,16 @@ def _hold_values(readiness: Readiness, earlier: Readiness, inputs: AdviceInputs)
 def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, inputs: AdviceInputs) -> bool:
     """Whether no advice for real loads goes first. Only a stated burst may follow the values for a late load.
 
-    An offer is joined by a stated burst, and by values that hold already: it must not replace them by lower ones.
+    An offer is joined by a stated burst, and by values that hold already: it must not replace them by lower ones. Nor
+    may an offer of half a first step or less displace them, since it would spend the restart on too few workers.
     """
     if inputs.backlog is not None or advice.upgrade is not None or advice.memory_bytes.should_change:
         return False
     if inputs.applied and not readiness.is_stated:
         return False
     if state is RecommendationState.OFFERED:
-        return (readiness.is_stated or readiness.is_final) and not lowers_workers(advice)
+        is_small = FAR_FACTOR * advice.sizing.concurrency <= inputs.policy.first_step_workers
+        return (readiness.is_stated or readiness.is_final or is_small) and not lowers_workers(advice)
     asks_for_change = any(knob.should_change for _, knob in advice.knobs())
     return state is RecommendationState.STEADY and not asks_for_change
 
@@ -125,18 +132,19 @@ def _round_down(workers: float) -> float:
     return max((value for value in _WORKERS if value <= workers), default=1.0)
 
 
-def _choose_values(readiness: Readiness, ceiling: Bound, inputs: AdviceInputs, *, was_bounded: bool) -> SettingValues:
+def _choose_values(readiness: Readiness, limits: Limits, inputs: AdviceInputs, *, was_bounded: bool) -> SettingValues:
     """Return the values that hold, with workers that fall and rise with their ceiling; or else new values."""
+    ceiling = limits.get_ceiling(SettingName.CONCURRENCY, Purpose.PREPARATION)
     held = SettingValues(readiness.values)
     if not held:
-        return _search(readiness, ceiling.value, inputs)
+        return _search(readiness, limits, inputs)
     workers = held.get(SettingName.CONCURRENCY, 0.0)
     if workers > ceiling.value:
         return held.with_values({SettingName.CONCURRENCY: _round_down(ceiling.value)})
     is_held_down = was_bounded or workers < inputs.policy.first_step_workers
     # A webhook's measured rate is steady, whereas a ceiling that is assumed from the costs varies from hour to hour.
     can_rise = bool(ceiling.webhook) or ceiling.value >= FAR_FACTOR * workers
-    found = _search(readiness, ceiling.value, inputs) if is_held_down and can_rise else held
+    found = _search(readiness, limits, inputs) if is_held_down and can_rise else held
     return found if found.get(SettingName.CONCURRENCY, 0.0) > workers else held
 
 
@@ -151,7 +159,7 @@ def _needs_preparation(readiness: Readiness, inputs: AdviceInputs) -> bool:
     return readiness.is_stated or has_low_qps or not has_taken_step
 
 
-def _search(readiness: Readiness, safe_workers: float, inputs: AdviceInputs) -> SettingValues:
+def _search(readiness: Readiness, limits: Limits, inputs: AdviceInputs) -> SettingValues:
     """Return the lowest values with which the burst is in time, or else comes nearest; none without a clear gain."""
     current, policy = inputs.present.sizing, inputs.policy
     if not _needs_preparation(readiness, inputs):
@@ -165,18 +173,19 @@ def _search(readiness: Readiness, safe_workers: float, inputs: AdviceInputs) -> 
         # A burst that may never come only has to be in time.
         return Outcome(0.0, outcome.strain)
 
-    chosen = search_settings([predict], list_candidates(readiness.burst_count, safe_workers, inputs), policy)
+    chosen = search_settings([predict], list_candidates(readiness.burst_count, limits, inputs), policy)
     if not is_noticed_gain(predict(current), predict(chosen), policy):
         return SettingValues()
     return chosen.select_changed(current)
 
 
-def list_candidates(
-    burst_count: int, safe_workers: float, inputs: AdviceInputs
-) -> dict[SettingName, tuple[float, ...]]:
+def list_candidates(burst_count: int, limits: Limits, inputs: AdviceInputs) -> dict[SettingName, tuple[float, ...]]:
     """Return the values to try. As in a first step, they begin above what the burst may need."""
-    current, policy = inputs.present.sizing, inputs.policy
+    current, policy = inputs.present.sizing, with_finite_values(inputs.policy)
     highest = {name: get_highest(name, current.get(name), policy, is_late=False) for name in SIZING_SETTINGS}
+    for name in (SettingName.QPS, SettingName.CPU):
+        highest[name] = min(highest[name], limits.get_ceiling(name, Purpose.PREPARATION).value)
+    safe_workers = limits.get_ceiling(SettingName.CONCURRENCY, Purpose.PREPARATION).value
     most_workers = min(highest[SettingName.CONCURRENCY], _round_down(safe_workers))
     if burst_count <= REFERENCE_BURST:
         most_workers = min(most_workers, _MAX_WORKERS)

@@ -40,6 +40,7 @@ from advisor.advice.results.explanation import (
     list_contributions,
 )
 from advisor.advice.results.knobs import make_knobs, make_memory_knob
+from advisor.advice.results.maximum_wording import add_hard_limit
 from advisor.advice.results.upgrade import upgrade_for_qps
 from advisor.advice.results.webhook_wording import add_webhook_limit, add_webhook_risk
 from advisor.advice.values import list_moves, lowers_workers
@@ -413,6 +414,7 @@ def make_advice(choice: Choice, limits: Limits, inputs: AdviceInputs, workers: K
         limit = API_SERVER_IS_LIMIT if inputs.capacity is None else describe_full_server(inputs.capacity)
         advice = replace(advice, is_settled=True, next_limit=limit)
     advice = add_webhook_limit(advice, limits.get_ceiling(SettingName.CONCURRENCY, Purpose.STEP), inputs)
+    advice = add_hard_limit(advice, limits, inputs)
     advice = add_webhook_risk(advice, inputs)
     return add_patches(advice, inputs.target, subject)
 

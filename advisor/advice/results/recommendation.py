@@ -24,6 +24,7 @@ from advisor.advice.loads.kept import KeptLoad, is_doubtful_with, is_late_with, 
 from advisor.advice.loads.naming import describe_occurrence, format_time
 from advisor.advice.results.choice import Choice, SizingMethod
 from advisor.advice.results.curve import add_measured
+from advisor.advice.results.maximum_wording import add_exceeded_maxima
 from advisor.advice.results.pod_forecast import forecast_pods
 from advisor.advice.server.capacity import describe_capacity
 from advisor.advice.values import (
@@ -78,7 +79,6 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         loads = tuple(_add_forecast(kept, choice, inputs) for kept in inputs.loads)
         meets_objective = _judge_all_loads(loads, state, inputs)
         assumes = _list_assumed_settings(advice)
-    backlog = None if state is RecommendationState.GOING_BACK else inputs.backlog
     status = _get_status(state, advice, inputs, meets_objective=meets_objective)
     since, why = _find_origin(state, advice, inputs)
     curve = choice.curve
@@ -87,7 +87,7 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
     return Recommendation(
         state=state,
         status=status,
-        advice=advice,
+        advice=add_exceeded_maxima(advice, inputs),
         needed=dict(needed),
         since=since,
         why=why,
@@ -99,8 +99,8 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         days=inputs.days,
         condition=_find_condition(loads, choice, inputs),
         is_provisional=state is RecommendationState.FIRST_STEP,
-        has_backlog=backlog is not None and backlog.is_late,
-        awaits_backlog=backlog is not None and backlog.awaits_effect,
+        has_backlog=inputs.backlog is not None and inputs.backlog.is_late,
+        awaits_backlog=inputs.is_measuring_rollout and state is not RecommendationState.GOING_BACK,
         trial=inputs.trial,
         capacity=inputs.capacity,
         cut=inputs.cut,
@@ -109,7 +109,7 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         curve=curve,
         assumes=assumes,
         readiness=proposal.readiness,
-        preparation=proposal.preparation,
+        preparation=None if proposal.preparation is None else add_exceeded_maxima(proposal.preparation, inputs),
     )
 
 
@@ -176,6 +176,8 @@ def _explain_revision(
     """
     if new.objective != previous.objective:
         return "The objective has changed."
+    if is_withdrawn and new.advice.limiting_maximum:
+        return f"Your limit {new.advice.limiting_maximum} allows no higher value."
     if is_withdrawn:
         return _explain_withdrawal(previous, inputs)
     answers_harm = inputs.harmful is not None or lowers_workers(new.advice)

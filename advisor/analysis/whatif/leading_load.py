@@ -20,7 +20,7 @@ from advisor.analysis.options import Options
 from advisor.analysis.standing.collecting import Standing
 from advisor.model.advice import Capacity, DelayForecast
 from advisor.model.incident import Objective
-from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.policy import Policy, with_finite_values
 from advisor.model.inputs.settings import Settings
 from advisor.model.readiness import Readiness
 from advisor.model.report import Report
@@ -99,8 +99,8 @@ def find_leading_load(report: Report, standing: Standing | None, options: Option
         settings=msgspec.structs.replace(settings, version=report.settings.version),
         recommended=(report.preparation or report.advice).after_upgrade().new_values,
         published=None,
-        objective=options.objective,
-        policy=options.policy,
+        objective=with_finite_values(options.objective),
+        policy=with_finite_values(options.policy),
         capacity=recommendation.capacity,
         correction=report.calibration.get(DELAY, 1.0),
     )

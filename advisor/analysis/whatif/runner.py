@@ -12,7 +12,7 @@ from advisor.analysis.whatif.process import FailureMessage, ProgressMessage, Wha
 from advisor.analysis.whatif.scenario import WhatIfSnapshot
 from advisor.errors import AdvisorError
 from advisor.model.incident import Objective
-from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.policy import Policy, with_finite_values
 from advisor.model.results.whatif import WhatIf
 from advisor.simulator.queueing.rate_limiters import TokenBucket
 from advisor.simulator.queueing.types import to_ns
@@ -85,8 +85,8 @@ class RunLimits:
             draws=self.draws,
             draws_around=self.draws_around,
             seconds=self.seconds,
-            objective=self.objective,
-            policy=self.policy,
+            objective=with_finite_values(self.objective),
+            policy=with_finite_values(self.policy),
         )
 
 

@@ -16,6 +16,7 @@ import msgspec
 
 from advisor.advice import search
 from advisor.advice.decision import advise
+from advisor.advice.limits import Limits
 from advisor.advice.loads.simulated_predictions import rate_run
 from advisor.advice.planning import CHART_DEFAULTS, make_planned_inputs
 from advisor.advice.readiness.preparation import list_candidates
@@ -141,7 +142,7 @@ def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Si
         return search.Outcome(seconds=0.0, strain=run(sizing)[1])
 
     inputs = make_planned_inputs(CHART_DEFAULTS, _OBJECTIVE, _POLICY)
-    candidates = list_candidates(load.clusters, safe_workers=math.inf, inputs=inputs)
+    candidates = list_candidates(load.clusters, Limits(), inputs)
     candidates[SettingName.CONCURRENCY] = _fit_workers(candidates[SettingName.CONCURRENCY], load, progress)
     advice = advise(replace(inputs, planned=predict, candidates=candidates)).advice
     best = run(advice.sizing)[0]

@@ -1,9 +1,11 @@
 """Bounds of the advice: settings with a default and its reason."""
 
 import math
-from typing import Annotated, Final
+from typing import Annotated, Final, TypeVar
 
 import msgspec
+
+from advisor.model.setting_table import SettingName
 
 Positive = Annotated[float, msgspec.Meta(gt=0.0)]
 """A setting that figures are divided by."""
@@ -13,7 +15,18 @@ MIN_FULL_WRITES_PER_SECOND: Final = 20.0
 """An API server that fewer writes slow down is not full, but has a problem of its own: the lab's, on two shared cores,
 handles more than 150."""
 MAX_PLANNED_BURST: Final = 100_000
+MAXIMUM_NAMES: Final = {
+    SettingName.CONCURRENCY: "max_workers",
+    SettingName.QPS: "max_qps",
+    SettingName.CPU: "max_cpu_cores",
+}
+_UNSTATED: Final = {SettingName.CONCURRENCY: float(32), SettingName.QPS: float(300), SettingName.CPU: float(2)}
+"""The default maxima. They also serve as sentinels, since a user's quota may well be 2 cores: an equal number that was
+stated is another object. The calls of `float` keep the compiler from sharing them with equal literals."""
 _CAUTIOUS_WRITE_SECONDS: Final = 1.0
+_BOUNDLESS: Final = 1e12
+"""It stands for an infinite setting, and is far above any time, count or rate."""
+_Section = TypeVar("_Section", bound=msgspec.Struct)
 
 
 class Policy(msgspec.Struct, frozen=True, kw_only=True):
@@ -47,13 +60,16 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     planned_burst: Annotated[int, msgspec.Meta(ge=0, le=MAX_PLANNED_BURST)] | None = None
     """How many of your usual RayJobs or RayClusters may arrive at the same time. Settings for them are then offered,
     and `--write-patch` writes those. Unset, a preparation for 100 is only shown; 0 turns it off."""
-    max_workers: float = 32.0
+    max_workers: float = _UNSTATED[SettingName.CONCURRENCY]
     """Most workers to advise for a burst, unless it is late with more than half as many. With 30 ms for a write they
     can send 1,000 requests a second."""
-    max_qps: float = 300.0
+    max_qps: float = _UNSTATED[SettingName.QPS]
     """Highest QPS to advise, unless a load is late with more than half of it: three times the default of KubeRay."""
-    max_cpu_cores: float = 2.0
+    max_cpu_cores: float = _UNSTATED[SettingName.CPU]
     """Highest CPU limit to advise, unless a load is late with more than half of it."""
+    hard_limits: bool = False
+    """Whether no setting is ever raised beyond a `max_workers`, `max_qps` or `max_cpu_cores` that you have stated, even
+    if requests stay late. It lowers no present value."""
     wait_target_seconds: Positive = 5.0
     """Alias of `thresholds.wait_target_seconds`."""
     target_utilisation: Factor = 0.7
@@ -90,9 +106,53 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     """Largest number of Pods, existing ones included, for which an analysis simulates the advice: ``whatif`` also runs
     more. With 0 every effect is calculated instead."""
 
+    # No setting: the names of the maxima that were left at their defaults. It is filled in when a policy is first made.
+    unstated: tuple[str, ...] | None = None
+
+    def __post_init__(self) -> None:
+        """Note which maxima were not stated, so that a copy in another process knows it too."""
+        if self.unstated is None:
+            names = (name for setting, name in MAXIMUM_NAMES.items() if getattr(self, name) is _UNSTATED[setting])
+            msgspec.structs.force_setattr(self, "unstated", tuple(names))
+
+    @property
+    def stated_maxima(self) -> dict[SettingName, float]:
+        """The maxima that the user has stated, by setting."""
+        return {
+            setting: float(getattr(self, name))
+            for setting, name in MAXIMUM_NAMES.items()
+            if name not in (self.unstated or ()) or getattr(self, name) != _UNSTATED[setting]
+        }
+
+    @property
+    def hard_maxima(self) -> dict[SettingName, float]:
+        """The maxima that no raised value may exceed, by setting."""
+        return self.stated_maxima if self.hard_limits else {}
+
+    def describe_maximum(self, setting: SettingName) -> str:
+        """Name the maximum of a setting, as in "policy.max_workers = 8"."""
+        name = MAXIMUM_NAMES[setting]
+        return f"policy.{name} = {getattr(self, name):g}"
+
+    def mark_stated(self, name: str) -> "Policy":
+        """Return a copy in which the named value counts as stated, even if it equals its default."""
+        return msgspec.structs.replace(self, unstated=tuple(other for other in self.unstated or () if other != name))
+
     @property
     def write_limit_seconds(self) -> float:
         """The time that the creation of a Pod may take; infinite if the policy does not limit it."""
         if self.max_write_seconds:
             return self.max_write_seconds
         return _CAUTIOUS_WRITE_SECONDS if self.cautious else math.inf
+
+
+def with_finite_values(section: _Section) -> _Section:
+    """Return a policy or an objective with a huge number for each infinite one, which JSON would turn into null.
+
+    >>> with_finite_values(Policy(max_qps=math.inf)).max_qps
+    1000000000000.0
+    """
+    values = msgspec.structs.asdict(section)
+    infinite = {name: value for name, value in values.items() if value in (math.inf, -math.inf)}
+    finite = {name: math.copysign(_BOUNDLESS, value) for name, value in infinite.items()}
+    return msgspec.structs.replace(section, **finite)

@@ -77,7 +77,7 @@ def describe_action(report: Report) -> ActionText:
         _describe_situation(action, report),
         _explain_unchanged_setting(action.setting, report) if action.explains_setting else "",
         "No operator setting helps." if action.is_beyond_settings else "",
-        _describe_limiting_webhook(action, report),
+        _describe_limit(action, report),
         _describe_other_settings(action, report),
     )
     worded = ActionText(" ".join(filter(None, sentences)), action.command, action.changes_settings)
@@ -85,6 +85,8 @@ def describe_action(report: Report) -> ActionText:
         worded = worded._replace(command=action.question.how)
     if action.holding is not None and report.ongoing_incident is not None:
         worded = _add_holders(worded, action.holding, report.ongoing_incident, report)
+    if action.changes_settings and report.advice.beyond_maximum:
+        worded = worded._replace(text=f"{worded.text} {report.advice.beyond_maximum}")
     if action.upgrade_to:
         upgrade = f"Upgrade KubeRay to {action.upgrade_to} or newer, which fixes the known bug."
         worded = worded._replace(text=f"{upgrade} Until then, {uncapitalise(worded.text)}")
@@ -236,11 +238,11 @@ def _explain_unchanged_setting(name: str, report: Report) -> str:
     return f"{explanation} {report.advice.next_limit}".strip()
 
 
-def _describe_limiting_webhook(action: Action, report: Report) -> str:
-    """Add to a finding's instruction that a webhook holds back the workers for the present backlog."""
+def _describe_limit(action: Action, report: Report) -> str:
+    """Add to a finding's instruction that a webhook or a hard limit holds back the values for the present backlog."""
     has_backlog = report.recommendation is not None and report.recommendation.has_backlog
     is_only_instruction = action.situation is Situation.FINDING_HAS_INSTRUCTION and not action.explains_setting
-    if has_backlog and is_only_instruction and report.advice.limiting_webhook:
+    if has_backlog and is_only_instruction and (report.advice.limiting_webhook or report.advice.limiting_maximum):
         return report.advice.next_limit
     return ""
 

@@ -101,8 +101,9 @@ def make_entries(report: Report) -> Iterator[Block]:
     yield from _make_action(report, action)
     # If changes are recommended, they are shown under "Do". If the action is something else, they are shown under
     # "Earlier" or "Also" (`make_past_problems`). In both cases, there is no entry "Settings".
-    # Nor is there one if "Do" says that a webhook holds the workers back.
-    is_held_back = bool(report.advice.limiting_webhook) and decide_action(report).situation is Situation.SERVER_IS_FULL
+    # Nor is there one if "Do" says that a webhook or a hard limit holds the settings back.
+    has_limit = bool(report.advice.limiting_webhook or report.advice.limiting_maximum)
+    is_held_back = has_limit and decide_action(report).situation is Situation.SERVER_IS_FULL
     if not action.changes_settings and not unmentioned_changes and not is_held_back:
         yield Entry("Settings", [Paragraph(_describe_recommendation(report))], views=View.BRIEF, rank=USEFUL_RANK)
     yield from _make_readiness(report)

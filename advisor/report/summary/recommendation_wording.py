@@ -71,8 +71,12 @@ def describe_status(recommendation: Recommendation) -> str:
     may end with a reminder to check a CPU limit that the data does not show (`_describe_unseen_cpu_limit`).
     """
     if recommendation.preparation is not None:
-        return describe_preparation(recommendation)
-    sentences = ("".join(_describe_what_to_set(recommendation)), _describe_unseen_cpu_limit(recommendation))
+        return f"{describe_preparation(recommendation)} {recommendation.preparation.beyond_maximum}".rstrip()
+    sentences = (
+        "".join(_describe_what_to_set(recommendation)),
+        recommendation.advice.beyond_maximum,
+        _describe_unseen_cpu_limit(recommendation),
+    )
     return " ".join(filter(None, sentences))
 
 
@@ -113,6 +117,8 @@ def _describe_what_to_set(recommendation: Recommendation) -> _Statement:
         return _Statement("Change nothing yet", f": the loads need {needed}, but a finding forbids that for now.")
     if recommendation.awaits_backlog:
         return _Statement("Change nothing yet", f": {recommendation.advice.concurrency.reason}.")
+    if recommendation.advice.limiting_maximum:
+        return _Statement("The present settings miss the objective", f". {recommendation.advice.next_limit}")
     match recommendation.status:
         case Status.SUFFICES:
             return _describe_sufficient_settings(recommendation)

@@ -10,7 +10,7 @@ from typing import Final
 
 import msgspec
 
-from advisor.analysis.options import SHARED_NAMES, Options
+from advisor.analysis.options import SHARED_NAMES, Options, list_settings
 from advisor.model.finding import Severity
 from advisor.model.incident import Objective
 from advisor.model.reason import Owner
@@ -357,7 +357,7 @@ def _list_analysis_keys() -> Iterator[SettingKey]:
     for section in msgspec.structs.fields(Options):
         if section.type is Objective:
             continue
-        for setting in msgspec.structs.fields(section.type):
+        for setting in list_settings(section.type):
             name = f"{section.name}.{setting.name}"
             is_list = isinstance(setting.default, tuple)
             parser = list_parser("a list of names", text_parser("")) if is_list else option_parser(setting.type)

@@ -251,7 +251,7 @@ def load_config(file: Path | None, environ: Mapping[str, str], flags: Mapping[st
         whatif=WhatIfSettings(**_section(values, "whatif")),
         notify=NotificationSettings(**_section(values, "notify")),
         objective=objective,
-        analysis=_make_options(values, objective),
+        analysis=_make_options(values, origins, objective),
         operators=operators,
         origins=origins,
     )
@@ -262,10 +262,10 @@ def _section(values: Mapping[str, Any], section: str) -> dict[str, Any]:
     return {key.field: values[key.name] for key in KEYS if key.section == section}
 
 
-def _make_options(values: Mapping[str, Any], objective: Objective) -> Options:
+def _make_options(values: Mapping[str, Any], origins: Mapping[str, str], objective: Objective) -> Options:
     options = Options(objective=objective)
     for key in ANALYSIS_KEYS:
-        if values.get(key.name, key.default) != key.default:
+        if origins.get(key.name, _DEFAULT) != _DEFAULT:
             options = with_setting(options, key.section, key.field, values[key.name])
     return options
 

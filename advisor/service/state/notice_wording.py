@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from advisor.advice.action import asks_to_go_back
+from advisor.advice.action import asks_to_go_back, restores_all
 from advisor.analysis.owners import Problem
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Recommendation, Status
@@ -57,7 +57,7 @@ def describe_verdict(report: Report, change: Change) -> NoticeText:
     summary = f"{change.description}: {VERDICTS[change.outcome]}. {explain_verdict(change)}"
     if change.outcome is not Outcome.WORSE or change.following is not None:
         return NoticeText(summary)
-    if asks_to_go_back(report):
+    if asks_to_go_back(report) and restores_all(report, change.changed):
         step = describe_going_back(report, change.changed)
         return NoticeText(summary, next_step=step, patch=format_patches(report.advice.patches))
     if report.recommendation is not None and report.recommendation.status is Status.CHANGE:

@@ -29,6 +29,7 @@ from advisor.analysis.inputs.simulated_operator import DEFAULT_START
 from advisor.cli.serving.demo_sidecar import DemoSidecar
 from advisor.errors import AdvisorError
 from advisor.model.advice import Advice, Recommendation, RecommendationState
+from advisor.model.inputs.policy import Policy
 from advisor.model.report import Report
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
@@ -103,7 +104,7 @@ class _Watcher(DemoSidecar):
 class ServedRun:
     """A story in progress with the service beside it. The service's threads are replaced by calls in virtual time."""
 
-    def __init__(self, story: Story) -> None:
+    def __init__(self, story: Story, policy: Policy | None = None) -> None:
         self.run = run = Run(story, story.settings, is_observed=True)
         assert run.operator is not None
         self.readings: list[Reading] = []
@@ -123,7 +124,7 @@ class ServedRun:
         self._analysis_due = 0
         self._report_id: int | None = None
         self._context = AnalysisContext(
-            Options(),
+            Options(policy=policy or Policy()),
             _TIMEOUT_SECONDS,
             _RANGE_SECONDS,
             clock=self._clock,

@@ -6,11 +6,15 @@ from dataclasses import replace
 import msgspec
 import pytest
 
-from advisor.analysis import Options, make_report
+from advisor.analysis import Options, make_report, override
 from advisor.analysis.engines.base import get_engine
 from advisor.analysis.inputs.loading import LoadedInput, load_facts, load_source
+from advisor.analysis.whatif.candidate_settings import CandidateSettings
 from advisor.analysis.whatif.forecast import ForecastRequest, forecast_settings
+from advisor.analysis.whatif.process import WhatIfTask
+from advisor.analysis.whatif.runner import RunLimits
 from advisor.analysis.whatif.scenario import (
+    analyse_input,
     decode_snapshot,
     encode_snapshot,
     scenario_from_inputs,
@@ -24,6 +28,7 @@ from advisor.model.results.whatif import MeasuredValue
 from advisor.simulator.forecast import OFF, GridAxes
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.paths import ROOT
+from fakes.reports import UNSIMULATED
 
 
 def load_recording() -> LoadedInput:
@@ -143,3 +148,15 @@ def test_settings_measured_to_miss_the_target_are_not_chosen() -> None:
     )
     assert choose_among(scenario, axes, 60.0).is_now
     assert choose_among(missed, axes, 60.0) is None
+
+
+@pytest.mark.long
+def test_snapshot_and_task_with_an_infinite_maximum_can_be_read_again():
+    options = override(UNSIMULATED, ("policy.max_qps=inf",))
+    loaded = load_recording()
+    analysed = analyse_input(loaded, options)
+    snapshot = decode_snapshot(encode_snapshot(take_snapshot("x", loaded, analysed.report, analysed.leading)))
+    candidate = CandidateSettings(concurrency=4, qps=100.0, burst=200, cpu_limit_cores=None)
+    task = RunLimits(policy=options.policy).make_task(snapshot, candidate, (None, None))
+    read = msgspec.json.decode(msgspec.json.encode(task), type=WhatIfTask)
+    assert read.policy.max_qps == read.snapshot.leading.policy.max_qps > 1e6

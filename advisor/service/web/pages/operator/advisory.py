@@ -122,7 +122,8 @@ def make_view(service: Service, name: str) -> View:
     tone, badge = _choose_badge(recommendation)
     summary = use_arrows(recommendation_wording.summarise_recommendation(recommendation))
     webhook = Paragraph(describe_limiting_webhook(recommendation))
-    headline = Headline(summary, tone, badge, [context], blocks=[make_export_menu(), webhook, *doubts])
+    excess = Paragraph((recommendation.preparation or recommendation.advice).beyond_maximum)
+    headline = Headline(summary, tone, badge, [context], blocks=[make_export_menu(), webhook, excess, *doubts])
     return View(title=title, headline=headline, sections=sections, data=recommendation, operator=name)
 
 
