@@ -468,7 +468,7 @@ groups:
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayOperatorOOMKilled
         expr: |-
-          sum by (cluster, namespace, pod, container) (increase(kube_pod_container_status_restarts_total{container="kuberay-operator"}[1h])) > 0
+          max by (cluster, namespace, pod, container) (increase(kube_pod_container_status_restarts_total{container="kuberay-operator"}[1h])) > 0
           and on (cluster, namespace, pod, container) max by (cluster, namespace, pod, container) (kube_pod_container_status_last_terminated_reason{container="kuberay-operator",reason="OOMKilled"}) == 1
         for: 1m
         keep_firing_for: 15m

@@ -148,7 +148,7 @@ spec:
             / (sum by (cluster, namespace, pod, container) (rate(container_cpu_cfs_periods_total{container="kuberay-operator"}[5m])) > 0)
         - record: container:kuberay_operator_cpu_used:ratio5m
           expr: |-
-            sum by (cluster, namespace, pod, container) (rate(container_cpu_usage_seconds_total{container="kuberay-operator"}[5m]))
+            max by (cluster, namespace, pod, container) (rate(container_cpu_usage_seconds_total{container="kuberay-operator"}[5m]))
             / (max by (cluster, namespace, pod, container) (kube_pod_container_resource_limits{container="kuberay-operator",resource="cpu"}) > 0)
         - record: container:kuberay_operator_memory_used:ratio
           expr: |-
@@ -631,7 +631,7 @@ spec:
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayOperatorOOMKilled
           expr: |-
-            sum by (cluster, namespace, pod, container) (increase(kube_pod_container_status_restarts_total{container="kuberay-operator"}[1h])) > 0
+            max by (cluster, namespace, pod, container) (increase(kube_pod_container_status_restarts_total{container="kuberay-operator"}[1h])) > 0
             and on (cluster, namespace, pod, container) max by (cluster, namespace, pod, container) (kube_pod_container_status_last_terminated_reason{container="kuberay-operator",reason="OOMKilled"}) == 1
           for: 1m
           keep_firing_for: 15m

@@ -140,7 +140,7 @@ groups:
           / (sum by (cluster, namespace, pod, container) (rate(container_cpu_cfs_periods_total{container="kuberay-operator"}[5m])) > 0)
       - record: container:kuberay_operator_cpu_used:ratio5m
         expr: |-
-          sum by (cluster, namespace, pod, container) (rate(container_cpu_usage_seconds_total{container="kuberay-operator"}[5m]))
+          max by (cluster, namespace, pod, container) (rate(container_cpu_usage_seconds_total{container="kuberay-operator"}[5m]))
           / (max by (cluster, namespace, pod, container) (kube_pod_container_resource_limits{container="kuberay-operator",resource="cpu"}) > 0)
       - record: container:kuberay_operator_memory_used:ratio
         expr: |-

@@ -269,6 +269,8 @@ def _find_settings_that_served(deciding: Sequence[LoadModel], limits: Limits, in
     late_loads = [model.kept.load for model in unserved if model.kept is not None and model.misses_objective]
     for values in list_serving(late_loads):
         raised = values.select_above(inputs.present)
+        if raised.is_unlimited(SettingName.CPU):
+            continue  # a run without a CPU limit does not say which limit is enough
         sizing = raise_to(inputs.present.sizing, raised)
         if sizing != inputs.present.sizing and limits.select_allowed(raised, Purpose.STEP) == raised:
             return sizing

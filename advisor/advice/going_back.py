@@ -53,6 +53,13 @@ def make_way_back(change: HarmfulChange, last: Recommendation | None, limits: Li
     if cores and SettingName.CONCURRENCY in old_values.select_above(present) and not present.is_known(SettingName.CPU):
         lost[SettingName.CPU] = cores
         knobs[SettingName.CPU] = raise_setting(None, cores, "it may have been lost together with the concurrency")
+    if lost.is_unlimited(SettingName.CPU):
+        # A patch only sets values. A limit of 0 would be below the container's request, which Kubernetes refuses.
+        cores = lost[SettingName.CPU] = inputs.policy.max_cpu_cores
+        reason = "it had no limit before the change; you can also remove the limit again"
+        knobs[SettingName.CPU] = raise_setting(present.get(SettingName.CPU), cores, reason)
+        if present.get(SettingName.CPU, 0.0) >= cores:
+            knobs[SettingName.CPU] = keep_setting(present.get(SettingName.CPU), reason)
 
     limits = limits.for_values(lost)
     allowed = limits.cap(lost, Purpose.RESTORATION)

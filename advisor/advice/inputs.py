@@ -17,7 +17,7 @@ from advisor.advice.patches import Target
 from advisor.advice.search import Model
 from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.values import list_likely_cpu_limits
-from advisor.model.advice import Capacity, Cut, Day, JobRisk, RolloutTrial
+from advisor.model.advice import Capacity, Cut, Day, JobRisk, MemoryKill, RolloutTrial
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Objective
 from advisor.model.inputs.change import get_new_values, get_old_values, has_added_workers
@@ -57,6 +57,8 @@ class AdviceInputs:
     harmful: HarmfulChange | None = None
     # Lowered settings that had served. It is passed on to the next analysis; `harmful` says when to undo it.
     cut: Cut | None = None
+    # The latest kill for memory, also from before this observation. It is passed on to the next analysis.
+    memory_kill: MemoryKill | None = None
     # The admission webhooks that can see Ray's Pods; None if their configurations have not been read.
     webhooks: tuple[MeasuredWebhook, ...] | None = None
     # How well the objective was met on each day, the oldest day first. The days are only passed on to the
@@ -103,6 +105,12 @@ class AdviceInputs:
         """The webhooks that fail open, without those that the user has exempted."""
         failing_open = (known for known in self.webhooks or () if known.webhook.is_failing_open)
         return [known for known in failing_open if known.webhook.name not in self.policy.exempt_webhooks]
+
+    @property
+    def unanswered_kill(self) -> MemoryKill | None:
+        """The latest kill for memory, if the limit is known and has not risen since."""
+        kill = self.memory_kill
+        return kill if kill is not None and self.present.get_limit(SettingName.MEMORY) <= kill.limit_bytes else None
 
     @property
     def is_measuring_rollout(self) -> bool:

@@ -25,6 +25,7 @@ from advisor.model.incident import LoadDelay
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.plain_names import with_plain_names
 from advisor.model.readiness import Costs
+from advisor.model.reason import Reason
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
 from advisor.model.setting_table import SettingName
 from advisor.report.figures import collect_figures
@@ -87,6 +88,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)
     inputs = _add_webhooks(inputs, loaded.observed, past)
     inputs = _add_job_risk(inputs, loaded.observed, past)
+    inputs = _add_memory_kill(inputs, loaded.reasons, loaded.observed, past)
     inputs = _add_usual_work(inputs, loaded.observed, diagnosed, report)
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
@@ -149,6 +151,18 @@ def _add_job_risk(inputs: AdviceInputs, observed: "Observations", past: Past | N
     last = None if past is None else past.changes.recommendation
     risk = find_job_risk(observed, inputs.target.settings.version, None if last is None else last.job_risk)
     return dataclasses.replace(inputs, job_risk=risk)
+
+
+def _add_memory_kill(
+    inputs: AdviceInputs, reasons: tuple[Reason, ...], observed: "Observations", past: Past | None
+) -> AdviceInputs:
+    """Add the latest kill for memory, of this observation or an earlier one."""
+    from advisor.analysis.standing.memory_kills import follow_memory_kill  # facts load faster without
+
+    last = None if past is None else past.changes.recommendation
+    earlier = None if last is None else last.memory_kill
+    kill = follow_memory_kill(earlier, reasons, observed, inputs.findings.window.end)
+    return dataclasses.replace(inputs, memory_kill=kill)
 
 
 def _add_usual_work(

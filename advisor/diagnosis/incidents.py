@@ -209,10 +209,12 @@ def diagnose_with_reasons(case: Case, reasons: Sequence[Reason]) -> Diagnosis:
     """Return the diagnosis of an episode, like `diagnose`, but with a better explanation of a hot object.
 
     If one object keeps the operator busy, and one of ``reasons`` shows that the operator repeats a step on that object,
-    the finding ``hot-key`` gets the summary and the fix of that reason. All other findings are unchanged.
+    the finding ``hot-key`` gets the summary and the fix of that reason. Repeated restarts get a stated kill for memory
+    as their cause. All other findings are unchanged.
     """
     diagnosis = diagnose(case)
     findings = tuple(add_loop_to_hot_key(finding, reasons) for finding in diagnosis.findings)
+    findings = tuple(operator_fails.add_kills(finding, reasons) for finding in findings)
     return replace(diagnosis, findings=findings)
 
 

@@ -514,6 +514,13 @@ class Status(enum.StrEnum):
     UNKNOWN = "unknown"  # no load has been seen, or the data leaves open whether one was late, or why
 
 
+class MemoryKill(msgspec.Struct, frozen=True, kw_only=True):
+    """A kill of the operator for exceeding its memory limit, at a Unix time."""
+
+    time: float
+    limit_bytes: float
+
+
 class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     """What to run the operator with; ``advice`` is also that of the report.
 
@@ -548,6 +555,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     # first. In the state ``offered``, as for a stated burst, it is also the ``advice``.
     preparation: Advice | None = None
     cut: Cut | None = None  # until it is undone, or the lower values have served a similar load in time
+    memory_kill: MemoryKill | None = None  # the latest of the last seven days; the limit has to be above that of then
     pod_forecast: PodForecast | None = None  # null unless the advice speeds up a late backlog of Pods
     job_risk: JobRisk | None = None  # null if the release has no such deadline, or the objects show no submitter
 

@@ -159,9 +159,11 @@ def mention_setting(name: str) -> str:
 
 
 def format_setting(name: str, value: float | None, unknown: str = UNKNOWN) -> str:
-    """Format a setting's value with its unit; a QPS below zero means no client limiter."""
+    """Format a setting's value with its unit; a QPS below zero means no client limiter, and 0 cores no CPU limit."""
     if value is None:
         return unknown
+    if name == SettingName.CPU and value == 0:
+        return "none"
     if name in _RESOURCE_UNITS:
         return format_value(value, _RESOURCE_UNITS[name])
     return "off" if name == SettingName.QPS and value < 0 else f"{value:g}"

@@ -118,6 +118,7 @@ class Observations:
         self._profile = self.choice.profile
         self._client = ClientSeries(store, self._instances, is_kuberay=self._profile.is_kuberay)
         self._process = ProcessSeries(store, self._instances)
+        self.container = self._process.container
         self.pod_settings = PodSettings(store if self._profile.is_kuberay else SeriesStore())
         self._demand = DemandSeries(store, timeline, self._instances, digest, setup.unwatched)
         self._api_server = ApiServerSeries(store, self._client, lacks_targets=bool(self.mixed_targets))
@@ -349,6 +350,11 @@ class Observations:
             memory_limit=self._process.limit("memory", window),
         )
         return fill_cpu_limit(apply_pod_values(settings, pod.values), self._stated_cpu_limit)
+
+    def find_memory_limit(self, pod: str, time: float) -> float | None:
+        """Return the bytes that one Pod of the operator could use at a time; None if that is unknown."""
+        watched = self.pod_settings.read_pod(pod, time).values.get(SettingName.MEMORY)
+        return watched or self.container.get_pod_limit("memory", pod, max(time, self.all_scrapes[0]))
 
     def with_cpu_limit(self, limit: Setting) -> "Observations":
         """Return the observations with a CPU limit for the times in which they show none."""

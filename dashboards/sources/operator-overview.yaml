@@ -559,7 +559,7 @@
                         unless on ({by}, instance) (leader_election_master_status{{{op}}} == 0))
                       legendFormat: '{{{{instance}}}} cores'
                   - prometheus-target:
-                      expr: sum by (cluster, namespace, pod) (rate(container_cpu_usage_seconds_total{{{box}}}[$__rate_interval]))
+                      expr: max by (cluster, namespace, pod) (rate(container_cpu_usage_seconds_total{{{box}}}[$__rate_interval]))
                       legendFormat: '{{{{pod}}}} container'
                   - prometheus-target:
                       expr: min(kube_pod_container_resource_limits{{{box}, resource="cpu"}})
@@ -600,7 +600,7 @@
                 no_data: '{needs_operator}'
                 targets:
                   - prometheus-target:
-                      expr: sum by (cluster, namespace, pod) (container_memory_working_set_bytes{{{box}}})
+                      expr: max by (cluster, namespace, pod) (container_memory_working_set_bytes{{{box}}})
                       legendFormat: '{{{{pod}}}} working set'
                   - prometheus-target:
                       expr: sum by ({by}, instance) (process_resident_memory_bytes{{{op}}})

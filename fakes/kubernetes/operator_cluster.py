@@ -62,7 +62,7 @@ def put_deployment(
 
 
 def put_operator_pod(
-    api: ApiServer, name: str = POD, *, namespace: str = "kuberay", status: dict[str, Any] | None = None
+    api: ApiServer, name: str = POD, *, namespace: str = "kuberay", status: dict[str, Any] | None = None, **spec: Any
 ) -> None:
     """Put a Pod of the operator, by default one that has been ready for an hour."""
     started = format_time(api.now() - 3600)
@@ -72,7 +72,7 @@ def put_operator_pod(
         "containerStatuses": [{"name": "kuberay-operator", "state": {"running": {"startedAt": started}}}],
     }
     body = raw("Pod", name, namespace=namespace, labels=_LABELS, creationTimestamp=started)
-    api.put(body | {"spec": {"nodeName": NODE}, "status": status or ready})
+    api.put(body | {"spec": {"nodeName": NODE, **spec}, "status": status or ready})
 
 
 def make_crash_status(api: ApiServer, reason: str = "OOMKilled") -> dict[str, Any]:

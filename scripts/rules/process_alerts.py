@@ -60,7 +60,7 @@ _PROCESS: Final = (
     Alert(
         name="KubeRayOperatorOOMKilled",
         expr=(
-            f"sum by ({CONTAINER}) (increase(kube_pod_container_status_restarts_total{{$container}}[1h])) > 0\n"
+            f"max by ({CONTAINER}) (increase(kube_pod_container_status_restarts_total{{$container}}[1h])) > 0\n"
             f"and on ({CONTAINER}) max by ({CONTAINER}) "
             '(kube_pod_container_status_last_terminated_reason{$container,reason="OOMKilled"}) == 1'
         ),

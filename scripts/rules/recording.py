@@ -35,7 +35,8 @@ _PROCESS: Final = (
     ),
     Record(
         "container:kuberay_operator_cpu_used:ratio5m",
-        f"sum by ({CONTAINER}) (rate(container_cpu_usage_seconds_total{{$container}}[5m]))\n"
+        # Not the sum, since several exporters may report one container.
+        f"max by ({CONTAINER}) (rate(container_cpu_usage_seconds_total{{$container}}[5m]))\n"
         f'/ (max by ({CONTAINER}) (kube_pod_container_resource_limits{{$container,resource="cpu"}}) > 0)',
         "Used share of the CPU limit.",
     ),

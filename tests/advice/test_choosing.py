@@ -15,6 +15,7 @@ from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import DAY_SECONDS, LoadKind
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Objective
+from advisor.model.inputs.settings import Setting, SettingSource
 from tests.advice.trials import (
     SKIPPED,
     keep,
@@ -59,6 +60,15 @@ def test_served_settings_do_not_overrule_a_finding():
 def test_served_settings_keep_the_value_for_an_unknown_limit():
     choice = choose_values(make_inputs(SERVED, 1, unapplied={"concurrency": 8.0, "cpu_cores": 0.5}), None)
     assert get_changes(choice.advice) == {"concurrency": 6, "cpu_cores": 0.5}
+
+
+def test_run_without_a_cpu_limit_gives_no_value_for_one():
+    served = occur(6, day=1, delay_seconds=7.0)
+    loads = keep(occur(1), replace(served, settings=served.settings | {"cpu_cores": 0.0}))
+    inputs = make_inputs(loads, 1)
+    settings = replace(inputs.target.settings, cpu_limit_cores=Setting(0.1, SettingSource.METRIC))
+    limited = dataclasses.replace(inputs, target=dataclasses.replace(inputs.target, settings=settings))
+    assert choose_values(limited, None).advice.cpu_cores.value >= 0.1
 
 
 def test_served_settings_lower_nothing():

@@ -135,6 +135,11 @@ def blame(*changes, time=WINDOW.end + 60.0):
     return HarmfulChange(time, [ChangedSetting(*change) for change in changes], is_blamed=True)
 
 
+def test_harmful_first_cpu_limit_is_raised_and_never_set_to_zero():
+    back = decide([burst()], harmful=blame(("cpu_cores", 0, 0.1)))
+    assert get_changes(back.advice) == {"cpu_cores": 2}
+
+
 @pytest.mark.parametrize("harmful", [blame(("qps", 50, 100)), blame(("concurrency", 48, 1), time=WINDOW.start)])
 def test_harmful_change_is_undone_rather_than_followed_by_a_forecast(harmful):
     (changed,), back = harmful.settings, decide([burst()], None, decide([burst()]), harmful=harmful)

@@ -14,8 +14,10 @@ from fakes.kubernetes.operator_cluster import (
     POD,
     get_metrics_path,
     install_operator,
+    make_container,
     make_log_line,
     put_deployment,
+    put_operator_pod,
     put_pulled_pod,
     read_idle_metrics,
     simulated_metrics,
@@ -221,3 +223,13 @@ def test_record_leaves_no_folder_without_an_operator_pod(cluster, tmp_path):
     _without_pod(cluster.api)
     assert cluster.run("record", "--kubernetes", "--out", str(tmp_path / "it")).returncode == 4
     assert not (tmp_path / "it").exists()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("added", "cores"), [({}, 0), ({"cpu": "200m"}, 0.2)], ids=["no limit", "a LimitRange"])
+def test_cpu_limit_that_the_deployment_lacks_is_that_of_its_pod(cluster, added, cores):
+    limits = {"memory": "512Mi"}
+    put_deployment(cluster.api, container={"resources": {"limits": limits}})
+    put_operator_pod(cluster.api, containers=[make_container(resources={"limits": limits | added})])
+    cluster.api.proxied[get_metrics_path()] = read_idle_metrics
+    assert cluster.analyze("--kubernetes")["settings"]["cpu_limit_cores"]["value"] == cores

@@ -25,6 +25,7 @@ from advisor.model.advice import (
     Knob,
     LoadKind,
     MeasuredDelay,
+    MemoryKill,
     Occurrence,
     PodForecast,
     Recommendation,
@@ -230,6 +231,7 @@ COMPARISON: Final = Comparison(
 )
 
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
+    MemoryKill(time=1.0, limit_bytes=512.0),
     JobRisk(is_release_known=True, handover_seconds=21.0),
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
     SubmitterEnd(1.0, pod="head"),

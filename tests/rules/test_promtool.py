@@ -299,3 +299,16 @@ def test_two_rollouts_are_no_flapping_leader(tool: Tool, tmp_path: Path) -> None
     series = [{"series": leader, "values": "1+0x9 0 1+0x9 0 1+0x9"}]
     tests = [expect_alert(name, "one", 30, fires=False)]
     run(tool, tmp_path, [name], [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
+
+
+def test_container_counts_once_with_two_exporters(tool: Tool, tmp_path: Path) -> None:
+    record = "container:kuberay_operator_cpu_used:ratio5m"
+    columns = {
+        'container_cpu_usage_seconds_total{id="a",service="kubelet"}': "0+30x10",
+        'container_cpu_usage_seconds_total{id="a",service="old-kubelet"}': "0+30x10",
+        'kube_pod_container_resource_limits{resource="cpu",service="state"}': "1+0x10",
+        'kube_pod_container_resource_limits{resource="cpu",service="costs"}': "1+0x10",
+    }
+    series = [{"series": labelled(name, "one"), "values": samples} for name, samples in columns.items()]
+    half = {"expr": f"sum({record})", "eval_time": "10m", "exp_samples": [{"labels": "{}", "value": 0.5}]}
+    run(tool, tmp_path, [record], [{"interval": "1m", "input_series": series, "promql_expr_test": [half]}])

@@ -63,7 +63,7 @@ class TestSettings:
             setup=Setup(version="1.7.0", args=("--qps=50",)),
         ).settings(WINDOW)
         assert (found.memory_limit_bytes.value, found.qps.value, found.burst.value) == (512.0, 50.0, 200.0)
-        assert (found.cpu_limit_cores.known, found.concurrency.known) == (False, False)
+        assert (found.cpu_limit_cores.value, found.concurrency.known) == (0, False)
 
     def test_settings_are_those_of_the_window(self) -> None:
         found = observations(controller(workers=(1, 1, 4)))

@@ -199,7 +199,10 @@ def list_candidates(burst_count: int, limits: Limits, inputs: AdviceInputs) -> d
     if current.concurrency > safe_workers or find_qps_release(inputs.target.settings) is not None:
         highest[SettingName.QPS] = current.qps
     least_cores = min(round_up(SettingName.CPU, CHART_CPU_LIMIT_CORES), highest[SettingName.CPU])
-    if not inputs.present.has_limit(SettingName.CPU):
+    cores: tuple[float, ...]
+    if inputs.present.is_unlimited(SettingName.CPU):
+        cores = (current.cpu_cores,)
+    elif not inputs.present.is_known(SettingName.CPU):
         cores = list_values(SettingName.CPU, least_cores, policy.max_cpu_cores)
     else:
         cores = list_values(SettingName.CPU, max(least_cores, current.cpu_cores), highest[SettingName.CPU])

@@ -76,17 +76,18 @@ def _make_sized_knob(
 
 
 def make_memory_knob(advice: Advice, inputs: AdviceInputs) -> KnobAdvice:
-    """Return what to do with the memory limit, by what the present analysis shows.
+    """Return what to do with the memory limit.
 
-    An operator that keeps being killed for memory gets a higher limit, unless the limit has been raised since the kill.
+    An operator that was killed for memory gets a higher limit, unless the limit has been raised since the kill.
     For any other operator, the limit gets no new value if the findings say that more memory would not help, or allow no
     recommendation. Otherwise `advise_memory` decides by the memory in use and by earlier kills, with extra room if
     `advice` raises the concurrency.
     """
     episode = inputs.findings.episode
     limit_bytes = inputs.present.get(SettingName.MEMORY)
-    if inputs.findings.is_killed_for_memory:
-        limit_at_kill_bytes = episode.settings.memory_limit_bytes.value
+    if inputs.findings.is_killed_for_memory or inputs.unanswered_kill is not None:
+        kill = inputs.memory_kill
+        limit_at_kill_bytes = episode.settings.memory_limit_bytes.value if kill is None else kill.limit_bytes
         if limit_bytes and limit_at_kill_bytes and limit_bytes > limit_at_kill_bytes:
             return keep_setting(limit_bytes, "it has been raised since")
         return advise_memory_after_kill(limit_bytes, inputs.policy, is_kuberay=inputs.target.profile.is_kuberay)

@@ -38,6 +38,7 @@ from advisor.model.advice import (
     KEPT_DAYS,
     Advice,
     HardLoad,
+    MemoryKill,
     Recommendation,
     RecommendationState,
     Status,
@@ -104,6 +105,7 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         trial=inputs.trial,
         capacity=inputs.capacity,
         cut=inputs.cut,
+        memory_kill=inputs.memory_kill,
         job_risk=inputs.job_risk,
         pod_forecast=forecast_pods(inputs.backlog, inputs.present.sizing, advice.sizing, inputs.capacity),
         curve=curve,
@@ -123,10 +125,15 @@ def assign_revision(new: Recommendation, previous: Recommendation | None, inputs
 
     So the revision stays if the user has applied the values, and if values that no load needs are offered or no longer
     offered. It also stays if both recommendations need values and ask for exactly the same changes. A new memory limit
-    never counts as a change here.
+    counts only after the first kill at the present limit.
 
     Without a `previous` recommendation, the revision is 1 if values are needed and have to be set, and otherwise 0.
     """
+    if (kill := _find_new_kill(new, previous, inputs)) is not None:
+        revision = 1 if previous is None else previous.revision + 1
+        why = f"The operator was killed for exceeding its memory limit at {format_time(kill.time)}."
+        return replace(new, revision=revision, since=inputs.findings.window.end, why=why)
+
     new_moves = list_moves(new.advice)
     asks_for_values = bool(new.needed and new_moves)
     if previous is None:
@@ -145,6 +152,15 @@ def assign_revision(new: Recommendation, previous: Recommendation | None, inputs
 
     why = _explain_revision(new, previous, inputs, is_withdrawn=is_withdrawn)
     return replace(new, revision=previous.revision + 1, since=inputs.findings.window.end, why=why)
+
+
+def _find_new_kill(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> MemoryKill | None:
+    """Return the kill for which more memory is recommended, unless the user has heard of one at the same limit."""
+    kill = inputs.unanswered_kill
+    if kill is None or not new.advice.memory_bytes.moves:
+        return None
+    known = None if previous is None else previous.memory_kill
+    return None if known is not None and known.limit_bytes == kill.limit_bytes else kill
 
 
 def _keep_revision(new: Recommendation, previous: Recommendation) -> Recommendation:

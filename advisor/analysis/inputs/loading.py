@@ -169,6 +169,9 @@ def load_source(
         )
     # The scrapes end early where the operator has crashed.
     end = max(whole.end, setup.end or 0.0)
+    if not replay.timeline.changes:  # otherwise the Pod's own status was read
+        for kill in observed.container.list_kills():
+            replay.judge.add_change(kill)
     measured = replay.finish(Window(whole.start, end))
     observed.requests = (*measured.finished, *measured.unfinished)
     observed.downtimes = measured.downtimes

@@ -11,13 +11,18 @@ between these restarts was 6 minutes, so it has to run for more than 12 minutes 
 10 minutes, so the finding is made. Three minutes later there is no finding.
 """
 
+from collections.abc import Iterable
 from itertools import pairwise
+
+from msgspec.structs import replace
 
 from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate
 from advisor.diagnosis.case import MANY_RESTARTS, Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Finding, FindingCode
-from advisor.model.formatting import format_age
+from advisor.model.formatting import format_age, format_instant
+from advisor.model.instructions import AdvisedInstruction
+from advisor.model.reason import Reason, ReasonKind
 from advisor.reasons.ranking import rate_blocked
 
 _PAGE = Page(
@@ -97,6 +102,17 @@ def _find_ongoing_restarts(case: Case) -> Finding | None:
         next_steps=(READ_PREVIOUS_LOG,),
         since=first_restart,
     )
+
+
+def add_kills(found: Finding, reasons: Iterable[Reason]) -> Finding:
+    """Return the finding on repeated restarts with their cause, if a kill for memory was stated since the first one."""
+    if found.code is not _PAGE.code or found.since is None:
+        return found
+    since = format_instant(found.since)
+    if not any(reason.kind is ReasonKind.OPERATOR_OOM_KILLED and reason.last_seen >= since for reason in reasons):
+        return found
+    summary = f"It was killed for exceeding its memory limit. {found.summary}"
+    return replace(found, summary=summary, next_steps=(AdvisedInstruction.RAISE_MEMORY.value,))
 
 
 def _describe_outage(case: Case) -> Finding:

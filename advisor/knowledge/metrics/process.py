@@ -254,7 +254,14 @@ CONTAINER_METRICS: Final[tuple[Metric, ...]] = (
         labels=(*_CONTAINER, "resource", "unit"),
         unit="cores or bytes",
         meaning="Limit of the container: cores for resource cpu, bytes for resource memory.",
-        not_meaning="A missing series does not mean that there is no limit: kube-state-metrics may not be scraped.",
+        not_meaning="A missing series means no limit only if kube-state-metrics has other series of the container.",
+    ),
+    _state_metric(
+        name="kube_pod_container_info",
+        labels=(*_CONTAINER, "image", "image_spec"),
+        unit="boolean",
+        meaning="1 for each container; the tag in image_spec gives the operator's release.",
+        not_meaning="The label image may have only a hash, if the image is pinned by its digest.",
     ),
     _state_metric(
         name="kube_pod_container_status_restarts_total",

@@ -37,7 +37,7 @@ class PodSettings:
 
     def get(self, window: Window) -> PodValues:
         """Return the values at the end of a window; if it is open which Pod reconciles, those that all share."""
-        pods = [self._read_pod(name, window.end) for name in self._find_pods(window)]
+        pods = [self.read_pod(name, window.end) for name in self._find_pods(window)]
         if not pods:
             return PodValues(None, {})
         shared = {name: _get_shared(pod.values.get(name) for pod in pods) for name in pods[0].values}
@@ -55,15 +55,16 @@ class PodSettings:
         known = {_get_pod(series) for series in self._infos}
         if not known:
             return known
-        for series in _list_newest(self._workers, window):
+        for series in list_newest(self._workers, window):
             # A sidecar that scrapes the Pods names each instance after its Pod.
             if (name := series.labels.get("pod") or series.labels.get("instance", "")) in known:
                 return {name}
             if "pod" in series.labels:
                 return set()  # it ran before the sidecar did
-        return {_get_pod(series) for series in _list_newest(self._infos, window)}
+        return {_get_pod(series) for series in list_newest(self._infos, window)}
 
-    def _read_pod(self, name: str, time: float) -> PodValues:
+    def read_pod(self, name: str, time: float) -> PodValues:
+        """Return what one Pod ran with at a time."""
         tags = [series.labels.get("version") for series in _list_nearest(self._infos, name, time)]
         values = {
             series.labels.get("setting", ""): series.values[max(0, series.index_at(time))]
@@ -83,7 +84,7 @@ def _get_last_time(series: Series, time: float) -> float:
     return series.times[index] if index >= 0 else -math.inf
 
 
-def _list_newest(members: Iterable[Series], window: Window) -> list[Series]:
+def list_newest(members: Iterable[Series], window: Window) -> list[Series]:
     """Return the series that have the last sample of a window."""
     timed = [(_get_last_time(series, window.end), series) for series in members]
     newest = max((time for time, _ in timed), default=-math.inf)
@@ -93,7 +94,7 @@ def _list_newest(members: Iterable[Series], window: Window) -> list[Series]:
 def _list_nearest(members: Iterable[Series], pod: str, time: float) -> list[Series]:
     """Return a Pod's series of its last scrape up to a time; of any, if the sidecar saw it only later."""
     own = [series for series in members if _get_pod(series) == pod and len(series)]
-    return _list_newest(own, Window(0.0, time)) or own
+    return list_newest(own, Window(0.0, time)) or own
 
 
 def _get_shared(values: Iterable[_T | None]) -> _T | None:

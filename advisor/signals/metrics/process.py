@@ -1,35 +1,21 @@
 """Signals of the operator's process and container: CPU, throttling, memory, restarts, leadership."""
 
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterator
 
-from advisor.model.inputs.change import Rollout, list_value_changes
+from advisor.model.inputs.change import Rollout
 from advisor.model.inputs.settings import Setting
-from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.setting_table import RESOURCE_LIMITS, SETTINGS
+from advisor.model.inputs.source_data import SeriesStore
 from advisor.model.signal import Signal, Unit, Window, divide
 from advisor.model.signals import ProcessSignals
-from advisor.signals.samples.curves import Gauge, increase, sum_gauges
-from advisor.signals.samples.instances import Instances, get_instance
+from advisor.signals.metrics.container import LIMITS, PERIODS, ContainerSeries, sum_by_pod
+from advisor.signals.samples.curves import increase
+from advisor.signals.samples.instances import Instances
 from advisor.signals.samples.signal_factory import SignalFactory
 
-OPERATOR_CONTAINERS = ("kuberay-operator", "manager", "operator")
-_LIMITS = "kube_pod_container_resource_limits"
-_PERIODS = "container_cpu_cfs_periods_total"
 _THROTTLED = "container_cpu_cfs_throttled_periods_total"
 _THROTTLED_SECONDS = "container_cpu_cfs_throttled_seconds_total"
 _PERIOD_SECONDS = 0.1
 """The kubelet's default for `cpuCFSQuotaPeriod`."""
-_LIMIT_SETTINGS = {SETTINGS[name].resource: name for name in RESOURCE_LIMITS}
-
-
-def _operator_only(series: tuple[Series, ...]) -> list[Series]:
-    """Return the series of the operator's container, or of all named containers if it is unknown.
-
-    The kubelet also exposes each Pod's total, with an empty name, and its pause container, called POD.
-    """
-    operator = [member for member in series if member.labels.get("container") in OPERATOR_CONTAINERS]
-    named = [member for member in series if member.labels.get("container", "") not in ("", "POD")]
-    return operator or named or list(series)
 
 
 class ProcessSeries:
@@ -38,42 +24,28 @@ class ProcessSeries:
     def __init__(self, store: SeriesStore, instances: Instances) -> None:
         self._origin = store.origin
         self._instances = instances
-
-        def container(name: str) -> list[Series]:
-            return _operator_only(store.get(name))
-
+        self.container = container = ContainerSeries(store)
         self._cpu_name = "process_cpu_seconds_total"
-        cpu = list(store.get(self._cpu_name))
-        if not cpu:
+        self._cpu = [instances.curve(series) for series in store.get(self._cpu_name)]
+        if not self._cpu:
             self._cpu_name = "container_cpu_usage_seconds_total"
-            cpu = container(self._cpu_name)
-        self._cpu = [instances.curve(series) for series in cpu]
-        self._periods = [instances.curve(series) for series in container(_PERIODS)]
-        self._throttled = [instances.curve(series) for series in container(_THROTTLED)]
-        self._throttled_seconds = [instances.curve(series) for series in container(_THROTTLED_SECONDS)]
+            self._cpu = container.list_curves(self._cpu_name)
+        self._periods = container.list_curves(PERIODS)
+        self._throttled = container.list_curves(_THROTTLED)
+        self._throttled_seconds = container.list_curves(_THROTTLED_SECONDS)
         self._memory_name = "container_memory_working_set_bytes"
-        memory = container(self._memory_name)
-        if not memory:
+        self._memory = container.list_gauges(self._memory_name)
+        if not self._memory:
             self._memory_name = "process_resident_memory_bytes"
-            memory = list(store.get(self._memory_name))
-        self._memory = _sum_by_pod(memory)
-        limits = container(_LIMITS)
-        self._limits = {
-            resource: _sum_by_pod(limit for limit in limits if limit.labels.get("resource") == resource)
-            for resource in _LIMIT_SETTINGS
-        }
+            self._memory = list(sum_by_pod(store.get(self._memory_name)).values())
 
     def limit(self, resource: str, window: Window) -> float | None:
-        """Return the container's smallest limit of ``cpu`` (cores) or ``memory`` (bytes)."""
-        inside = [last for gauge in self._limits[resource] if (last := gauge.last(window)) is not None]
-        before = [last for gauge in self._limits[resource] if (last := gauge.get(window.end)) is not None]
-        return min(inside or before, default=None)
+        """Return the container's limit of ``cpu`` (cores; 0 for none) or ``memory`` (bytes)."""
+        return self.container.find_limit(resource, window)
 
     def list_limit_changes(self) -> Iterator[Rollout]:
         """Yield each change of a limit within one Pod, with the time of the first sample that shows it."""
-        for resource, setting in _LIMIT_SETTINGS.items():
-            for gauge in self._limits[resource]:
-                yield from list_value_changes(setting, gauge.times, gauge.values)
+        return self.container.list_limit_changes()
 
     def measure_cpu_cores(self, window: Window) -> float | None:
         """Return the mean CPU use in a window."""
@@ -106,7 +78,7 @@ class ProcessSeries:
             **make.make_all(
                 cpu_seconds=(cpu, f"delta {self._cpu_name}"),
                 cpu_cores=(divide(cpu, window.seconds), f"rate of {self._cpu_name}"),
-                cpu_throttled_ratio=(ratio, f"delta {_THROTTLED} / delta {_PERIODS}"),
+                cpu_throttled_ratio=(ratio, f"delta {_THROTTLED} / delta {PERIODS}"),
                 cpu_throttled_seconds=(seconds, f"delta {_THROTTLED_SECONDS}"),
                 memory_bytes=(max(memory, default=None), f"max {self._memory_name}"),
                 restarts=(float(self._instances.restarts(window, rollouts)), "changes of process_start_time_seconds"),
@@ -120,14 +92,6 @@ class ProcessSeries:
         )
 
 
-def _sum_by_pod(series: Iterable[Series]) -> list[Gauge]:
-    """Return the sum over the containers of each Pod."""
-    pods: dict[str, list[Series]] = {}
-    for member in series:
-        pods.setdefault(member.labels.get("pod") or get_instance(member.labels), []).append(member)
-    return [sum_gauges(group) for group in pods.values()]
-
-
 def _limit(make: SignalFactory, setting: Setting, unit: Unit, resource: str) -> Signal:
-    reason = f"no {resource} limit in {_LIMITS} or the given settings"
+    reason = f"no {resource} limit in {LIMITS} or the given settings"
     return make.make(setting.value, unit, setting.detail, reason=reason)

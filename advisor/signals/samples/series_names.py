@@ -67,6 +67,12 @@ WEBHOOK_TIMEOUT: Final = "kuberay_advisor_pod_webhook_timeout_seconds"
 WEBHOOK_LABELS: Final = ("name", "type", "failure_policy", "sees_events")
 """The labels of `WEBHOOK_TIMEOUT`; ``name`` and ``type`` are as in the API server's own series."""
 
+CONTAINER_INFO: Final = "kube_pod_container_info"
+RESTARTS: Final = "kube_pod_container_status_restarts_total"
+LAST_EXIT: Final = "kube_pod_container_status_last_terminated_reason"
+OOM_KILLED: Final = "OOMKilled"
+"""A value of the label ``reason`` of `LAST_EXIT`."""
+
 VANISHED_LABEL: Final = "vanished"
 """Marks the zeros of ``up`` that a source adds while the operator is no scrape target."""
 
@@ -101,6 +107,9 @@ FAMILIES: Final = (
     SeriesFamily("container_cpu_cfs_throttled_seconds_total", Scope.CONTAINER),
     SeriesFamily("container_memory_working_set_bytes", Scope.CONTAINER),
     SeriesFamily("kube_pod_container_resource_limits", Scope.CONTAINER),
+    SeriesFamily(CONTAINER_INFO, Scope.CONTAINER),
+    SeriesFamily(RESTARTS, Scope.CONTAINER),
+    SeriesFamily(LAST_EXIT, Scope.CONTAINER),
     SeriesFamily(OPERATOR_INFO, Scope.OPERATOR_PODS),
     SeriesFamily(OPERATOR_SETTING, Scope.OPERATOR_PODS),
     SeriesFamily(POD_WEBHOOKS, Scope.WEBHOOKS),

@@ -112,7 +112,7 @@ def get_settings(signals: OperatorSignals) -> OperatorSettings:
         concurrency=int(settings.concurrency.value or 1),
         qps=-1.0 if qps is None else qps,
         burst=1 if burst is None else max(1, int(burst)),
-        cpu_limit_cores=settings.cpu_limit_cores.value,
+        cpu_limit_cores=settings.cpu_limit_cores.value or None,
         queue=queue,
         # controller-runtime 0.23 made the priority queue the default, and event series came with the same release.
         events_as_series=queue is QueueKind.PRIORITY,

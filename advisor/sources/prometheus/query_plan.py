@@ -13,7 +13,7 @@ from typing import Final
 
 from advisor.model.inputs.source_data import Selection
 from advisor.model.signal import Window
-from advisor.signals.metrics.process import OPERATOR_CONTAINERS
+from advisor.signals.metrics.container import OPERATOR_CONTAINERS
 from advisor.signals.samples.series_names import (
     FAMILIES,
     LEASES,
@@ -41,7 +41,6 @@ MAX_SPANS: Final = 3
 """Maximum number of spans in the fine pass."""
 OBJECTS: Final = "kuberay_"
 """Prefix of series on Ray objects."""
-POD_INFO: Final = "kube_pod_container_info"
 _OWN: Final = {Scope.CONTROLLER: "workers, queue and reconciles", Scope.PROCESS: "API client, process and leadership"}
 """The scopes of the operator's own series, and the purpose of their queries."""
 
@@ -135,6 +134,12 @@ def probe_query(operator: Operator) -> Query:
     return make_query([CLOCK, MARK], operator.matchers(), "scrape interval and last sample")
 
 
+def make_container_pass(operator: Operator, selection: Selection, span: Window, interval: float) -> Pass:
+    """Return the pass that reads only the container's series."""
+    query = _Queries(operator, selection).container()
+    return Pass(query, None if is_short(span, interval) else coarse_step(span, interval))
+
+
 def make_copies_pass(operator: Operator, span: Window, interval: float) -> Pass:
     """Return the pass that compares copies of the operator's series over the whole range."""
     query = make_query(COMPARED, operator.matchers(), "copies of the operator's series")
@@ -217,7 +222,7 @@ class _Queries:
         about = Matcher.one_of("pod", pods) if pods else Matcher.one_of("container", OPERATOR_CONTAINERS)
         matchers = (*self._operator.place(), about)
         purpose = "CPU, memory, limits and image of the container"
-        return make_query((*self._names[Scope.CONTAINER], POD_INFO), matchers, purpose, self._labels)
+        return make_query(self._names[Scope.CONTAINER], matchers, purpose, self._labels)
 
     def objects(self) -> Query:
         """Return the query for the number of Ray objects by kind, and for a sidecar's series on the operator's Pods."""

@@ -16,10 +16,11 @@ from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, 
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from advisor.signals.episodes import CutRules, cut_episodes
+from advisor.signals.metrics.container import OPERATOR_CONTAINERS
 from advisor.signals.metrics.controllers import ControllerSeries, controller_series
-from advisor.signals.metrics.process import OPERATOR_CONTAINERS
 from advisor.signals.samples.curves import get_usual_pause
 from advisor.signals.samples.instances import Instances, get_instance, is_foreign
+from advisor.signals.samples.series_names import CONTAINER_INFO
 from advisor.signals.samples.server_targets import SERVER_SERIES
 from advisor.sources.prometheus.absences import read_absences
 from advisor.sources.prometheus.api_servers import is_shared, split_by_process
@@ -32,10 +33,10 @@ from advisor.sources.prometheus.query_plan import (
     CLOCK,
     MAX_SPANS,
     OBJECTS,
-    POD_INFO,
     PROBE_SECONDS,
     Pass,
     Plan,
+    make_container_pass,
     make_copies_pass,
     make_plan,
     make_query,
@@ -167,7 +168,7 @@ class PrometheusSource:
         """
         probed = self._find_samples()
         if not probed:
-            return self._store(self._read_outage())
+            return self._store(self._read_outage(selection))
         interval = get_usual_pause(max((series.times for series in probed), key=len)) or USUAL_INTERVAL
         self._note_age(max(series.times[-1] for series in probed), interval)
         if self._operator.copy_labels:
@@ -177,9 +178,7 @@ class PrometheusSource:
         samples = self._read(plan.first, self._span)
         self._note_retention(samples, interval)
         absences = self._read_absences(samples, plan.coarse_step or plan.interval) if "up" in selection.names else []
-        # The index of a store may not cover the whole range, so its Pods are known only now.
-        pods = {series.labels["pod"] for series in samples if series.name == CLOCK and "pod" in series.labels}
-        self._operator = replace(self._operator, pods=tuple(sorted(pods.union(self._operator.pods))))
+        self._add_pods(series for series in samples if series.name in (CLOCK, "up"))
         plan = make_plan(self._operator, selection, self._span, interval, self._labels)
         samples += self._read(plan.further, self._span)
         samples = align_to_scrapes(samples, _objects(selection), plan.coarse_step or plan.interval)
@@ -211,12 +210,13 @@ class PrometheusSource:
         self.notes.append(ReadNote(where=self._where, message=message))
 
     def _store(self, samples: Iterable[Series]) -> SeriesStore:
-        return SeriesStore(
-            (_with_classic_labels(series) for series in samples if series.name != POD_INFO), origin=self._where
-        )
+        return SeriesStore(map(_with_classic_labels, samples), origin=self._where)
 
-    def _read_outage(self) -> list[Series]:
-        """Return the failed scrapes of an operator that answered none, or raise a NothingToAnalyseError."""
+    def _read_outage(self, selection: Selection) -> list[Series]:
+        """Return the failed scrapes of an operator that answered none, and the container's series, which may say why.
+
+        Raises a NothingToAnalyseError if no scrape failed.
+        """
         self._client.source_resolution = ""
         samples = self._read((Pass(make_query(["up"], self._operator.matchers(), "failed scrapes"), None),), self._span)
         interval = max((get_usual_pause(series.times) for series in samples), default=0.0) or USUAL_INTERVAL
@@ -227,7 +227,14 @@ class PrometheusSource:
                 where=self._where,
                 hint="name another time with --last and --until",
             )
-        return samples
+        self._add_pods(samples)
+        container = self._read((make_container_pass(self._operator, selection, self._span, interval),), self._span)
+        return samples + select_nearest(container, self._operator.shared)
+
+    def _add_pods(self, own: Iterable[Series]) -> None:
+        """Note the Pods of some of the operator's series, since the index of a store may not cover the whole range."""
+        pods = {series.labels["pod"] for series in own if "pod" in series.labels}
+        self._operator = replace(self._operator, pods=tuple(sorted(pods.union(self._operator.pods))))
 
     def _read_absences(self, samples: Sequence[Series], step_seconds: float) -> list[Series]:
         if self._labels:
@@ -398,16 +405,21 @@ def _with_classic_labels(series: Series) -> Series:
     return Series(series.name, labels, series.times, series.values)
 
 
+def _get_image(info: Series) -> str:
+    """Return the image as the Pod's spec names it. With a digest, containerd reports only a hash as ``image``."""
+    return info.labels.get("image_spec") or info.labels.get("image", "")
+
+
 def _version(samples: Iterable[Series]) -> str | None:
     """Return the tag of the newest image of the operator's container; of any, if none has a known name."""
     images = [
-        (series.labels.get("container") in OPERATOR_CONTAINERS, series.times[-1], series.labels.get("image", ""))
+        (series.labels.get("container") in OPERATOR_CONTAINERS, series.times[-1], _get_image(series))
         for series in samples
-        if series.name == POD_INFO and series.times
+        if series.name == CONTAINER_INFO and series.times
     ]
     has_operator = any(is_operator for is_operator, _, _ in images)
     for _, _, image in sorted((row for row in images if row[0] == has_operator), reverse=True):
         tag = image.partition("@")[0].rpartition(":")[2]
-        if tag and "/" not in tag and tag != image:
+        if tag and "/" not in tag and tag != image and not image.startswith("sha256:"):
             return tag.removeprefix("v")
     return None

@@ -45,6 +45,8 @@ from advisor.model.reason import Statement
 from advisor.reasons.matching import list_patterns, name_reporter
 from advisor.signals.samples.series_names import (
     FOREIGN_SCHEMAS,
+    LAST_EXIT,
+    OOM_KILLED,
     OPERATOR_INFO,
     OPERATOR_SETTING,
     SERVICE_ACCOUNT_LEVEL,
@@ -188,7 +190,8 @@ class Pseudonyms:
         setting = (name, label) == (OPERATOR_SETTING, "setting")
         release = (name, label) == (OPERATOR_INFO, "version") and _VERSION.fullmatch(value) is not None
         webhook = label == "type" and value in WEBHOOK_TYPES
-        is_open = label in _OPEN_LABELS or queue or container or level or schema or setting or release or webhook
+        kill = (name, label, value) == (LAST_EXIT, "reason", OOM_KILLED)
+        is_open = label in _OPEN_LABELS or any((queue, container, level, schema, setting, release, webhook, kill))
         return value if is_open else self.get(value)
 
     def learn(self, record: LogRecord) -> None:

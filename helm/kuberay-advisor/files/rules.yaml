@@ -177,7 +177,7 @@ groups:
           / (sum by (cluster, namespace, pod, container) (rate(container_cpu_cfs_periods_total{container="@OPERATOR_CONTAINER@"}[5m])) > 0)
       - record: container:kuberay_operator_cpu_used:ratio5m
         expr: |-
-          sum by (cluster, namespace, pod, container) (rate(container_cpu_usage_seconds_total{container="@OPERATOR_CONTAINER@"}[5m]))
+          max by (cluster, namespace, pod, container) (rate(container_cpu_usage_seconds_total{container="@OPERATOR_CONTAINER@"}[5m]))
           / (max by (cluster, namespace, pod, container) (kube_pod_container_resource_limits{container="@OPERATOR_CONTAINER@",resource="cpu"}) > 0)
       - record: container:kuberay_operator_memory_used:ratio
         expr: |-
@@ -655,7 +655,7 @@ groups:
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayoperatormemorynearlimit'
       - alert: KubeRayOperatorOOMKilled
         expr: |-
-          sum by (cluster, namespace, pod, container) (increase(kube_pod_container_status_restarts_total{container="@OPERATOR_CONTAINER@"}[1h])) > 0
+          max by (cluster, namespace, pod, container) (increase(kube_pod_container_status_restarts_total{container="@OPERATOR_CONTAINER@"}[1h])) > 0
           and on (cluster, namespace, pod, container) max by (cluster, namespace, pod, container) (kube_pod_container_status_last_terminated_reason{container="@OPERATOR_CONTAINER@",reason="OOMKilled"}) == 1
         for: 1m
         keep_firing_for: 15m

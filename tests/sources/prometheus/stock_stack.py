@@ -3,6 +3,7 @@
 The series of kube-state-metrics and of the API server are made up. `throttled-burst` is simulated from its workload.
 """
 
+from bisect import bisect
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
@@ -12,7 +13,7 @@ from advisor.analysis import make_report
 from advisor.analysis.inputs.loading import ignore_progress
 from advisor.analysis.inputs.prometheus_source import load_prometheus
 from advisor.model.inputs.source_data import Setup
-from advisor.signals.samples.series_names import FAILED_OPEN
+from advisor.signals.samples.series_names import FAILED_OPEN, LAST_EXIT, RESTARTS
 from advisor.sources.specs import PrometheusSpec
 from fakes.prometheus.server import create_tsdb, running
 from fakes.reports import UNSIMULATED
@@ -88,6 +89,14 @@ class Cluster:
         self.add_state("resource_limits", 0.1, instance, resource="cpu")
         return self.add_state("resource_limits", 512 * MIB, instance, resource="memory")
 
+    def add_restarts(self, reason):
+        """Add the recorded restarts, each after an exit for this reason."""
+        started = (samples.values() for labels, samples in self._recorded if labels["__name__"] == STARTED)
+        restarts = sorted(set().union(*started))[1:]
+        counts = {time: bisect(restarts, time) for time in self.times}
+        exits = {time: 1 for time, count in counts.items() if count}
+        return self.add(RESTARTS, CONTAINER, counts).add(LAST_EXIT, CONTAINER | {"reason": reason}, exits)
+
     def add_api_server(self, skipped_count=0, until=END):
         """Add a server whose webhook fails open that often, in the middle of the recording."""
         target = {"job": "apiserver", "service": "kubernetes", "namespace": "default", "instance": "server:443"}
@@ -111,6 +120,6 @@ def serve(*clusters):
             yield address
 
 
-def analyze(address, **options):
-    spec = PrometheusSpec(url=address, **options)
-    return make_report(load_prometheus(spec, END, Setup(), ignore_progress), UNSIMULATED)
+def analyze(address, options=UNSIMULATED, **selection):
+    spec = PrometheusSpec(url=address, **selection)
+    return make_report(load_prometheus(spec, END, Setup(), ignore_progress), options)

@@ -3,7 +3,7 @@
 import math
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -103,13 +103,18 @@ class PodObserver:
             at, exposition = metrics.scrape()
             is_up = exposition is not None
             exposition = exposition or Exposition([], {}, 0, ended=True)
-            exposition.samples.extend(make_target_samples(self.operator, self.pod.name, is_up=is_up))
+            exposition.samples.extend(make_target_samples(self._apply_pod_limits(), self.pod.name, is_up=is_up))
             schedule.deliver(Scrape(schedule.align(at), exposition, is_up))
             pause_seconds = schedule.get_pause_seconds()
             if pause_seconds is None and not self.has_first_scrapes:
                 # The first scrape took all the time, and a rate takes two.
                 pause_seconds = schedule.plan.interval
         self.is_scraping = False
+
+    def _apply_pod_limits(self) -> InstalledOperator:
+        """Return the operator with its Pod's limits, since a LimitRange adds those that the Deployment lacks."""
+        process = self.pod.process
+        return self.operator if process is None else replace(self.operator, limits=dict(process.limits))
 
     def _follow_container(self, metrics: PodMetrics) -> None:
         while metrics.read_container() and not self._wait(_CONTAINER_SECONDS):

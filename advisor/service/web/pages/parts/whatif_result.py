@@ -170,6 +170,8 @@ def _list_limitations(
 def _is_recommended(cell: SettingsCell, report: Report) -> bool:
     advice = report.preparation or report.advice
     values = advice.present_values | advice.new_values
+    if values.get(SettingName.CPU) == 0:  # a cell has None for no limit
+        del values[SettingName.CPU]
     return all(
         getattr(cell, SETTINGS[name].settings_field) == values.get(name) for name in (*FLAG_SETTINGS, SettingName.CPU)
     )
