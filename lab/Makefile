@@ -69,6 +69,12 @@ lab-backlogs: | .venv-test/.stamp ## obey the recommendation during lasting load
 	  test -d $$folder || $(LAB).shift run $$folder --seed 905 --release $(RELEASE) --backlog $$backlog $(SHIFT_ARGS) || exit; \
 	  $(LAB).shift backlog $$folder || exit; done
 
+.PHONY: lab-sweep
+lab-sweep: | .venv-test/.stamp ## run 300 jobs at the chart's defaults and after the preparation, and score those that KubeRay fails (SEEDS, RELEASE; 22 minutes)
+	for settings in defaults prepared; do for seed in $(SEEDS); do folder=lab-recordings/sweep-$$settings-$$seed; \
+	  test -d $$folder || $(LAB).shift run $$folder --seed $$seed --release $(RELEASE) --sweep $$settings || exit; \
+	  $(LAB).shift sweep --live $$folder || exit; done; done
+
 GATEKEEPER_RUNS ?= unlimited quarter-core unlimited+10 quarter-core+10
 
 .PHONY: lab-gatekeeper

@@ -131,14 +131,14 @@ class Cluster:
         self.patch(path, {"spec": {"workerGroupSpecs": groups}})
 
     @contextlib.contextmanager
-    def watch(self, path: str, version: str, seconds: float) -> Iterator[Iterator[str]]:
+    def watch(self, path: str, version: str, seconds: float, **selectors: str) -> Iterator[Iterator[str]]:
         """Yield a watch's lines; ``seconds`` of silence raise ``httpx.ReadTimeout``.
 
         Raises:
             LabError: the server refuses it.
         """
         timeout = httpx.Timeout(60.0, read=seconds)
-        parameters = {"watch": "true", "resourceVersion": version}
+        parameters = {"watch": "true", "resourceVersion": version, **selectors}
         with self._client.stream("GET", path, params=parameters, timeout=timeout) as answer:
             if not answer.is_success:
                 raise LabError(f"watch {path}: {answer.status_code} {answer.read()[:400].decode(errors='replace')}")

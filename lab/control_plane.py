@@ -66,6 +66,7 @@ class ControlPlane:
         self.processes = Processes()
         self.cluster = Cluster(self.api_address, self._token)
         self.kubeconfig = folder / "kubeconfig"
+        self.token_file = folder / "token"
         self.operator_kubeconfig = folder / "kubeconfig-operator"
         """Points to the fault proxy, which sends all requests as the operator's service account."""
         self._kinds: KubeRayRelease | None = None
@@ -155,7 +156,7 @@ class ControlPlane:
         return f"--kubeconfig={self.kubeconfig}"
 
     def _write_files(self) -> None:
-        self._write_private("token", self._token)
+        self._write_private(self.token_file.name, self._token)
         self._write_private("token-operator", self._account_tokens["operator"])
         users = [f"{self._token},admin,1,system:masters\n"]
         for name, namespace in _ACCOUNTS.items():

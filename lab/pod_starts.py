@@ -101,6 +101,17 @@ def vary_pod_starts(lab: Laboratory, min_seconds: int, max_seconds: int) -> None
     _restart_kwok(lab, [path if word == usual else word for word in command])
 
 
+def keep_job_pods_running(lab: Laboratory) -> None:
+    """From now on, leave the Pods of Jobs running, which kwok would end immediately."""
+    command: list[str | Path] = []
+    for word in lab.plane.processes.get("kwok").command:
+        if str(word).endswith("pod-complete.yaml"):
+            command.pop()  # its flag
+        else:
+            command.append(word)
+    _restart_kwok(lab, command)
+
+
 def fail_image_pulls(lab: Laboratory) -> None:
     """From now on, keep Pods with `BROKEN_IMAGE` pending, with the status that a kubelet gives them."""
     stage = _make_stage("back-off", "", 1, _BACK_OFF)

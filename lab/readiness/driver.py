@@ -151,7 +151,7 @@ class _Trial:
     def _create(self, group: str, number: int) -> None:
         name, workers = f"{group}-{number}", self._platform.pod_count - 1
         if self._platform.kind == "RayJob":
-            self._users.submit(Job(group, name, workers, _JOB_SECONDS))
+            self._users.submit(Job(group, name, workers, _JOB_SECONDS, has_submitter=False))
         else:
             self._users.create("RayCluster", group, name, workers)
 

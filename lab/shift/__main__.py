@@ -33,6 +33,8 @@ from lab.shift.driver import read_shift, run_shift
 from lab.shift.exports import write_recording
 from lab.shift.faults import FAULTS, draw_plan
 from lab.shift.infrastructure import RELEASES
+from lab.shift.inputs import read_scrapes, read_watches
+from lab.shift.job_ends import list_job_ends
 from lab.shift.loops.cases import draw_loops
 from lab.shift.loops.scores import format_loop_table, list_false_loops, score_loops
 from lab.shift.monitoring import PROGRAMS
@@ -45,6 +47,9 @@ from lab.shift.replay import replay
 from lab.shift.score import Score, score_source
 from lab.shift.sequences import draw_sequence
 from lab.shift.stories import STORIES, draw_story
+from lab.shift.sweep.active_workers import compare_active_workers, format_active_workers
+from lab.shift.sweep.failed_jobs import format_failed_jobs, score_failed_jobs
+from lab.shift.sweep.plan import SWEEP_HAPPENING, SWEEP_MINUTES, draw_sweep
 from lab.shift.table import format_details, format_table
 from lab.shift.timeline import format_timeline
 from lab.shift.truth import find_truth
@@ -62,13 +67,14 @@ def main() -> None:
 @main.command()
 @click.argument("folder", type=click.Path(path_type=Path, resolve_path=True))
 @click.option("--seed", type=int, required=True, help="Decides everything that happens.")
-@click.option("--minutes", type=click.FloatRange(1.0), help="By default 60, or those of the backlog.")
+@click.option("--minutes", type=click.FloatRange(1.0), help="By default 60, or those of the backlog or sweep.")
 @click.option("--release", type=click.Choice(RELEASES), default=RELEASES[-1], show_default=True)
 @click.option("--healthy", is_flag=True, help="Inject no fault.")
 @click.option("--large", is_flag=True, help="Begin with 1,500 finished RayJobs and 1,500 Pods.")
 @click.option("--usual", is_flag=True, help="Three namespaces and three running jobs, instead of a drawn platform.")
 @click.option("--story", "large_story", type=click.Choice(list(STORIES)), help="A large load; it decides the minutes.")
 @click.option("--backlog", type=click.Choice(list(BACKLOGS)), help="A lasting load, and an engineer who obeys.")
+@click.option("--sweep", type=click.Choice(list(SWEEP_MINUTES)), help="300 jobs at the same time, with these settings.")
 @click.option("--fault", "faults", type=click.Choice(list(FAULTS)), multiple=True, help="These, instead of drawn ones.")
 @click.option(
     "--recurring",
@@ -91,6 +97,7 @@ def run(
     usual: bool,
     large_story: str | None,
     backlog: str | None,
+    sweep: str | None,
     faults: tuple[str, ...],
     story: Story | None,
     unchanged_rounds: int | None,
@@ -103,12 +110,14 @@ def run(
         raise click.UsageError(f"{folder} exists; remove it, or name another folder")
     if not inputs_only and (missing := [program for program in PROGRAMS if shutil.which(program) is None]):
         raise click.ClickException(f"{', '.join(missing)} is not installed; run: make system-deps")
-    if inputs_only and (story == "standing" or large_story or backlog):
+    if inputs_only and (story == "standing" or large_story or backlog or sweep == "prepared"):
         raise click.UsageError("this story applies what the service recommends; leave out --inputs-only")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     seconds = 60.0 * (minutes or _DEFAULT_MINUTES)
     if backlog is not None:
         plan = draw_backlog(backlog, seed, release, minutes)
+    elif sweep is not None:
+        plan = draw_sweep(sweep, seed, release, minutes)
     elif has_loops:
         plan = draw_loops(seed, release)
     elif has_sequence:
@@ -218,6 +227,25 @@ def loops(folders: tuple[Path, ...], *, live: bool) -> None:
         click.echo(f"Loops that nobody provoked: {', '.join(false_loops or ['none'])}")
         is_met &= not false_loops and all(score.is_met for score in scores)
     if not is_met:
+        raise SystemExit(1)
+
+
+@main.command("sweep")
+@click.argument("folder", type=_FOLDER)
+@_LIVE
+def score_sweep(folder: Path, *, live: bool) -> None:
+    """Score a shift's failed jobs, and the live active workers of a sweep; a miss gives exit code 1."""
+    shift, inputs, said = read_shift(folder), folder / "inputs", _read_statements(folder, is_live=live)
+    jobs = score_failed_jobs(list(list_job_ends(read_watches(inputs))), said, shift.end)
+    if jobs is None:
+        raise click.ClickException(f"{folder} lacks the watcher's answer; replay it, and score it without --live")
+    _, settings = shift.settings[-1]
+    click.echo(f"{folder.name}: seed {shift.seed}, {settings.concurrency} workers, {settings.cpu_limit_cores} cores")
+    click.echo("\n".join((*shift.problems, *format_failed_jobs(jobs))))
+    since = next((one.since for one in shift.happenings if one.name == SWEEP_HAPPENING), shift.end)
+    if means := list(compare_active_workers(read_scrapes(inputs), said, since)):
+        click.echo("\n".join(format_active_workers(means)))
+    if not (jobs.is_met and all(mean.is_met for mean in means)):
         raise SystemExit(1)
 
 

@@ -22,9 +22,9 @@ _RECOMMENDATION_KEYS: Final = ("state", "status", "needed", "why")
 class Said(msgspec.Struct, frozen=True):
     """One statement of a source.
 
-    The channel is ``state``, ``notice``, ``incidents``, ``changes``, ``recommendation``, ``reconciles`` (by
-    controller), ``loops`` (the labels of their gauge), ``orders`` and ``texts`` (both by page), ``footprint`` or
-    ``page``.
+    The channel is ``state``, ``notice``, ``incidents``, ``changes``, ``recommendation``, ``reconciles`` and
+    ``workers`` (both by controller), ``loops`` (the labels of their gauge), ``orders`` and ``texts`` (both by page),
+    ``harms`` (the watcher's, at the end), ``footprint`` or ``page``.
     """
 
     time: float
@@ -44,6 +44,12 @@ def read_channels(client: httpx.Client, source: str) -> Iterator[tuple[str, Any]
         yield "changes", [{key: change[key] for key in _CHANGE_KEYS} for change in answer.json()["changes"]]
     if (answer := client.get(f"{path}/recommendation")).is_success:
         yield "recommendation", _summarise_recommendation(answer.json())
+
+
+def read_harms(watcher_url: str) -> list[Any]:
+    """Return the objects that a watcher takes to be harmed by the operator's delay."""
+    answer = httpx.get(f"{watcher_url}/requests?all=1", trust_env=False, timeout=30)
+    return list(answer.raise_for_status().json().get("harms", ()))
 
 
 def _summarise_recommendation(recommendation: Mapping[str, Any]) -> dict[str, Any]:

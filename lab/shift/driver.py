@@ -16,16 +16,18 @@ from fakes.processes import LabError, wait_until
 from lab.binaries import toolbox
 from lab.control_plane import ControlPlane
 from lab.laboratory import Laboratory, laboratory
-from lab.pod_starts import fail_image_pulls, let_pods_drain, reject_pods, vary_pod_starts
+from lab.pod_starts import fail_image_pulls, keep_job_pods_running, let_pods_drain, reject_pods, vary_pod_starts
 from lab.scenario import OperatorSettings
 from lab.shift import inputs
 from lab.shift.infrastructure import Infrastructure
 from lab.shift.monitoring import Monitoring
 from lab.shift.ordinary_life import add_finished_jobs, add_standing_objects
 from lab.shift.plan import RESTART, Happening, Plan, Platform, Step, Stock
+from lab.shift.submitters import Submitters
 from lab.shift.users import Users
 
 _POD_START_SECONDS: Final = (10, 70)
+_CACHED_POD_START_SECONDS: Final = (5, 20)
 _SETTLE_SECONDS: Final = 20.0
 _RESTART_SECONDS: Final = 10
 """How often the driver looks for an operator that has exited; a kubelet's first back-off is as long."""
@@ -45,6 +47,8 @@ class Shift(msgspec.Struct):
     """Steps that failed, and gaps in the inputs."""
     platform: str = ""
     story: str = ""
+    operator_start_seconds: float = 0.0
+    """How long the new Pod of each rollout took to start."""
 
     def write(self, folder: Path) -> None:
         (folder / _SHIFT).write_bytes(msgspec.json.format(msgspec.json.encode(self), indent=1) + b"\n")
@@ -78,10 +82,14 @@ def run_shift(plan: Plan, seed: int, folder: Path, say: Callable[[str], None], *
         targets = {"operator": operator.metrics, "container": lab.container_address()}
         recorder = inputs.InputRecorder(lab.cluster, targets, folder / "inputs")
         stack.callback(recorder.stop)
+        submitters = Submitters(lab.cluster, lab.plane.proxy_address, recorder.problems)
+        stack.callback(submitters.stop)
         (folder / "inputs" / inputs.LOG).hardlink_to(operator.log)
         if is_monitored:
             monitoring = Monitoring(lab, operator, plan.settings, folder / "live.jsonl")
             stack.callback(monitoring.stop)
+            if plan.reads_active_workers:
+                monitoring.start_reading_workers()
             infrastructure.on_rollout.append(monitoring.reconfigure)
             platform = platform._replace(service_url=monitoring.service_url)
         time.sleep(_SETTLE_SECONDS)
@@ -104,11 +112,13 @@ def _populate(lab: Laboratory, settings: OperatorSettings, stock: Stock) -> Plat
     users.add_namespaces()
     lab.plane.serve_ray_kinds(settings.release)
     add_finished_jobs(users, stock)
-    infrastructure = Infrastructure(lab, settings)
+    keep_job_pods_running(lab)
+    infrastructure = Infrastructure(lab, settings, stock.operator_start_seconds)
     add_standing_objects(users, stock)
     time.sleep(_SETTLE_SECONDS)
     wait_until("the standing clusters", lab.cluster.all_ready, 400.0, pause=2.0)
-    vary_pod_starts(lab, *_POD_START_SECONDS)
+    start_seconds = _CACHED_POD_START_SECONDS if stock.has_cached_images else _POD_START_SECONDS
+    vary_pod_starts(lab, *start_seconds)
     fail_image_pulls(lab)
     reject_pods(lab)
     let_pods_drain(lab)
@@ -121,8 +131,17 @@ def _begin(plan: Plan, seed: int, problems: list[str]) -> Shift:
         msgspec.structs.replace(happening, since=start + happening.since, until=start + happening.until)
         for happening in sorted(plan.happenings, key=lambda happening: happening.since)
     ]
-    settings = [(start, plan.settings)]
-    return Shift(seed, start, start + plan.seconds, settings, happenings, problems, plan.stock.describe(), plan.story)
+    return Shift(
+        seed=seed,
+        start=start,
+        end=start + plan.seconds,
+        settings=[(start, plan.settings)],
+        happenings=happenings,
+        problems=problems,
+        platform=plan.stock.describe(),
+        story=plan.story,
+        operator_start_seconds=plan.stock.operator_start_seconds,
+    )
 
 
 def _note_rollout(shift: Shift, folder: Path, settings: OperatorSettings) -> None:
@@ -135,10 +154,15 @@ def _restart_exited_operator(shift: Shift, platform: Platform) -> None:
         shift.happenings.append(Happening(RESTART, now := time.time(), now))
 
 
+def _start_pending_operator(platform: Platform) -> None:
+    platform.infrastructure.start_pending_operator()
+
+
 def _take_steps(plan: Plan, platform: Platform, shift: Shift) -> None:
     restart = partial(_restart_exited_operator, shift)
     restarts = (Step(seconds, restart) for seconds in range(0, round(plan.seconds), _RESTART_SECONDS))
-    for step in heapq.merge(plan.steps, restarts, key=attrgetter("seconds")):
+    starts = (Step(seconds, _start_pending_operator) for seconds in range(round(plan.seconds)))
+    for step in heapq.merge(plan.steps, restarts, starts, key=attrgetter("seconds")):
         if step.seconds >= plan.seconds:
             break
         time.sleep(max(0.0, shift.start + step.seconds - time.time()))

@@ -33,6 +33,10 @@ _SCARCE_SEATS_SECONDS: Final = 270.0
 _THROTTLED_SECONDS: Final = 450.0
 _POLLED_JOBS_PER_WORKER: Final = 60
 """Their polls keep a worker about half busy."""
+_FILLING_SECONDS: Final = 180.0
+"""From the restart before a starvation until all the newer jobs run."""
+_OPERATOR_START_SECONDS: Final = (5.0, 25.0)
+"""With the wait for the lease, some rollouts stay within KubeRay's 30 s after a submitter's end, and others do not."""
 HOT_KEY: Final = "hot-key"
 
 
@@ -216,6 +220,28 @@ def _evict_operator(plan: Plan, since: float) -> float:
     return since + _OUTAGE_SECONDS
 
 
+def _starve_running_jobs(plan: Plan, since: float) -> float:
+    """A restart puts the running jobs at a low priority, and the polls of newer jobs then fill the only worker.
+
+    Fifty polls of 90 ms take 4.5 s, and each is due again after 3 s. So a newer job is always ready, but none waits
+    long. The older jobs have no submitter whose end would wake them. Before KubeRay 1.7, nothing starves.
+    """
+    until, prefix = _draw_end(plan, since + _FILLING_SECONDS), plan.make_name("newer")
+    for number in range(10):
+        older = Job(plan.draw_team(), plan.make_name("older"), workers=1, run_seconds=300, has_submitter=False)
+        plan.submit(since - 120.0 + 3.0 * number, older)
+    plan.roll_out(since, replace(plan.settings, concurrency=1))
+    for number in range(50):
+        newer = Job(plan.draw_team(), f"{prefix}-{number}", workers=1, run_seconds=round(until - since))
+        plan.submit(since + 50.0 + number, newer)
+    rule = Rule(path=f"/services/{prefix}-", delay_ms=80.0)
+    plan.at(since, lambda platform: platform.infrastructure.hang_dashboards(rule))
+    plan.at(until, lambda platform: platform.infrastructure.hang_dashboards(None))
+    if plan.settings.concurrency > 1:
+        plan.roll_out(until, plan.settings)
+    return until
+
+
 def _write_often(plan: Plan, since: float) -> float:
     until, per_second = _draw_end(plan, since), 5
     for number in range(round((until - since) * per_second)):
@@ -260,10 +286,15 @@ FAULTS: Final = {
     ),
     "operator-without-pod": Fault(_evict_operator, ("operator-fails",), 60.0, longest_seconds=_OUTAGE_SECONDS),
     "lost-lease": Fault(_fail_leases, ("not-leader", "operator-fails")),
+    "starvation": Fault(
+        _starve_running_jobs, ("priority-starvation",), longest_seconds=_FILLING_SECONDS + _LONGEST_FAULT_SECONDS
+    ),
     HOT_KEY: Fault(_write_often, ("hot-key",)),
 }
 _OVERLAPPING: Final = (HOT_KEY, HOT_KEY, "slow-api-server", "hanging-dashboards")
 """Faults that may begin during another one; the hot key alone usually delays nobody."""
+_OF_DASHBOARDS: Final = frozenset({"hanging-dashboards", "starvation"})
+"""These cannot overlap, since the proxy has one rule for dashboards."""
 
 
 def draw_plan(
@@ -294,6 +325,7 @@ def draw_plan(
     else:
         for _ in range(max(1, round(seconds / _ROLLOUT_EVERY_SECONDS))):
             plan.roll_out(dice.uniform(0.2, 0.9) * seconds, settings)
+    plan.stock = stock._replace(operator_start_seconds=dice.uniform(*_OPERATOR_START_SECONDS))
     plan.steps.sort(key=lambda step: step.seconds)
     return plan
 
@@ -305,7 +337,8 @@ def draw_faults(plan: Plan, names: Sequence[str], since: float, overlap_share: f
             return
         over = inject(plan, name, since) + FAULTS[name].aftermath_seconds
         second = plan.dice.choice(_OVERLAPPING)
-        if plan.dice.random() < overlap_share and second != name:
+        can_overlap = second != name and {name, second} != _OF_DASHBOARDS
+        if plan.dice.random() < overlap_share and can_overlap:
             over = max(over, inject(plan, second, since + plan.dice.uniform(20.0, 50.0)))
         since = over + RECOVERY_SECONDS + plan.dice.uniform(0.0, 30.0)
 

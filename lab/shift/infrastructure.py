@@ -2,6 +2,7 @@
 
 import itertools
 import socket
+import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, Final
@@ -18,6 +19,7 @@ RELEASES: Final = [release for release in KUBERAY_RELEASES if release >= "1.5"]
 OPERATOR_LABEL: Final = ("app.kubernetes.io/name", "kuberay-operator")
 WRITES: Final = ("POST", "PUT", "PATCH", "DELETE")
 _CONTAINER: Final = "kuberay-operator"
+_CREATING: Final = {"waiting": {"reason": "ContainerCreating"}}
 _PODS: Final = f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/pods"
 _ADMISSION: Final = "/apis/admissionregistration.k8s.io/v1"
 _WEBHOOKS: Final = f"{_ADMISSION}/mutatingwebhookconfigurations"
@@ -38,11 +40,14 @@ _SERVE: Final = {"applications": {"app": {"name": "app", "status": "RUNNING", "d
 class Infrastructure:
     """Starts the operator, and changes or breaks it and what it depends on.
 
-    The operator's Pod is on no node of kwok, so its status is written here, as a kubelet would.
+    The operator's Pod is on no node of kwok, so its status is written here, as a kubelet would. If a rollout's Pod
+    takes ``start_seconds`` to start, the caller has to call `start_pending_operator` regularly.
     """
 
-    def __init__(self, lab: Laboratory, settings: OperatorSettings) -> None:
+    def __init__(self, lab: Laboratory, settings: OperatorSettings, start_seconds: float = 0.0) -> None:
         self._lab = lab
+        self._start_seconds = start_seconds
+        self._starts_at: float | None = None
         self._rules: list[Rule] = []
         self._leases = _LEASES
         self._hanging: Rule | None = None
@@ -66,22 +71,28 @@ class Infrastructure:
         self._admission.close()
 
     def roll_out(self, settings: OperatorSettings) -> None:
-        """Replace the operator and its Pod; the new one leads when the old lease has expired."""
+        """Stop the operator and then replace its Pod, as its chart does; the new one waits for the old lease."""
         flags = {"--reconcile-concurrency": settings.concurrency, "--qps": settings.qps, "--burst": settings.burst}
-        process, old_pod = self.operator.process, self._pod
+        process = self.operator.process
         names = (str(word).partition("=")[0] for word in process.command)
         process.command = [
             f"{name}={flags[name]:g}" if name in flags else word
             for name, word in zip(names, process.command, strict=True)
         ]
         self._cpu_limit_cores = settings.cpu_limit_cores
-        self._create_pod(settings)
-        process.stop()
+        self.evict_operator()
         self._lab.container.limit_cpu(settings.cpu_limit_cores)
-        process.start()
-        self._lab.cluster.delete(old_pod, gracePeriodSeconds=0)
+        self._create_pod(settings, is_pending=True)
+        self._starts_at = time.monotonic() + self._start_seconds
+        self.start_pending_operator()
         for listener in self.on_rollout:
             listener(settings)
+
+    def start_pending_operator(self) -> None:
+        """Start the process of a rollout's Pod if it is due. A timer cannot, since the process ends with its thread."""
+        if self._starts_at is not None and time.monotonic() >= self._starts_at:
+            self._starts_at = None
+            self.revive_operator()
 
     def limit_cpu(self, cores: float | None) -> None:
         """Resize the running Pod in place, as a vertical autoscaler does."""
@@ -94,6 +105,7 @@ class Infrastructure:
     def kill_operator(self) -> None:
         """Kill the operator, and show its container as out of memory and in back-off."""
         self._lab.plane.processes.do("operator", "kill")
+        self._starts_at = None
         self._restarts += 1
         self._last_state = {"terminated": {"reason": "OOMKilled", "exitCode": 137, "finishedAt": format_now()}}
         message = f"back-off 5m0s restarting failed container={_CONTAINER}"
@@ -121,6 +133,7 @@ class Infrastructure:
     def evict_operator(self) -> None:
         """Stop the operator and remove its Pod, until `roll_out`."""
         self.operator.process.stop()
+        self._starts_at = None
         self._lab.cluster.delete(self._pod, gracePeriodSeconds=0)
 
     def add_rule(self, rule: Rule) -> None:
@@ -178,7 +191,7 @@ class Infrastructure:
         )
         self._lab.plane.set_faults(Faults(rules=(self._leases, *self._rules, *_USUAL_RULES), dashboard=dashboard))
 
-    def _create_pod(self, settings: OperatorSettings) -> None:
+    def _create_pod(self, settings: OperatorSettings, *, is_pending: bool = False) -> None:
         name = f"kuberay-operator-{next(self._revisions)}"
         image = f"quay.io/kuberay/operator:v{settings.release}"
         container = {
@@ -191,7 +204,7 @@ class Infrastructure:
         metadata = {"name": name, "labels": dict([OPERATOR_LABEL])}
         self._lab.cluster.post(_PODS, {"metadata": metadata, "spec": {"containers": [container], "nodeName": "system"}})
         self._pod, self._restarts, self._last_state = f"{_PODS}/{name}", 0, {}
-        self._write_status({"running": {"startedAt": format_now()}})
+        self._write_status(_CREATING if is_pending else {"running": {"startedAt": format_now()}})
 
     def _format_resources(self) -> dict[str, dict[str, str]]:
         # A resize may not change the Pod's class of service, so the request stays below every limit.
@@ -212,7 +225,8 @@ class Infrastructure:
             "resources": self._format_resources(),
         }
         ready = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": format_now()}
-        status = {"phase": "Running", "conditions": [ready], "containerStatuses": [container]}
+        phase = "Pending" if state == _CREATING else "Running"
+        status = {"phase": phase, "conditions": [ready], "containerStatuses": [container]}
         self._lab.cluster.patch(f"{self._pod}/status", {"status": status})
 
 

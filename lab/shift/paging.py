@@ -111,7 +111,8 @@ def evaluate_pages(shift: Shift, operator: Mapping[str, str], sidecar: Mapping[s
 
 
 def score_pages(shift: Shift, incidents: Sequence[TrueIncident], pages: Sequence[Page]) -> PageScore:
-    """Give each page to the incident that began last before it, unless that is over."""
+    """Give each page to the incident that began last before it, unless that is over. Only late requests may page."""
+    incidents = [incident for incident in incidents if incident.late_count]
     own: list[list[Page]] = [[] for _ in incidents]
     false_pages: list[Page] = []
     for page in sorted(pages, key=lambda page: page.since):

@@ -79,6 +79,8 @@ class Stock(NamedTuple):
     workers_per_long_job: int = 4
     teams: tuple[str, ...] = NAMESPACES
     activity: float = 1.0  # the factor of all rates of ordinary life
+    has_cached_images: bool = False  # whether Ray's Pods start without a pull
+    operator_start_seconds: float = 10.0  # in a rollout, from the creation of the new Pod until its process starts
 
     def get_team(self, number: int) -> str:
         return self.teams[number % len(self.teams)]
@@ -115,6 +117,8 @@ class Plan:
     story: str = ""
     fault_seconds: tuple[float, float] = (150.0, 210.0)
     """The range from which the length of a fault is drawn."""
+    reads_active_workers: bool = False
+    """Whether the watcher is scraped often enough for the mean of that gauge, which costs it CPU time."""
     _numbers: Iterator[int] = field(default_factory=itertools.count)
 
     def at(self, seconds: float, action: Action) -> None:

@@ -29,7 +29,7 @@ from fakes.prometheus.server import create_tsdb, running
 from fakes.prometheus.tools import system_tool
 from fakes.waiting import HANG_SECONDS
 from lab.scenario import OperatorSettings
-from lab.shift.channels import INSTALL_SECONDS, LOOP_GAUGE, STATE_SECONDS, Said, read_channels
+from lab.shift.channels import INSTALL_SECONDS, LOOP_GAUGE, STATE_SECONDS, Said, read_channels, read_harms
 from lab.shift.driver import Shift
 from lab.shift.exports import format_prometheus_samples
 from lab.shift.monitoring import format_operator
@@ -125,6 +125,8 @@ def _run_service(
                     said.append(Said(now, source, "reconciles", sidecar.count_reconciles()))
                     loops = [sample.labels for sample in sidecar.list_samples() if sample.name == LOOP_GAUGE]
                     said.append(Said(now, source, "loops", loops))
+    if sidecar is not None:
+        said.append(Said(shift.end, source, "harms", read_harms(sidecar.url)))
     return said
 
 

@@ -52,10 +52,13 @@ def _judge_false_loops(_source: str, scores: Sequence[Score]) -> Result:
     return Result(str(sum(counts)), not any(counts)) if counts else _NOTHING
 
 
+def _require_all(results: Sequence[bool]) -> Result:
+    return Result(f"{sum(results)} of {len(results)}", all(results)) if results else _NOTHING
+
+
 def _require_of_all(holds: Callable[[IncidentScore], bool]) -> Callable[[str, Sequence[Score]], Result]:
     def judge(_source: str, scores: Sequence[Score]) -> Result:
-        results = [holds(incident) for score in scores for incident in score.incidents]
-        return Result(f"{sum(results)} of {len(results)}", all(results)) if results else _NOTHING
+        return _require_all([holds(incident) for score in scores for incident in score.incidents])
 
     return judge
 
@@ -94,7 +97,7 @@ def _judge_blaming_the_workers(_source: str, scores: Sequence[Score]) -> Result:
 
 def _judge_announcements(_source: str, scores: Sequence[Score]) -> Result:
     sent = [seconds is not None for own in _list_phase_scores(scores) for seconds in own.announcements.values()]
-    return Result(f"{sum(sent)} of {len(sent)}", all(sent)) if sent else _NOTHING
+    return _require_all(sent)
 
 
 def _judge_needless_notices(_source: str, scores: Sequence[Score]) -> Result:
@@ -146,6 +149,11 @@ def _judge_small_parts(source: str, scores: Sequence[Score]) -> Result:
     return Result(f"{sum(named)} of {len(named)}", not any(named)) if named else _NOTHING
 
 
+def _judge_delays(_source: str, scores: Sequence[Score]) -> Result:
+    """An incident of only failed or starved jobs has no delay."""
+    return _require_all([one.is_delay_right for score in scores for one in score.incidents if one.truth.late_count])
+
+
 def _judge_counts(source: str, scores: Sequence[Score]) -> Result:
     stories = [score for score in scores if score.is_story and source == "sidecar"]
     return _require_of_all(lambda incident: incident.is_count_exact)(source, stories)
@@ -183,7 +191,7 @@ BARS: Final = (
     Bar("webhook or level with less than a fifth", "none named", _judge_small_parts),
     Bar("late requests of a story", "exact", _judge_counts),
     Bar("begin", "within 1 min", _require_of_all(lambda one: one.is_begin_right)),
-    Bar("delay", "within 20 % or 1 s", _require_of_all(lambda one: one.is_delay_right)),
+    Bar("delay", "within 20 % or 1 s", _judge_delays),
     Bar("count of reconciles, worst controller", "within 2 %", _judge_reconciles),
     Bar("the live sidecar's memory and CPU", "120 MiB, 50 millicores", _judge_footprint),
 )

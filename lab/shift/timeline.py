@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 
 from lab.shift.channels import Said
 from lab.shift.driver import Shift
-from lab.shift.truth import Truth
+from lab.shift.truth import TrueIncident, Truth
 
 _Line = tuple[float, str, str]
 
@@ -21,11 +21,11 @@ def _list_facts(shift: Shift, truth: Truth) -> Iterator[_Line]:
     for problem in shift.problems:
         yield shift.end, "DRIVER", problem
     for incident in truth.incidents:
-        late = f"{incident.late_count} late requests, with a median delay of {incident.delay_seconds:.0f} s"
+        victims = "; ".join(_describe_victims(incident, truth))
         yield (
             incident.since,
             "TRUTH",
-            f"an incident begins: {late}; right is {' or '.join(incident.causes) or 'unknown'}",
+            f"an incident begins: {victims}; right is {' or '.join(incident.causes) or 'unknown'}",
         )
         for phase in incident.phases[1:]:
             yield phase.since, "TRUTH", f"a phase begins: {' and '.join(phase.causes)}"
@@ -34,6 +34,16 @@ def _list_facts(shift: Shift, truth: Truth) -> Iterator[_Line]:
         longest = max(request.turns, key=lambda turn: turn.until - turn.since)
         if request.is_late and not any(one.since <= longest.since <= one.until for one in truth.incidents):
             yield longest.since, "TRUTH", f"{request.subject} waits {request.delay_seconds:.0f} s, in no incident"
+
+
+def _describe_victims(incident: TrueIncident, truth: Truth) -> Iterator[str]:
+    if incident.late_count:
+        yield f"{incident.late_count} late requests, with a median delay of {incident.delay_seconds:.0f} s"
+    ends = (end for end in truth.job_ends if incident.since <= end.kuberay_ended_at <= incident.until)
+    if failed_count := sum(end.is_failed_wrongly for end in ends):
+        yield f"{failed_count} jobs succeed in Ray, and KubeRay fails them"
+    if starved := {one.subject for one in truth.starved if incident.since <= one.since <= incident.until}:
+        yield f"{len(starved)} running objects starve"
 
 
 def _list_statements(statements: Iterable[Said]) -> Iterator[_Line]:

@@ -6,7 +6,8 @@ It is computed from the raw inputs alone, without any code of the product.
 import re
 import statistics
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -16,6 +17,7 @@ import msgspec
 from lab.shift.driver import Shift
 from lab.shift.faults import HOT_KEY
 from lab.shift.inputs import read_log, read_scrapes, read_watches
+from lab.shift.job_ends import JobEnd, list_job_ends
 from lab.shift.phases import (
     TruePhase,
     add_slow_host,
@@ -26,6 +28,7 @@ from lab.shift.phases import (
 )
 from lab.shift.plan import ROLLOUT, Happening
 from lab.shift.server_parts import measure_shares, measure_write_seconds
+from lab.shift.starvation import MIN_STARVED_SECONDS, Starved, list_starved
 from lab.shift.waits import OBJECTIVE_SECONDS, Request, Turn, list_requests
 
 _LATE_SHARE: Final = 0.05
@@ -36,13 +39,13 @@ _MIN_LATE_REQUESTS: Final = 3
 _PAUSE_SECONDS: Final = 120.0
 """Late requests that are less far apart belong to one period; about ten ordinary requests arrive in that time."""
 _HANDOVER_SECONDS: Final = 30.0
-"""After a rollout, the new operator waits 15 s for the old one's lease, and then fills its caches."""
+"""Once its Pod has started, a new operator waits 15 s for the old one's lease, and then fills its caches."""
 _RECONCILES: Final = re.compile(r'^controller_runtime_reconcile_total\{controller="(\w+)".*\} (\S+)$', re.MULTILINE)
 _PROCESS_START: Final = re.compile(r"^process_start_time_seconds (\S+)$", re.MULTILINE)
 
 
 class TrueIncident(msgspec.Struct):
-    """A period that missed the objective; the delay is the median of its late requests."""
+    """A period that missed the objective, or had harms; the delay is the median of its late requests, if any."""
 
     since: float
     until: float
@@ -52,7 +55,7 @@ class TrueIncident(msgspec.Struct):
     causes: list[str]
     """The right finding codes once it is over; none if no fault was injected, so that any cause may be right."""
     grace_seconds: float = 0.0
-    """How much later than usual it can be noticed, because it began with clean-ups, which may wait longer."""
+    """How much later than usual it can be noticed, because it began with clean-ups or with harms."""
     part_shares: dict[str, float] = {}
     """The share of the operator's time in each webhook and priority level."""
     phases: list[TruePhase] = []
@@ -70,15 +73,54 @@ class Truth(msgspec.Struct):
     requests: list[Request]
     reconciles: list[tuple[float, dict[str, int]]]
     """The operator's own counts by controller, since the first scrape and over its restarts."""
+    job_ends: list[JobEnd] = []
+    starved: list[Starved] = []
+
+
+@dataclass(slots=True)
+class Trouble:
+    """A time with late requests, or in which one object starved or waited for its wrong failure."""
+
+    since: float
+    until: float
+    noticeable_since: float
+    late: list[Request] = field(default_factory=list)
+
+
+def list_harms(job_ends: Iterable[JobEnd], starved: Iterable[Starved]) -> Iterator[Trouble]:
+    """Yield what makes an incident whatever the objective says."""
+    for end in job_ends:
+        if end.is_failed_wrongly and end.ray_ended_at is not None:
+            yield Trouble(end.ray_ended_at, end.kuberay_ended_at, noticeable_since=end.kuberay_ended_at)
+    for one in starved:
+        yield Trouble(one.since, one.until, noticeable_since=one.since + MIN_STARVED_SECONDS)
 
 
 def find_incidents(
     requests: Sequence[Request],
     happenings: Sequence[Happening],
     measure_writes: Callable[[float, float], float] = lambda _since, _until: 0.0,
+    *,
+    harms: Iterable[Trouble] = (),
+    operator_start_seconds: float = 0.0,
 ) -> list[TrueIncident]:
-    """Return the periods in which more than 5 % of a category's requests were late, except a rollout's handover."""
-    incidents = []
+    """Return the periods that missed the objective or had harms; those that are close together are one."""
+    missed = _list_missed_periods(requests, happenings, operator_start_seconds + _HANDOVER_SECONDS)
+    joined: list[Trouble] = []
+    for trouble in sorted((*missed, *harms), key=lambda trouble: trouble.since):
+        if not joined or trouble.since > joined[-1].until + _PAUSE_SECONDS:
+            joined.append(Trouble(trouble.since, trouble.until, trouble.noticeable_since))
+        last = joined[-1]
+        last.until = max(last.until, trouble.until)
+        last.noticeable_since = min(last.noticeable_since, trouble.noticeable_since)
+        last.late += [request for request in trouble.late if request not in last.late]
+    return [_make_incident(trouble, happenings, measure_writes) for trouble in joined]
+
+
+def _list_missed_periods(
+    requests: Sequence[Request], happenings: Sequence[Happening], handover_seconds: float
+) -> Iterator[Trouble]:
+    """Yield the periods in which more than 5 % of a category's requests were late, except a rollout's handover."""
     for period, late in _group_late_requests(requests):
         judged_since = min(period.since, period.until - _JUDGED_SECONDS)
         judged = Counter(
@@ -89,31 +131,36 @@ def find_incidents(
         if len(late) < _MIN_LATE_REQUESTS or is_met:
             continue
         rollouts = (happening.since for happening in happenings if happening.name == ROLLOUT)
-        if any(time <= period.since and period.until <= time + _HANDOVER_SECONDS for time in rollouts):
-            continue
-        faults = [one for one in happenings if one.causes and one.since <= period.until and period.since <= one.until]
-        # Beside another fault, the hot key is not what delays the requests.
-        decisive = [fault for fault in faults if fault.name != HOT_KEY] or faults
-        causes = sorted({cause for fault in decisive for cause in fault.causes})
-        phases = divide_into_phases(period.since, period.until, decisive, happenings) if faults else []
-        add_slow_host(phases, measure_writes)
-        if not has_one_cause(phases):
-            causes = list_main_causes(phases, late)
-        median = statistics.median(_sum_delay_seconds(request, period) for request in late)
-        names = [fault.name for fault in faults]
-        grace = _find_grace_seconds(late, period)
-        incidents.append(TrueIncident(period.since, period.until, len(late), median, names, causes, grace, {}, phases))
-    return incidents
+        if not any(time <= period.since and period.until <= time + handover_seconds for time in rollouts):
+            yield Trouble(period.since, period.until, _find_noticeable_time(late, period), late)
 
 
-def _find_grace_seconds(late: Sequence[Request], period: Turn) -> float:
+def _make_incident(
+    trouble: Trouble, happenings: Sequence[Happening], measure_writes: Callable[[float, float], float]
+) -> TrueIncident:
+    period, late = Turn(trouble.since, trouble.until), trouble.late
+    faults = [one for one in happenings if one.causes and one.since <= period.until and period.since <= one.until]
+    # Beside another fault, the hot key is not what delays the requests.
+    decisive = [fault for fault in faults if fault.name != HOT_KEY] or faults
+    causes = sorted({cause for fault in decisive for cause in fault.causes})
+    phases = divide_into_phases(period.since, period.until, decisive, happenings) if faults else []
+    add_slow_host(phases, measure_writes)
+    if not has_one_cause(phases):
+        causes = list_main_causes(phases, late)
+    median = statistics.median(_sum_delay_seconds(request, period) for request in late) if late else 0.0
+    names = [fault.name for fault in faults]
+    grace = trouble.noticeable_since - period.since
+    return TrueIncident(period.since, period.until, len(late), median, names, causes, grace, {}, phases)
+
+
+def _find_noticeable_time(late: Sequence[Request], period: Turn) -> float:
     first_overdue = min(
         turn.since + OBJECTIVE_SECONDS[request.category]
         for request in late
         for turn in request.turns
         if _is_long(turn) and turn.since >= period.since
     )
-    return first_overdue - OBJECTIVE_SECONDS["start"] - period.since
+    return first_overdue - OBJECTIVE_SECONDS["start"]
 
 
 def _sum_delay_seconds(request: Request, period: Turn) -> float:
@@ -164,10 +211,18 @@ def find_truth(shift: Shift, inputs: Path) -> Truth:
     planned = [happening.since for happening in shift.happenings if happening.name == ROLLOUT]
     times = (time for time, _ in shift.settings[1:] if all(abs(time - one) > _HANDOVER_SECONDS for one in planned))
     rollouts = [Happening(ROLLOUT, time, time) for time in times]
-    incidents = find_incidents(requests, [*shift.happenings, *rollouts], partial(measure_write_seconds, inputs))
+    job_ends = list(list_job_ends(read_watches(inputs)))
+    starved = list(list_starved(read_watches(inputs), read_log(inputs), shift.end))
+    incidents = find_incidents(
+        requests,
+        [*shift.happenings, *rollouts],
+        partial(measure_write_seconds, inputs),
+        harms=list_harms(job_ends, starved),
+        operator_start_seconds=shift.operator_start_seconds,
+    )
     stated = read_stated_phases(inputs.parent, shift.start)
     for incident in incidents:
         if own := [phase for phase in stated if phase.since < incident.until and incident.since < phase.until]:
             incident.phases = own
         incident.part_shares = measure_shares(inputs, incident.since, incident.until)
-    return Truth(incidents, requests, list(count_reconciles(inputs)))
+    return Truth(incidents, requests, list(count_reconciles(inputs)), job_ends, starved)

@@ -1,11 +1,12 @@
 """What the teams of a platform, and its node autoscaler, do in the cluster."""
 
 import copy
+import re
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from lab.cluster import NAMESPACES, Cluster
 from lab.control_plane import make_node
@@ -29,11 +30,26 @@ class Job:
     has_broken_image: bool = False
     pool: str = ""
     """The node pool that its workers need, if any."""
+    has_submitter: bool = True
+    """KubeRay's default, K8sJobMode; otherwise HTTPMode."""
 
     @property
     def id(self) -> str:
         """Its id in Ray, from which the fault proxy's dashboard reads when and how it ends."""
         return f"{self.name}-{'FAILED' if self.does_fail else 'SUCCEEDED'}-after-{self.run_seconds}"
+
+
+class Fate(NamedTuple):
+    """How and when a job ends in Ray."""
+
+    result: str
+    run_seconds: int
+
+
+def parse_job_id(job_id: str) -> Fate | None:
+    """Read a `Job.id`; None for any other id, whose job never ends."""
+    found = re.search(r"-(SUCCEEDED|FAILED)-after-(\d+)$", job_id)
+    return None if found is None else Fate(found[1], int(found[2]))
 
 
 def format_now() -> str:
@@ -48,6 +64,8 @@ def _make_path(kind: str, team: str, name: str) -> str:
 def _make_job(job: Job) -> dict[str, Any]:
     body = ray_object("RayJob", job.team, job.name, job.workers)
     body["spec"] |= {"shutdownAfterJobFinishes": True, "jobId": job.id}
+    if job.has_submitter:
+        body["spec"]["submissionMode"] = "K8sJobMode"
     cluster = body["spec"]["rayClusterSpec"]
     head, workers = cluster["headGroupSpec"], cluster["workerGroupSpecs"][0]
     workers["template"] = copy.deepcopy(head["template"])

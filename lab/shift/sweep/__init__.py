@@ -1,0 +1,1 @@
+"""A sweep of jobs with submitters, at the defaults of KubeRay's chart and after the preparation."""
