@@ -42,12 +42,14 @@ def _open_node() -> Node:
     return Node(build_programs(lambda _: None), cache_folder() / "running-node")
 
 
-def _prepare(stack: contextlib.ExitStack, node: Node, *, has_chart: bool = True) -> None:
+def _prepare(stack: contextlib.ExitStack, node: Node, *, has_chart: bool = True, has_old_ray: bool = True) -> None:
     """Build images, start the node if needed, install KubeRay and our chart."""
     tools = build_programs(_say)
-    images = {
-        name: image for name, image in list_images(tools).items() if has_chart or name not in ("compiler", RELEASE)
-    }
+    images = list_images(tools)
+    if not has_chart:
+        del images["compiler"], images[RELEASE]
+    if not has_old_ray:
+        del images["old-base"], images["old-ray"]
     build_images(images.values(), _say)
     if node.find_pid() is None:
         stack.enter_context(start_node(node))
@@ -95,7 +97,8 @@ def test(names: tuple[str, ...], out: Path, keep_recordings: bool, lean: bool) -
     """Run all cases or the named ones, on the running node or on a new one, and check the product's reports."""
     cases, node, faults = load_cases(names), _open_node(), []
     with contextlib.ExitStack() as stack:
-        _prepare(stack, node, has_chart=not lean)
+        has_old_ray = any(case.image == "old-ray" for case in cases.values())
+        _prepare(stack, node, has_chart=not lean, has_old_ray=has_old_ray)
         if not lean:
             node.run("helm", "test", RELEASE, IN_OPERATOR_NAMESPACE)
             _say("helm test: passed")

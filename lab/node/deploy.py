@@ -48,7 +48,8 @@ def install(node: Node, tools: Toolbox, images: Mapping[str, Image]) -> None:
     tags = {"pause": "1", **RAY_VERSIONS, "kuberay-operator": f"v{_KUBERAY}"}
     tags |= {RELEASE: images[RELEASE].tag()} if RELEASE in images else {}
     for name, tag in tags.items():
-        push(node, images[name], tag)
+        if name in images:
+            push(node, images[name], tag)
     node.run("kubectl", "apply", "--server-side", f"--filename={tools.path(f'crds-{_KUBERAY}')}")
     apply(node, [create_namespace(OPERATOR_NAMESPACE), *read_documented_role("pods/proxy", USER), *read_kuberay()])
     if RELEASE not in images:
