@@ -17,7 +17,7 @@ from advisor.sidecar.embedded.operator_pods import OperatorPods, Replica
 from advisor.sidecar.settings import PacingRules
 from advisor.sidecar.shadow.reconcile_tracker import is_standby
 from advisor.signals.samples.instances import LEASE
-from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, KnownSeries, UnusableExpositionError
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
 
@@ -188,6 +188,7 @@ class Scraper:
         self.url = endpoint.url
         self._wide = selection
         self._narrow = Selection(selection.names, {})
+        self._known_series: dict[bool, KnownSeries] = {}  # by whether the scrape was wide
         self._pacing = ScrapePacing(rules or PacingRules())
         self._on_scrape = on_scrape
         self._on_restart = on_restart
@@ -293,7 +294,10 @@ class Scraper:
         self._pods.follow(replica.pod.key, self._last_time)
 
     def _scrape(self, endpoint: Endpoint, instance: str, selection: Selection) -> _ScrapeResult:
-        stamp, parser = round(self._clock.wall(), 3), ExpositionParser(selection, instance)
+        stamp = round(self._clock.wall(), 3)
+        is_wide = selection is self._wide
+        parser = ExpositionParser(selection, instance, self._known_series.get(is_wide))
+        self._known_series[is_wide] = parser.known
         response = _BufferedAnswer(parser)
         began, cpu_began = self._clock.monotonic(), time.thread_time()
         exposition, error = None, ""

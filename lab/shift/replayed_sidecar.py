@@ -29,7 +29,7 @@ from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
 from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
 from advisor.sources.kubernetes.server_metrics import parse_server_metrics
 from advisor.sources.kubernetes.webhooks import read_webhook_configurations
-from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, KnownSeries
 from lab.control_plane import OPERATOR_NAMESPACE
 from lab.shift.inputs import (
     EXISTING,
@@ -133,6 +133,7 @@ class ReplayedSidecar:
         self._next = next(self._inputs, None)
         self._lines: list[bytes] = []
         self._is_scrape_failing = False
+        self._known_series: KnownSeries | None = None
         self._data = data = CollectedData(ObserverSettings(), lambda: KINDS, since=since)
         if (folder / WEBHOOKS).exists():
             data.set_webhooks(read_webhook_configurations(cast("KubeClient", _RecordedLists(folder / WEBHOOKS))))
@@ -222,7 +223,9 @@ class ReplayedSidecar:
         if scrape.text is None:
             self._data.add_failed_scrape(round(scrape.time, 3))
             return
-        exposition = parse_scrape(scrape.text)
+        parser = ExpositionParser(SELECTION, _INSTANCE, self._known_series)
+        parser.feed(scrape.text.encode())
+        exposition, self._known_series = parser.finish(), parser.known
         values = {sample.name: sample.value for sample in exposition.samples}
         start = values["process_start_time_seconds"]
         if self._restarts.look(scrape.time, start, values["process_cpu_seconds_total"]):

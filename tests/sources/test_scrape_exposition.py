@@ -115,3 +115,20 @@ def test_any_bytes_are_parsed_or_refused(data: bytes | list[bytes]) -> None:
             parse(text, selection, 5)
         except UnusableExpositionError:
             continue
+
+
+KEYS = [b"b", b'b{x="1 2"}', b"b{x}", b'object_info{name="1"}', b'object_info{name="2"}', b'other{x="1"}', b"other"]
+ENDINGS = [b" 1", b" 2.5e3", b" NaN", b" 1_0", b" 1 1600000000", b"\t3", b"  4", b""]
+LINES = st.lists(st.tuples(st.sampled_from(KEYS), st.sampled_from(ENDINGS)).map(b"".join))
+
+
+@given(LINES, LINES, st.sampled_from([SELECTION, None]), st.sampled_from(["here:1", "there:1"]))
+def test_known_series_do_not_change_the_result(
+    earlier_lines: list[bytes], lines: list[bytes], earlier_selection: Selection | None, earlier_instance: str
+) -> None:
+    earlier = ExpositionParser(earlier_selection, earlier_instance)
+    earlier.feed(b"\n".join([*earlier_lines, b""]))
+    text = b"\n".join([*lines, b"a_total 1\n"])
+    parser = ExpositionParser(SELECTION, "here:1", earlier.known)
+    parser.feed(text)
+    assert parser.finish() == parse(text)

@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from heapq import heapify, heapreplace
 from typing import NamedTuple
 
+import msgspec
+
 from advisor.sidecar.views import KeysView, KeyTotal, Reconcile
 from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, to_ns
 
@@ -101,8 +103,7 @@ class TopKeys:
             heapreplace(heap, (estimate, key))
 
 
-@dataclass(slots=True)
-class _Counts:
+class _Counts(msgspec.Struct, gc=False):
     """Counters of one or several keys."""
 
     busy_ns: int = 0

@@ -1,6 +1,7 @@
 """Streaming parser of ``/metrics`` responses: Prometheus text format and OpenMetrics.
 
-The input is untrusted: each line takes a single pass, and memory is bounded.
+The input is untrusted: each line takes a single pass, and memory is bounded. Most of the work is reading labels, and
+those hardly change between two responses. So a parser can take over the series that the one before it has read.
 """
 
 import math
@@ -15,6 +16,8 @@ _OVERLONG = b"\0"
 _MAX_SAMPLES = 500_000
 """Limit of one response; an operator with ten thousand clusters exposes a tenth of it."""
 _MAX_TYPES = 20_000
+_MAX_KNOWN_SERIES, _MAX_KNOWN_KEY_BYTES = 4000, 400
+"""Limits of `KnownSeries`, which bound its memory."""
 _TYPE = re.compile(rb"#[ \t]+TYPE[ \t]+([a-zA-Z_:][a-zA-Z0-9_:]*)[ \t]+([a-z]+)\Z")
 _NAME = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]{0,255}\Z")
 _NUMBER = re.compile(rb"[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?\Z")
@@ -44,14 +47,38 @@ class Exposition(NamedTuple):
     ended: bool  # whether the end marker of OpenMetrics was the last line
 
 
+class _Series(NamedTuple):
+    """How the samples of one series are read: its name in the text, and what they count for (None: nothing)."""
+
+    name: str
+    identity: _Identity | None
+
+
+class KnownSeries(NamedTuple):
+    """The series that a parser has read, by the text before their value. They hold for one selection and instance."""
+
+    selection: Selection | None
+    instance: str
+    by_key: dict[bytes, _Series]
+
+
 class ExpositionParser:
     """Parses one response, piece by piece; without a selection all samples are kept.
 
     Non-finite samples are skipped, as no signal uses them. Timestamps in the text are ignored: the time of the scrape
     counts. A label ``instance`` in the text becomes ``exported_instance``.
+
+    Attributes:
+        known: the series of this response. Pass them to the parser of the next one as ``earlier``, to make it faster.
     """
 
-    def __init__(self, selection: Selection | None, instance: str) -> None:
+    def __init__(self, selection: Selection | None, instance: str, earlier: KnownSeries | None = None) -> None:
+        self.known = KnownSeries(selection, instance, {})
+        self._earlier: dict[bytes, _Series] = {}
+        if earlier is not None and earlier.selection is selection and earlier.instance == instance:
+            self._earlier = earlier.by_key
+        self._sums: dict[_Series, _Series] = {}  # the series of many objects that count for one sum share an entry
+        self._unselected: set[bytes] = set()  # names whose further lines are skipped
         self._selection = selection
         self._aliases: dict[str, SeriesAlias | None] = {}
         self._renamed: dict[_Identity, float] = {}
@@ -72,7 +99,10 @@ class ExpositionParser:
             # This prefix makes the overlong line malformed, wherever it ends.
             self._rest = _OVERLONG
         for line in lines:
-            self._line(line.strip(b" \t\r"))
+            if line.partition(b"{")[0] in self._unselected:
+                self._ended = False
+            else:
+                self._line(line.strip(b" \t\r"))
 
     def finish(self, *, is_openmetrics: bool = False) -> Exposition:
         """Return the response; an UnusableExpositionError if it is empty or cut off."""
@@ -115,8 +145,16 @@ class ExpositionParser:
             self._comment(line)
             return
         self._ended = False
-        name = line.partition(b"{")[0].replace(b"\t", b" ").partition(b" ")[0].decode("ascii", "replace")
+        key, _, value = line.rpartition(b" ")
+        if key in self._earlier and (value.isdigit() or _is_number(value)):
+            self._any = True
+            self._take(key, self._earlier[key].name, float(value))
+            return
+        front = line.partition(b"{")[0]
+        name = front.replace(b"\t", b" ").partition(b" ")[0].decode("ascii", "replace")
         if self._any and self._selection is not None and self._resolve(name) is None:
+            if len(front) == len(name) and name in self._aliases:
+                self._unselected.add(front)
             return
         match = SAMPLE.match(line)
         if match is None or not _is_number(match["value"]):
@@ -137,28 +175,44 @@ class ExpositionParser:
         alias = SeriesAlias(name, {}, {}) if self._selection is None else self._resolve(name)
         if not math.isfinite(value) or alias is None or key in self._seen:
             return
-        parsed = parse_series_key(key.decode("utf-8", "replace"))
-        if parsed is None or "__name__" in parsed[1]:
+        series = self._earlier.get(key) or self._read_series(key, name, alias)
+        if series is None:
             self._malformed += 1
             return
         if len(self._seen) >= _MAX_SAMPLES:
             raise UnusableExpositionError(f"the answer holds more than {_MAX_SAMPLES} samples")
         self._seen.add(key)
+        if len(self._seen) <= _MAX_KNOWN_SERIES and len(key) <= _MAX_KNOWN_KEY_BYTES:
+            self.known.by_key[key] = series
+        identity = series.identity
+        if identity is None:
+            return
+        if alias.name != name:
+            self._renamed.setdefault(identity, value)
+        elif name in self._kept_labels:
+            self._values[identity] = self._values.get(identity, 0.0) + value
+        else:
+            self._values.setdefault(identity, value)
+
+    def _read_series(self, key: bytes, name: str, alias: SeriesAlias) -> _Series | None:
+        """Read the labels of a series; None if they are malformed."""
+        parsed = parse_series_key(key.decode("utf-8", "replace"))
+        if parsed is None or "__name__" in parsed[1]:
+            return None
         labels = parsed[1]
         if "instance" in labels:
             labels["exported_instance"] = labels.pop("instance")
         labels["instance"] = self._instance
         if alias.name != name:
-            self._renamed.setdefault((alias.name, tuple(sorted(alias.rename_labels(labels).items()))), value)
-            return
+            return _Series(name, (alias.name, tuple(sorted(alias.rename_labels(labels).items()))))
         kept = self._kept_labels.get(name)
         if kept is None:
-            self._values.setdefault((name, tuple(sorted(labels.items()))), value)
-            return
+            return _Series(name, (name, tuple(sorted(labels.items()))))
         if self._selection is not None and not self._selection.matches(name, labels):
-            return
+            return _Series(name, None)
         shown = tuple(sorted((label, labels[label]) for label in kept if labels.get(label)))
-        self._values[name, shown] = self._values.get((name, shown), 0.0) + value
+        series = _Series(name, (name, shown))
+        return self._sums.setdefault(series, series)
 
 
 def _is_number(text: bytes) -> bool:
