@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass, field
 
+import msgspec
+
 from advisor.model.inputs.work import HotPeriod
 from advisor.model.signal import Quality
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
@@ -11,8 +13,7 @@ DURATION_BOUNDS_NS = tuple(map(to_ns, (0.001, 0.01, 0.05, 0.1, 0.5, 1.0, 5.0, 10
 """Buckets of the sidecar's own durations, 1 ms to 600 s."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Reconcile:
+class Reconcile(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """One ended reconcile of the KubeRay operator, from its log.
 
     Its end may be that of its last line; its duration is then a lower bound.
@@ -27,33 +28,13 @@ class Reconcile:
     pods_created: int = 0
 
 
-@dataclass(frozen=True, slots=True)
-class QueueWait:
-    """The Unix times between which a key was ready in the operator's queue, and no worker took it."""
-
-    since: float
-    until: float
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class KeyWaits:
-    """How one key has waited in the operator's queue.
-
-    Attributes:
-        ready_since: the Unix time since which the key has been ready; None if it is not ready now.
-        latest: the key's last few waits of more than a second that a logged reconcile has ended, the oldest first.
-    """
-
-    ready_since: float | None
-    latest: tuple[QueueWait, ...]
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PriorityView:
     """One priority of one controller's queue.
 
     Attributes:
         depth: ready keys, including blocked ones; None without watches.
+        active_workers: reconciles whose end is not known yet. Without a verbose log, most of them are over.
         depth_error: `depth` minus the operator's own gauge at the last scrape, before any correction, or None.
     """
 
@@ -69,12 +50,33 @@ class PriorityView:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class BusyView:
+    """How busy the workers of one controller are, by priority label. A missing priority has had no work.
+
+    Attributes:
+        workers: the active workers.
+        quality: the quality of ``workers``.
+        seconds: the busy time so far; empty until the operator has been scraped twice.
+    """
+
+    workers: dict[str, float]
+    quality: Quality
+    seconds: dict[str, float]
+
+    @classmethod
+    def count_open(cls, by_priority: dict[str, PriorityView]) -> "BusyView":
+        """Return the active workers according to a verbose log, in which each open reconcile really runs."""
+        workers = {label: float(level.active_workers) for label, level in by_priority.items()}
+        return cls(workers=workers, quality=Quality.EXACT, seconds={})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ShadowView:
     """One controller of the KubeRay operator.
 
     Attributes:
         queue_quality: quality of depth, adds, waits, blocked keys and ages.
-        time_quality: quality of reconcile times, active workers and results.
+        time_quality: quality of reconcile times.
         unattributed_seconds: reconcile time in the operator's metrics that is missing in its log, which any key may
             have had; None if unknown.
         unlogged_results: reconciles in the operator's metrics that are missing in its log, by result.
@@ -84,6 +86,7 @@ class ShadowView:
     by_priority: dict[str, PriorityView]
     queue_quality: Quality
     time_quality: Quality
+    busy: BusyView
     unattributed_seconds: float | None = None
     unlogged_results: dict[str, int] = field(default_factory=dict)
 

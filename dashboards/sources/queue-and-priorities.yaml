@@ -131,7 +131,8 @@
                 title: Wait by priority
                 description: >-
                   Mean queue wait by priority, of the objects that reached a worker. A starved priority shows up only in
-                  the next panel.
+                  the next panel. It covers only the reconciles in the operator's log, which lacks those of deleted
+                  RayClusters.
                 worry: Priority 0 is above {wait_warning_seconds:g} s; -100 may wait long after a restart.
                 page: overview
                 unit: s
@@ -244,7 +245,9 @@
                       legendFormat: '{{{{le}}}}'
             - timeseries:
                 title: Busy workers by priority
-                description: Workers in a reconcile, by the priority of its object, at the scrape of the watcher.
+                description: >-
+                  Mean workers in a reconcile, by the priority of its object. They add up to the operator's own busy
+                  time. Work that its log lacks has the priority "unknown".
                 worry: >-
                   Priority -100 keeps workers busy while priority 0 waits; only reconciles that are already running
                   should do that.
@@ -255,5 +258,7 @@
                 no_data: '{needs_sidecar}'
                 targets:
                   - prometheus-target:
-                      expr: sum by ({byc}, priority) (kuberay_advisor_active_workers{{{side}}})
+                      expr: >-
+                        sum by ({byc}, priority) (rate(kuberay_advisor_busy_seconds_total{{{side}}}[$__rate_interval]))
+                        or sum by ({byc}, priority) (kuberay_advisor_active_workers{{{side}}})
                       legendFormat: '{{{{namespace}}}}/{{{{controller}}}} priority {{{{priority}}}}'

@@ -32,7 +32,7 @@ from advisor.service.store.store import Store
 from advisor.sidecar.export.metrics_collector import SidecarView
 from advisor.sidecar.keys.top_key_tracker import TopKeyTracker
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
-from advisor.sidecar.views import DURATION_BOUNDS_NS, PriorityView, Reconcile, ShadowView
+from advisor.sidecar.views import DURATION_BOUNDS_NS, BusyView, PriorityView, Reconcile, ShadowView
 from advisor.simulator.queueing.metrics import DurationHistogram
 from advisor.simulator.queueing.types import to_ns
 from advisor.sources.recordings.sidecar import RecentRequests
@@ -201,16 +201,18 @@ class _DrawnSidecar:
                     failed=has_failed,
                 )
             )
-        shadows = (
-            ShadowView(
-                controller=controller,
-                by_priority={priority: self._view(controller, priority) for priority in ("0", "-100")},
-                queue_quality=Quality.ESTIMATED,
-                time_quality=Quality.EXACT,
-            )
-            for controller in _CONTROLLERS
-        )
+        shadows = map(self._make_shadow, _CONTROLLERS)
         return SidecarView(shadows=tuple(shadows), keys=self._keys.view(time), hot_keys=(hot(HOT_KEY),) * is_hot)
+
+    def _make_shadow(self, controller: str) -> ShadowView:
+        by_priority = {priority: self._view(controller, priority) for priority in ("0", "-100")}
+        return ShadowView(
+            controller=controller,
+            by_priority=by_priority,
+            queue_quality=Quality.ESTIMATED,
+            time_quality=Quality.EXACT,
+            busy=BusyView.count_open(by_priority),
+        )
 
     def _view(self, controller: str, priority: str) -> PriorityView:
         successes, errors = (self._counts[controller, priority, has_failed] for has_failed in (False, True))

@@ -18,7 +18,7 @@ from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import Observer
 from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES
-from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PriorityView, ShadowView
+from advisor.sidecar.views import BusyView, HotKey, KeysView, KeyTotal, PriorityView, ShadowView
 from advisor.signals.samples.series_names import SIDECAR_SELECTION
 from advisor.simulator.queueing.informer import Change
 from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, as_object_change
@@ -103,7 +103,11 @@ def queue_view(
         for priority, depth, age, served in rows
     }
     shadow = ShadowView(
-        controller="raycluster", by_priority=by_priority, queue_quality=quality, time_quality=Quality.EXACT
+        controller="raycluster",
+        by_priority=by_priority,
+        queue_quality=quality,
+        time_quality=Quality.EXACT,
+        busy=BusyView.count_open(by_priority),
     )
     return SidecarView(shadows=(shadow,))
 

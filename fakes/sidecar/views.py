@@ -14,6 +14,7 @@ from advisor.sidecar.process import SelfView
 from advisor.sidecar.runtime.metrics import ControllerSnapshot, HistogramSnapshot
 from advisor.sidecar.views import (
     DURATION_BOUNDS_NS,
+    BusyView,
     HotKey,
     KeysView,
     KeyTotal,
@@ -40,6 +41,11 @@ def durations(*milliseconds: int, bounds_ns: tuple[int, ...] = DURATION_BOUNDS_N
     for duration in milliseconds:
         histogram.observe(duration * _MILLISECOND)
     return HistogramSnapshot.from_histogram(histogram)
+
+
+def make_busy_view(workers: dict[str, float], quality: Quality = Quality.ESTIMATED) -> BusyView:
+    """Build the view of workers that have been active for a minute, by priority."""
+    return BusyView(workers=workers, quality=quality, seconds={label: 60.0 * count for label, count in workers.items()})
 
 
 def priority(number: int = 1, *, is_watched: bool = True, depth_error: float | None = None) -> PriorityView:
@@ -128,6 +134,7 @@ def full() -> SidecarView:
                 by_priority={"0": priority(2, depth_error=-1.0), "-100": priority(1, depth_error=0.0)},
                 queue_quality=Quality.ESTIMATED,
                 time_quality=Quality.EXACT,
+                busy=make_busy_view({"0": 2.0, "-100": 1.0, "unknown": 0.0}, Quality.EXACT),
                 unattributed_seconds=0.125,
                 unlogged_results={"success": 9, "error": 0, "requeue": 0, "requeue_after": 0},
             ),
@@ -136,6 +143,7 @@ def full() -> SidecarView:
                 by_priority={"0": priority(1)},
                 queue_quality=Quality.ESTIMATED,
                 time_quality=Quality.LOWER_BOUND,
+                busy=make_busy_view({"0": 1.0}),
             ),
         ),
         peaks=PeaksView(
@@ -205,6 +213,7 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
                 by_priority=by_priority,
                 queue_quality=Quality.ESTIMATED,
                 time_quality=Quality.LOWER_BOUND,
+                busy=make_busy_view(dict.fromkeys([*by_priority, "unknown"], 1.0)),
                 unattributed_seconds=1.0,
                 unlogged_results=priority().results,
             )

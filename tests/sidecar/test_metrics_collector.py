@@ -12,7 +12,7 @@ from advisor.sidecar.keys.key_state import BlockReason, KeyStateView
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.views import HotKey, KeysView, PeaksView, PriorityView, ShadowView
 from advisor.sources.metrics.exposition_parser import ExpositionParser
-from fakes.sidecar.views import KUBERAY, durations, full, key_total, priority, worst_case
+from fakes.sidecar.views import KUBERAY, durations, full, key_total, make_busy_view, priority, worst_case
 from tests.support import Golden
 
 
@@ -46,6 +46,7 @@ def without_watches() -> SidecarView:
                 by_priority={"": priority(2, is_watched=False)},
                 queue_quality=Quality.ESTIMATED,
                 time_quality=Quality.LOWER_BOUND,
+                busy=make_busy_view({"": 2.0}),
                 unattributed_seconds=0.125,
             ),
         ),
@@ -66,6 +67,7 @@ def on_classic_queue() -> SidecarView:
                 by_priority={"": priority(2, depth_error=0.5)},
                 queue_quality=Quality.ESTIMATED,
                 time_quality=Quality.LOWER_BOUND,
+                busy=make_busy_view({"": 2.0}),
             ),
         ),
         peaks=PeaksView(depth={"raycluster": 7.0}),
@@ -118,6 +120,7 @@ def test_unused_priority_has_only_its_depth_error() -> None:
         by_priority={"0": priority(), "-100": untouched},
         queue_quality=Quality.ESTIMATED,
         time_quality=Quality.EXACT,
+        busy=make_busy_view({"0": 1.0}),
     )
     found = [key for key in collect_series(SidecarView(shadows=(shadow,))) if 'priority="-100"' in key]
     assert found == ['kuberay_advisor_shadow_depth_error{controller="rayjob",priority="-100"}']
@@ -130,6 +133,7 @@ def test_no_ready_key_is_age_zero() -> None:
         by_priority={"0": drained},
         queue_quality=Quality.ESTIMATED,
         time_quality=Quality.EXACT,
+        busy=make_busy_view({"0": 1.0}),
     )
     ages = [value for key, value in collect_series(SidecarView(shadows=(shadow,))).items() if "oldest_ready_age" in key]
     assert ages == [0]
@@ -149,9 +153,9 @@ def test_default_limit_drops_nothing_of_the_worst_case() -> None:
     assert len(busy) == 20 + len(KUBERAY)
 
 
-def test_worst_case_keeps_every_family_and_most_keys_in_563_series() -> None:
-    found, whole = collect_series(worst_case(), 563), collect_series(worst_case(), 10_000)
-    assert len(found) <= 563
+def test_worst_case_keeps_every_family_and_most_keys_in_575_series() -> None:
+    found, whole = collect_series(worst_case(), 575), collect_series(worst_case(), 10_000)
+    assert len(found) <= 575
     assert {key.partition("{")[0] for key in found} == {key.partition("{")[0] for key in whole}
     assert len([key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]) >= 18 + len(KUBERAY)
     assert list_histograms_with_buckets(found) == DELAY_HISTOGRAMS

@@ -2,6 +2,7 @@ import gzip
 import heapq
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,6 @@ from advisor.sidecar.history_rings import condense_records
 from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.log.log_reader import LogBatch, QueueContent, QueueItem
 from advisor.sidecar.shadow.observer import ObservedOperator, Observer, ObserverSettings
-from advisor.sidecar.views import KeyWaits, QueueWait
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.simulator.queueing.object_store import OwnerReference
 from advisor.sources.kubernetes.kinds import ObservedObject
@@ -78,28 +78,23 @@ class TestOrder:
         assert get_view(observer, 21.0).shadows[0].by_priority["0"].depth_error == 0.0
 
 
-class TestWaitsOfKeys:
-    def test_key_is_ready_from_its_change_until_its_reconcile(self) -> None:
+class TestStateOfObjects:
+    @pytest.mark.parametrize(("state", "ready_keys"), [("Running", 1), ("Complete", 0), ("Failed", 0)])
+    def test_only_an_unfinished_job_is_polled(self, state: str, ready_keys: int) -> None:
         observer = make_observer()
-        observer.add_log_batch(LogBatch([record(0.0, Subject.END, name="other")]))
-        observer.add_change(NOW + 1.0, created())
-        observer.advance(NOW + 10.0)
-        assert observer.list_ready("raycluster", priority=0) == {"ns/one": NOW + 1.0}
-        assert observer.list_ready("raycluster", priority=-100) == {}
-        assert observer.get_waits("raycluster", "ns/one") == KeyWaits(ready_since=NOW + 1.0, latest=())
+        observer.add_change(NOW, Change(ChangeType.CREATE, None, replace(cluster(), kind="RayJob", state=state)))
+        observer.add_log_batch(LogBatch([record(1.0, controller="rayjob")]))
+        assert get_view(observer, 60.0).shadows[0].by_priority["0"].depth == ready_keys
 
-        observer.add_log_batch(LogBatch([record(40.0)]))
-        observer.advance(NOW + 45.0)
-        assert observer.list_ready("raycluster", priority=0) == {}
-        ended_wait = QueueWait(since=NOW + 1.0, until=NOW + 40.0)
-        assert observer.get_waits("raycluster", "ns/one") == KeyWaits(ready_since=None, latest=(ended_wait,))
-
-    def test_waits_are_unknown_without_log_lines(self) -> None:
+    @pytest.mark.parametrize(("created_after_seconds", "priority"), [(-5.0, "-100"), (5.0, "0")])
+    def test_listed_object_has_the_low_priority_only_if_it_is_older_than_the_controller(
+        self, created_after_seconds: float, priority: str
+    ) -> None:
         observer = make_observer()
-        observer.add_change(NOW + 1.0, created())
-        observer.advance(NOW + 10.0)
-        assert observer.list_ready("raycluster", priority=0) is None
-        assert observer.get_waits("raycluster", "ns/one") is None
+        observer.add_log_batch(LogBatch([record(0.0, Subject.SOURCE_STARTED, name="", identity="")]))
+        listed = replace(cluster(), created=NOW + created_after_seconds)
+        observer.add_change(NOW + 10.0, Change(ChangeType.CREATE, None, listed, is_initial_list=True))
+        assert get_view(observer, 20.0).shadows[0].by_priority[priority].depth == 1
 
 
 class TestAvailableFigures:

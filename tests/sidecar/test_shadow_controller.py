@@ -64,6 +64,52 @@ def classic() -> World:
     return World(ShadowController("raycluster", has_priorities=False))
 
 
+class TestPolledKeyAtLowPriority:
+    @pytest.fixture
+    def polled(self, world: World) -> World:
+        """The key "a" is in a reconcile at priority -100, which began at time 0."""
+        world.add(0.0, "a", options=LOW)
+        world.begin(0.0, "a")
+        return world
+
+    def test_end_that_is_estimated_too_late_does_not_raise_it(self, polled: World) -> None:
+        ended = ReconcileEnded(polled.running["a"], time=0.01, likely_time=1.9, exact=False, requeue_seconds=2.0)
+        polled.shadow.end_reconcile(ended)
+        polled.begin(2.02, "a")
+        assert polled.end(2.03, "a") == "-100"
+
+    def test_poll_that_the_log_lacks_does_not_raise_it(self, polled: World) -> None:
+        polled.end(0.0, "a", requeue=3.0)
+        polled.shadow.tick(3.0)
+        polled.shadow.add_scrape(5.0, {"-100": 0.0})
+        polled.begin(6.0, "a")
+        assert polled.end(6.0, "a") == "-100"
+
+    def test_poll_that_the_log_lacks_is_no_wait(self, polled: World) -> None:
+        polled.end(0.0, "a", requeue=3.0)
+        polled.shadow.tick(3.0)
+        polled.add(5.0, "b", "c", "d", options=LOW)
+        polled.begin(5.0, "b", "c", "d")
+        polled.begin(6.0, "a")
+        assert polled.wait(6.0, "-100") == (5, 0.0)
+
+    def test_event_that_comes_just_after_its_reconcile_raises_it(self, polled: World) -> None:
+        polled.end(0.0, "a")
+        polled.begin(9.0, "a")
+        polled.add(9.01, "a")
+        assert polled.end(9.1, "a") == "0"
+
+
+def test_one_key_with_a_wrong_rank_does_not_drop_the_backlog(world: World) -> None:
+    world.add(0.0, "first", "second", "waits")
+    world.add(99.0, "ranked-too-late")
+    world.begin(100.0, "first", "second", "ranked-too-late")
+    world.add(101.0, "deleted")
+    world.shadow.tick(102.0)
+    world.shadow.add_scrape(102.0, {"0": 1.0})
+    assert world.view(102.0).oldest_ready_seconds == 102.0
+
+
 class TestReconciles:
     def test_key_waits_from_event_to_start_and_works_until_end(self, world: World) -> None:
         world.add(10.0, "a")

@@ -70,7 +70,7 @@ class TestBesideAnOperator:
                 waited = value(address, "kuberay_advisor_workqueue_queue_duration_seconds_sum", priority="0")
                 assert waited is not None
                 assert waited > 0.5
-                ended = {"priority": "0", "result": "requeue_after", "quality": "lower_bound"}
+                ended = {"priority": "0", "result": "requeue_after", "quality": "estimated"}
                 until(lambda: value(address, "kuberay_advisor_reconcile_total", **ended) == 1.0)
                 key = {"object_namespace": "team-a", "object_name": "one"}
                 assert value(address, "kuberay_advisor_key_reconciles_total", **key) == 1.0

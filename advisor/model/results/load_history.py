@@ -146,6 +146,7 @@ class ControllerPriorities(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     ``origin`` is the source of the figures: the operator, or the watcher's model of its queue. An operator in
     Prometheus has no ``priorities``. ``limits`` has the number of workers in each interval, if the source shows it.
+    ``unlogged`` is the part of ``work`` that the operator's log lacks. Its priorities and its waits are unknown.
     """
 
     controller: str
@@ -158,6 +159,7 @@ class ControllerPriorities(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     depths: tuple[float | None, ...] = ()
     limits: tuple[float | None, ...] = ()
     work: QueueWork = QueueWork()
+    unlogged: QueueWork | None = None
 
 
 class PriorityHistory(msgspec.Struct, frozen=True, kw_only=True, gc=False):

@@ -106,6 +106,7 @@ WEBHOOK_TIMEOUT = Family(
 ACTIVE_BY_PRIORITY = Family(
     "kuberay_advisor_active_workers", "gauge", "Workers in a reconcile, by priority of its key.", _BY_PRIORITY
 )
+BUSY_BY_PRIORITY = Family(names.BUSY, "counter", "Time that workers spent in reconciles, by priority.", _PRIORITY)
 ADDS_BY_PRIORITY = Family(
     "kuberay_advisor_workqueue_adds_total", "counter", "Keys that became ready, by priority.", _BY_PRIORITY
 )
@@ -421,7 +422,23 @@ EXPOSED = (
         "`sees_events` says whether it is also called for Events.",
     ),
     Exposed(Section.WEBHOOKS, POD_WEBHOOKS, _EXACT, "`--webhook-configurations`", "1", "Absent until they are read."),
-    Exposed(_QUEUE, ACTIVE_BY_PRIORITY, _LABEL, _LOG, "c p"),
+    Exposed(
+        _QUEUE,
+        ACTIVE_BY_PRIORITY,
+        _LABEL,
+        _LOG,
+        "c (p + 1)",
+        "`estimated` is the mean between the last two scrapes of the operator. Without scrapes, the log alone gives a "
+        "`lower_bound`. A verbose log gives the `exact` present number.",
+    ),
+    Exposed(
+        _QUEUE,
+        BUSY_BY_PRIORITY,
+        "estimated",
+        "log and scrape",
+        "c (p + 1)",
+        "With the priority `unknown`, it adds up to the operator's own busy time, including reconciles that still run.",
+    ),
     Exposed(_QUEUE, DEPTH, _LABEL, _BOTH, "c p", _SHADOW_NOTE),
     Exposed(_QUEUE, ADDS_BY_PRIORITY, _LABEL, _BOTH, "c p"),
     Exposed(_QUEUE, QUEUE_DURATION_BY_PRIORITY, _LABEL, _BOTH, "15 c p", _SHADOW_NOTE),

@@ -24,8 +24,8 @@ from advisor.sidecar.keys.key_state import KeyStateView
 from advisor.sidecar.keys.request_meter import DelayView, Group
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, Family, HistogramSnapshot, add_controller
-from advisor.sidecar.shadow.unlogged_reconciles import UNKNOWN_PRIORITY
 from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PeaksView, PriorityView, ShadowView
+from advisor.signals.samples.series_names import UNKNOWN_PRIORITY
 from advisor.simulator.queueing.types import to_ns
 from advisor.sources.metrics.exposition_parser import Sample
 from advisor.sources.metrics.webhook_samples import get_label_values
@@ -207,10 +207,19 @@ def _add_kind(families: Families, labels: tuple[str], delay: DelayView) -> None:
 def _add_shadow(families: Families, shadow: ShadowView) -> None:
     for priority, level in shadow.by_priority.items():
         _add_priority(families, shadow, priority, level)
+    if UNKNOWN_PRIORITY in shadow.busy.seconds:
+        _add_busy(families, shadow, UNKNOWN_PRIORITY)
     for result, count in shadow.unlogged_results.items():
         families.add(sidecar.RECONCILES, (shadow.controller, UNKNOWN_PRIORITY, result, Quality.ESTIMATED.value), count)
     if shadow.unattributed_seconds is not None:
         families.add(sidecar.UNATTRIBUTED, (shadow.controller,), shadow.unattributed_seconds)
+
+
+def _add_busy(families: Families, shadow: ShadowView, priority: str) -> None:
+    busy, labels = shadow.busy, (shadow.controller, priority)
+    families.add(sidecar.ACTIVE_BY_PRIORITY, (*labels, busy.quality.value), busy.workers.get(priority, 0.0))
+    if busy.seconds:
+        families.add(sidecar.BUSY_BY_PRIORITY, labels, busy.seconds.get(priority, 0.0))
 
 
 def _add_priority(families: Families, shadow: ShadowView, priority: str, counts: PriorityView) -> None:
@@ -220,12 +229,12 @@ def _add_priority(families: Families, shadow: ShadowView, priority: str, counts:
     if not (counts.depth or counts.adds or counts.active_workers or any(counts.results.values())):
         # This priority has never had a key.
         return
-    timed = (shadow.controller, priority, shadow.time_quality.value)
-    families.add(sidecar.ACTIVE_BY_PRIORITY, timed, counts.active_workers)
-    families.observe(sidecar.RECONCILE_TIME, timed, counts.time)
+    _add_busy(families, shadow, priority)
+    families.observe(sidecar.RECONCILE_TIME, (shadow.controller, priority, shadow.time_quality.value), counts.time)
+    # At info level, the priority and the result of a reconcile are inferred, so a count can also be too high.
+    count_quality = Quality.EXACT if shadow.time_quality is Quality.EXACT else Quality.ESTIMATED
     for result, count in counts.results.items():
-        labels = (shadow.controller, priority, result, shadow.time_quality.value)
-        families.add(sidecar.RECONCILES, labels, count)
+        families.add(sidecar.RECONCILES, (shadow.controller, priority, result, count_quality.value), count)
     if counts.depth is None:
         return
     queued = (shadow.controller, priority, shadow.queue_quality.value)

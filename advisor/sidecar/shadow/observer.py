@@ -5,6 +5,7 @@ copied under the same lock, so they are consistent.
 """
 
 import threading
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from heapq import heappop, heappush
@@ -23,8 +24,8 @@ from advisor.sidecar.log.log_reader import LogBatch, QueueContent
 from advisor.sidecar.runtime.metrics import HistogramSnapshot
 from advisor.sidecar.shadow.event_correlator import EventCorrelator
 from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, UnattributedTime, is_standby, parse_gauges
-from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES, ShadowController
-from advisor.sidecar.views import HotKey, KeysView, KeyWaits, PriorityView, Reconcile, ShadowView
+from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES
+from advisor.sidecar.views import BusyView, HotKey, KeysView, PriorityView, Reconcile, ShadowView
 from advisor.signals.work.meter import WATCHER_BOUNDS, WorkMeter
 from advisor.signals.work.purposes import KINDS
 from advisor.simulator.queueing.handlers import is_unchanged
@@ -154,7 +155,7 @@ class Observer:
         self._synced_kinds = synced_kinds
         self._reorder_buffer: ReorderBuffer[_Item] = ReorderBuffer()
         self._correlator = EventCorrelator(self._record_end, awaited=_WATCHED)
-        self._accounting: dict[str, UnattributedTime] = {}
+        self._accounting: defaultdict[str, UnattributedTime] = defaultdict(UnattributedTime)
         self._top_keys = TopKeyTracker(self._settings.keys)
         self._writers = HotKeyWriters()
         self._work = WorkMeter(self._may_have_backlog, self._writers.find, WATCHER_BOUNDS)
@@ -239,25 +240,6 @@ class Observer:
         with self._lock:
             return self._work.export(since)
 
-    def list_ready(self, controller: str, priority: int) -> dict[str, float] | None:
-        """Return the keys that wait at a priority, and since which Unix time; None if the queue is unknown."""
-        with self._lock:
-            shadow = self._find_known_queue(controller)
-            return None if shadow is None else shadow.list_ready(priority)
-
-    def get_waits(self, controller: str, key: str) -> KeyWaits | None:
-        """Return how the key "namespace/name" has waited; None if the queue is unknown."""
-        with self._lock:
-            shadow = self._find_known_queue(controller)
-            return None if shadow is None else shadow.get_waits(key)
-
-    def _find_known_queue(self, name: str) -> ShadowController | None:
-        # Only the log shows that a worker has taken a key, so without lines every key would seem to wait.
-        has_lines = self._log_time is not None
-        if not has_lines or self._is_standby or not self._knows_queue(name):
-            return None
-        return self._correlator.controllers.get(name)
-
     def _advance(self, now: float) -> None:
         for kind in set(self._synced_kinds()) - self._listed:
             # After its objects, which wait in the buffer too.
@@ -292,7 +274,7 @@ class Observer:
             case _:
                 self._gauges = item
                 for name, gauges in item.items():
-                    self._accounting.setdefault(name, UnattributedTime()).add_scrape(gauges)
+                    self._accounting[name].add_scrape(gauges)
                 self._correlator.add_scrape(time, item)
 
     def _record(self, record: LogRecord) -> None:
@@ -316,7 +298,7 @@ class Observer:
 
     def _record_end(self, event: ReconcileEnded, _priority: str) -> None:
         began = event.began
-        self._accounting.setdefault(began.controller, UnattributedTime()).end_reconcile(event)
+        self._accounting[began.controller].end_reconcile(event)
         if event.late:
             # It has been counted before, without its error.
             return
@@ -335,7 +317,12 @@ class Observer:
     def _shadow(self, name: str, now: float) -> ShadowView:
         controller = self._correlator.controllers[name]
         by_priority = controller.views(self._get_settled_time(now))
+        is_exact = self._correlator.tracker.is_exact(name)
+        busy = self._correlator.busy_times[name].view()
+        if is_exact:
+            busy = replace(BusyView.count_open(by_priority), seconds=busy.seconds)
         if not self._settings.has_watches:
+            busy = _sum_busy(busy)
             by_priority = _sum_priorities(by_priority.values())
         elif not self._knows_queue(name):
             by_priority = {label: _without_queue(level) for label, level in by_priority.items()}
@@ -345,7 +332,8 @@ class Observer:
             controller=name,
             by_priority=by_priority,
             queue_quality=Quality.EXACT if is_verbose else Quality.ESTIMATED,
-            time_quality=Quality.EXACT if self._correlator.tracker.is_exact(name) else Quality.LOWER_BOUND,
+            time_quality=Quality.EXACT if is_exact else Quality.LOWER_BOUND,
+            busy=busy,
             unattributed_seconds=None if accounting is None else accounting.unattributed_seconds,
             unlogged_results=controller.count_unlogged(),
         )
@@ -391,6 +379,11 @@ def _sum_priorities(views: Iterable[PriorityView]) -> dict[str, PriorityView]:
             results={result: count + view.results[result] for result, count in whole.results.items()},
         )
     return {NO_PRIORITIES: whole}
+
+
+def _sum_busy(busy: BusyView) -> BusyView:
+    seconds = {NO_PRIORITIES: sum(busy.seconds.values())} if busy.seconds else {}
+    return replace(busy, workers={NO_PRIORITIES: sum(busy.workers.values())}, seconds=seconds)
 
 
 def _sum(first: HistogramSnapshot, second: HistogramSnapshot) -> HistogramSnapshot:

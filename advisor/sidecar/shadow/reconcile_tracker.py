@@ -6,10 +6,12 @@ line that is usually the last. Its duration is then a lower bound.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from math import isfinite
 from types import MappingProxyType
+
+import msgspec
 
 from advisor.delay.reconciles import LoggedReconcile, ReconcileAssembler
 from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
@@ -30,6 +32,11 @@ class Gauges:
     reconcile_seconds: float | None = None
     results: Mapping[str, float] = field(default_factory=dict)
     """Reconciles since the operator's start, by result."""
+    unfinished_seconds: float = 0.0
+    """Sum of the ages of the running reconciles."""
+    longest_seconds: float = 0.0
+    """Age of the oldest running reconcile."""
+    process_started_at: float | None = None
 
 
 _FIELDS = MappingProxyType(
@@ -37,12 +44,15 @@ _FIELDS = MappingProxyType(
         "controller_runtime_active_workers": "active_workers",
         "controller_runtime_max_concurrent_reconciles": "max_workers",
         "controller_runtime_reconcile_time_seconds_sum": "reconcile_seconds",
+        "workqueue_unfinished_work_seconds": "unfinished_seconds",
+        "workqueue_longest_running_processor_seconds": "longest_seconds",
     }
 )
 _DEPTH = "workqueue_depth"
 _RECONCILES = "controller_runtime_reconcile_total"
+_PROCESS_START = "process_start_time_seconds"
 GAUGE_NAMES = frozenset({*_FIELDS, _DEPTH, _RECONCILES})
-"""Names of the metrics in `Gauges`."""
+"""Names of the metrics by controller in `Gauges`."""
 
 
 def is_standby(samples: Iterable[Sample]) -> bool:
@@ -56,7 +66,10 @@ def parse_gauges(samples: Iterable[Sample]) -> Mapping[str, Gauges]:
     values: dict[str, dict[str, float]] = {}
     depths: dict[str, dict[str, float]] = {}
     results: dict[str, dict[str, float]] = {}
+    process_started_at = None
     for sample in samples:
+        if sample.name == _PROCESS_START and isfinite(sample.value):
+            process_started_at = sample.value
         if sample.name not in GAUGE_NAMES or not isfinite(sample.value):
             continue
         labels = dict(sample.labels)
@@ -70,7 +83,12 @@ def parse_gauges(samples: Iterable[Sample]) -> Mapping[str, Gauges]:
         else:
             values.setdefault(name, {})[_FIELDS[sample.name]] = sample.value
     return {
-        name: Gauges(depths=depths.get(name, {}), results=results.get(name, {}), **values.get(name, {}))
+        name: Gauges(
+            depths=depths.get(name, {}),
+            results=results.get(name, {}),
+            process_started_at=process_started_at,
+            **values.get(name, {}),
+        )
         for name in values.keys() | depths.keys() | results.keys()
     }
 
@@ -87,8 +105,7 @@ _POLLING = {"rayjob": RAYJOB_POLL_SECONDS, "rayservice": RAYSERVICE_POLL_SECONDS
 """Requeue delay of reconciles that log no other (KubeRay ``rayjob_controller.go``, ``rayservice_controller.go``)."""
 
 
-@dataclass(frozen=True, slots=True)
-class ReconcileStarted:
+class ReconcileStarted(msgspec.Struct, frozen=True, gc=False):
     """Start of a reconcile; `time` is that of its first line unless exact."""
 
     time: float
@@ -97,15 +114,15 @@ class ReconcileStarted:
     exact: bool
 
 
-@dataclass(frozen=True, slots=True)
-class ReconcileEnded:
+class ReconcileEnded(msgspec.Struct, frozen=True, gc=False):
     """End of a reconcile.
 
     Attributes:
         time: Unix time of its end, or of its last line.
-        likely_time: its most likely end: its last line, or the next start of its worker.
+        likely_time: its most likely end, between ``time`` and the next start of its worker.
         requeue_seconds: delay until its key is queued again; None without a requeue or with back-off.
         late: whether it was reported before, without its error.
+        is_inferred: no line says that it has ended.
     """
 
     began: ReconcileStarted
@@ -118,6 +135,7 @@ class ReconcileEnded:
     backoff: bool = False
     pods_created: int = 0
     late: bool = False
+    is_inferred: bool = False
 
     @property
     def result(self) -> str:
@@ -129,17 +147,23 @@ class ReconcileEnded:
         return "requeue" if self.backoff else "success"
 
 
-@dataclass(slots=True)
-class _Open:
+class _Open(msgspec.Struct):
     """A reconcile that counts as in progress."""
 
     began: ReconcileStarted
     logged: LoggedReconcile
+    poll_seconds: float | None = None  # its requeue delay, unless it logs another
+    running_at: float = 0.0  # the time of the last scrape at which it still ran
 
     @property
     def last(self) -> float:
         """Unix time of its last line."""
         return self.logged.last_line
+
+    @property
+    def is_long(self) -> bool:
+        """Whether a scrape has shown that it still ran long after its last line."""
+        return self.running_at > self.logged.last_line + _LAST_LINE_SECONDS
 
 
 @dataclass(slots=True)
@@ -153,11 +177,17 @@ class _Controller:
     active_workers: float | None = None
     active_time: float = 0.0
     is_exact: bool = False
+    tail_seconds: float = 0.0
 
-    def close(self, reconcile: _Open, time: float | None = None) -> ReconcileEnded:
-        """End a reconcile, by default at its last line."""
+    def close(self, reconcile: _Open, time: float) -> ReconcileEnded:
+        """End a reconcile at its likely time."""
         del self.open[reconcile.logged.key]
-        return _make_end(reconcile, reconcile.last if time is None else max(reconcile.last, time))
+        return _make_end(reconcile, max(reconcile.last, time))
+
+    def estimate_end(self, reconcile: _Open, now: float) -> float:
+        """Return when a reconcile that is over by now has most likely ended."""
+        tail_seconds = 0.0 if reconcile.logged.seems_ended else self.tail_seconds
+        return min(now, max(reconcile.last, reconcile.running_at) + tail_seconds)
 
     def forget(self, now: float) -> None:
         """Drop the ended reconciles that can get no late error any more; it acts only now and then."""
@@ -167,9 +197,14 @@ class _Controller:
 
 
 class ReconcileTracker:
-    """Converts log records to starts and ends of reconciles; needs them in log order."""
+    """Converts log records to starts and ends of reconciles; needs them in log order.
 
-    def __init__(self) -> None:
+    Args:
+        is_finished: says for a controller and a key whether the object has finished, so that it is polled no more.
+    """
+
+    def __init__(self, is_finished: Callable[[str, str], bool] = lambda _controller, _key: False) -> None:
+        self._is_finished = is_finished
         self._controllers: defaultdict[str, _Controller] = defaultdict(_Controller)
 
     def in_progress(self) -> Iterator[tuple[ReconcileStarted, float]]:
@@ -204,30 +239,50 @@ class ReconcileTracker:
             if reconcile is not None:
                 yield _make_end(reconcile, reconcile.last)
             yield from _free_worker(controller, record.time)
-            reconcile, controller.is_exact = _open(logged), logged.is_exact
+            reconcile, controller.is_exact = self._open(logged), logged.is_exact
             yield reconcile.began
         if reconcile is None:  # it counts as ended, and only its error still matters
             if record is logged.error:
-                yield _make_end(_open(logged), record.time, late=True)
+                yield _make_end(self._open(logged), record.time, late=True)
         elif logged.has_ended:
             yield _make_end(reconcile, reconcile.last)
         else:
             controller.open[logged.key] = reconcile
 
-    def add_scrape(self, time: float, controller: str, active_workers: float) -> Iterator[ReconcileEnded]:
-        """End the oldest reconciles if more are open than a scrape shows busy workers."""
+    def _open(self, logged: LoggedReconcile) -> _Open:
+        controller, namespace, name = logged.key
+        key = f"{namespace}/{name}"
+        poll_seconds = None if self._is_finished(controller, key) else _POLLING.get(controller)
+        return _Open(ReconcileStarted(logged.began, controller, key, logged.is_exact), logged, poll_seconds)
+
+    def add_scrape(
+        self,
+        time: float,
+        controller: str,
+        active_workers: float,
+        running: Collection[str] = (),
+        tail_seconds: float = 0.0,
+    ) -> Iterator[ReconcileEnded]:
+        """End the oldest reconciles if more are open than a scrape shows busy workers.
+
+        The keys in ``running`` are spared. ``tail_seconds`` is how long a reconcile goes on after its last line.
+        """
         state = self._controllers.get(controller)
         if state is None:
             return
         state.active_workers, state.active_time = active_workers, time
+        state.tail_seconds = tail_seconds
         surplus = len(state.open) - round(active_workers)
         for reconcile in list(state.open.values()):
+            if reconcile.began.key in running:
+                reconcile.running_at = time
+                continue
             if surplus <= 0 or reconcile.last > time:
-                break
+                continue
             # A reconcile with an exact start gets an exact end, unless that line was lost.
             if not reconcile.began.exact or time - reconcile.last > _SILENT_SECONDS:
                 surplus -= 1
-                yield state.close(reconcile)
+                yield state.close(reconcile, state.estimate_end(reconcile, time))
 
     def tick(self, now: float) -> Iterator[ReconcileEnded]:
         """End reconciles without new lines, unless the last scrape showed as many busy workers."""
@@ -238,28 +293,31 @@ class ReconcileTracker:
                 silent = now - reconcile.last
                 if silent < _LAST_LINE_SECONDS or len(controller.open) <= busy:
                     break
-                if not reconcile.began.exact and (reconcile.logged.seems_ended or silent > _SILENT_SECONDS):
-                    yield controller.close(reconcile)
+                if reconcile.began.exact or (fresh and reconcile.is_long):
+                    continue
+                if reconcile.logged.seems_ended or silent > _SILENT_SECONDS:
+                    yield controller.close(reconcile, controller.estimate_end(reconcile, now))
             controller.forget(now)
 
 
 def _free_worker(controller: _Controller, time: float) -> Iterator[ReconcileEnded]:
     """Free a worker for a new start: end the reconciles that are most likely to have finished."""
     while controller.workers is not None and len(controller.open) >= controller.workers:
-        running = controller.open.values()
-        likeliest = next((reconcile for reconcile in running if reconcile.logged.seems_ended), next(iter(running)))
-        yield controller.close(likeliest, time)
+        yield controller.close(_find_likeliest_ended(controller.open.values()), time)
 
 
-def _open(logged: LoggedReconcile) -> _Open:
-    controller, namespace, name = logged.key
-    return _Open(ReconcileStarted(logged.began, controller, f"{namespace}/{name}", logged.is_exact), logged)
+def _find_likeliest_ended(reconciles: Collection[_Open]) -> _Open:
+    """Return the first one with a usual last line, or else the longest silent one; long ones come last."""
+    for reconcile in reconciles:
+        if reconcile.logged.seems_ended and not reconcile.is_long:
+            return reconcile
+    return next((reconcile for reconcile in reconciles if not reconcile.is_long), next(iter(reconciles)))
 
 
 def _make_end(reconcile: _Open, likely_time: float, *, late: bool = False) -> ReconcileEnded:
     logged = reconcile.logged
     failed, requeue = logged.error is not None, logged.requeue
-    requeue_seconds = _POLLING.get(logged.key.controller) if requeue is None else requeue.delay_seconds
+    requeue_seconds = reconcile.poll_seconds if requeue is None else requeue.delay_seconds
     return ReconcileEnded(
         began=reconcile.began,
         time=reconcile.last,
@@ -271,6 +329,7 @@ def _make_end(reconcile: _Open, likely_time: float, *, late: bool = False) -> Re
         backoff=failed or (requeue is not None and requeue.detail == BACKOFF),
         pods_created=logged.pods_created,
         late=late,
+        is_inferred=not logged.has_ended,
     )
 
 

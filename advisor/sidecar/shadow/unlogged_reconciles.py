@@ -12,8 +12,6 @@ from collections import Counter, deque
 from collections.abc import Mapping
 from typing import Final
 
-UNKNOWN_PRIORITY: Final = "unknown"
-"""Priority label of reconciles whose key is unknown."""
 _CONFIRMING_SCRAPES: Final = 3
 """A difference counts once it has lasted for so many scrapes: lines come late from a new leader or connection."""
 
@@ -32,6 +30,11 @@ class UnloggedReconciles:
         self._differences: Counter[str] = Counter()
         self._totals = deque([0], maxlen=_CONFIRMING_SCRAPES)  # of the last differences
         self._before: tuple[Counter[str], Counter[str]] | None = None
+
+    def restart(self, logged: Mapping[str, int]) -> None:
+        """Record that the operator's counter starts at zero, when the log has shown so many reconciles."""
+        if self._before is not None:
+            self._before = Counter(), Counter(logged)
 
     def add_scrape(self, own: Mapping[str, float], logged: Mapping[str, int], in_progress: int) -> None:
         """Compare the counts by result at the time of a scrape.

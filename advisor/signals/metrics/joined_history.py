@@ -154,10 +154,12 @@ def join_priority_histories(histories: Sequence[PriorityHistory]) -> PriorityHis
 def _join_queue(queues: Mapping[int, ControllerPriorities], bounds: Sequence[float]) -> ControllerPriorities:
     levels = _group(queues, lambda queue: queue.priorities, lambda past: past.priority)
     shared = _join_shared(queues, bounds)
+    unlogged = {index: queue.unlogged for index, queue in queues.items() if queue.unlogged is not None}
     return replace(
         _last(queues),
         **shared,
         limits=_spread(queues, len(bounds) - 1, lambda queue: _peak(queue.limits)),
+        unlogged=_join_work(unlogged, bounds) if unlogged else None,
         priorities=tuple(_join_priority(levels[name], bounds, shared["served"]) for name in sort_priorities(levels)),
     )
 

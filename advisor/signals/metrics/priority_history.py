@@ -191,7 +191,8 @@ def read_shadow_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
     for metric in (names.DEPTH, names.ACTIVE):
         for series in over.store.get(metric):
             controller, priority = _get_controller_and_priority(series)
-            priorities.setdefault(controller, set()).add(priority)
+            if priority != names.UNKNOWN_PRIORITY:
+                priorities.setdefault(controller, set()).add(priority)
     return [_read_shadow(over, name, sort_priorities(priorities[name])) for name in sorted(priorities)]
 
 
@@ -201,10 +202,8 @@ def _read_shadow(over: BinnedSeries, controller: str, order: Sequence[str]) -> C
     waited = [curve for shadow in shadows for curve in shadow.waited]
     whole = increase(served, over.window)
     pasts = tuple(shadow.past(order[at], shadows[:at], whole) for at, shadow in enumerate(shadows))
-    busy = [curve for shadow in shadows for curve in shadow.busy]
     depth = combine_gauges([shadow.depth_peaks for shadow in shadows])
-    # These include the reconciles that the log does not show, whose priority is unknown.
-    results = [series for series in over.store.get(names.RECONCILES) if series.labels.get("controller") == controller]
+    unlogged = _Shadow(over, (controller, names.UNKNOWN_PRIORITY))
     return ControllerPriorities(
         controller=controller,
         origin="sidecar",
@@ -215,18 +214,21 @@ def _read_shadow(over: BinnedSeries, controller: str, order: Sequence[str]) -> C
         depth_peak=over.peak(depth),
         depths=over.largest(depth),
         work=msgspec.structs.replace(
-            _count_work(over, results, busy, combine_gauges([shadow.active for shadow in shadows])),
+            _count_work(over, [*shadows, unlogged]),
             wait_buckets=add_buckets(past.work.wait_buckets for past in pasts),
             time_buckets=add_buckets(past.work.time_buckets for past in pasts),
         ),
+        unlogged=_count_work(over, [unlogged]) if unlogged.results else None,
     )
 
 
-def _count_work(over: BinnedSeries, results: Sequence[Series], busy: Sequence[Curve], active: Gauge) -> QueueWork:
-    # The gauge overstates: a log at info level shows late that a reconcile has ended. But only it shows one that hangs.
+def _count_work(over: BinnedSeries, shadows: Sequence["_Shadow"]) -> QueueWork:
     lengths = [None if window is None else window.seconds for window in over.intervals.windows]
-    rows = zip(over.intervals.count(busy), lengths, over.levels(active), strict=True)
-    actives = tuple(round_value(divide(seconds, length)) or level for seconds, length, level in rows)
+    busy = over.intervals.count([curve for shadow in shadows for curve in shadow.busy])
+    logged = over.intervals.count([curve for shadow in shadows for curve in shadow.logged])
+    levels = over.levels(combine_gauges([shadow.active for shadow in shadows]))
+    actives = tuple(map(_average_workers, lengths, busy, logged, levels))
+    results = [series for shadow in shadows for series in shadow.results]
     worked = sum((level or 0.0) * (length or 0.0) for level, length in zip(actives, lengths, strict=True))
     curves = [(series.labels.get("result"), over.instances.curve(series)) for series in _join_qualities(results)]
     return QueueWork(
@@ -235,6 +237,18 @@ def _count_work(over: BinnedSeries, results: Sequence[Series], busy: Sequence[Cu
         active_mean=divide(worked, sum(filter(None, lengths))),
         actives=actives,
     )
+
+
+def _average_workers(
+    length_seconds: float | None, busy_seconds: float | None, logged_seconds: float | None, level: float | None
+) -> float | None:
+    """Return the mean active workers of an interval.
+
+    An earlier watcher has no busy time, nor has one that cannot scrape the operator. Then the time of the logged
+    reconciles counts, and the gauge only if none has ended: that of an earlier watcher is much too high.
+    """
+    seconds = busy_seconds or logged_seconds
+    return round_value(divide(seconds, length_seconds)) if seconds else level
 
 
 class _Shadow:
@@ -257,13 +271,14 @@ class _Shadow:
             Histogram(name, lambda metric: _join_qualities(of(metric, over.store)), over.instances)
             for name in (names.WAIT, names.RECONCILE_TIME)
         )
-        self.busy = list(map(over.instances.curve, _join_qualities(of(f"{names.RECONCILE_TIME}_sum", over.store))))
+        self.busy = list(map(over.instances.curve, of(names.BUSY, over.store)))
+        self.logged = list(map(over.instances.curve, _join_qualities(of(f"{names.RECONCILE_TIME}_sum", over.store))))
         self.results = of(names.RECONCILES, over.store)
         self.waited = [over.instances.curve(series) for series in _join_qualities(of(names.WAIT_SUM, over.store))]
         self.served = [over.instances.curve(series) for series in _join_qualities(of(names.WAIT_COUNT, over.store))]
         candidates = of(names.DEPTH, over.store) or of(names.ACTIVE, over.store)
-        newest = max(candidates, key=lambda candidate: candidate.times[-1] if len(candidate) else 0.0)
-        self.quality = _quality(newest.labels.get("quality", ""))
+        newest = max(candidates, key=lambda candidate: candidate.times[-1] if len(candidate) else 0.0, default=None)
+        self.quality = _quality("" if newest is None else newest.labels.get("quality", ""))
 
     def past(self, priority: str, above: Sequence["_Shadow"], whole: float | None) -> PriorityPast:
         over = self._over
@@ -301,7 +316,7 @@ class _Shadow:
         waits = _count_buckets(self.wait, over.window)
         quantiles = () if waits is None else self.wait.list_quantiles(0.95, over.intervals.bounds)
         return msgspec.structs.replace(
-            _count_work(over, self.results, self.busy, self.active),
+            _count_work(over, [self]),
             wait_buckets=waits,
             time_buckets=_count_buckets(self.time, over.window),
             p95_waits=tuple(

@@ -196,6 +196,9 @@ RECONCILES: Final = "kuberay_advisor_reconcile_total"
 OLDEST_AGE: Final = "kuberay_advisor_oldest_ready_age_seconds"
 BLOCKED: Final = "kuberay_advisor_blocked_keys"
 ACTIVE: Final = "kuberay_advisor_active_workers"
+BUSY: Final = "kuberay_advisor_busy_seconds_total"
+UNKNOWN_PRIORITY: Final = "unknown"
+"""Priority label of the reconciles that the operator's metrics show, but its log does not."""
 DEPTH_ERROR: Final = "kuberay_advisor_shadow_depth_error"
 
 KEY_BUSY: Final = "kuberay_advisor_key_busy_seconds_total"
@@ -212,7 +215,7 @@ LOG_LAG: Final = "kuberay_advisor_sidecar_log_lag_seconds"
 SERIES_DROPPED: Final = "kuberay_advisor_sidecar_series_dropped"
 
 PRIORITY_NAMES: Final = frozenset(
-    {DEPTH, WAIT_SUM, WAIT_COUNT, OLDEST_AGE, BLOCKED, ACTIVE, DEPTH_ERROR}
+    {DEPTH, WAIT_SUM, WAIT_COUNT, OLDEST_AGE, BLOCKED, ACTIVE, BUSY, DEPTH_ERROR}
     | {f"{WAIT}_bucket", f"{RECONCILE_TIME}_bucket", f"{RECONCILE_TIME}_sum", RECONCILES}
 )
 """Series for the history of priorities."""

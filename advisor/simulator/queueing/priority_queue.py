@@ -299,11 +299,6 @@ class ShadowQueue(PriorityQueue):
         record = self._pending.get(key)
         return None if record is None or record.place == PLACE_WAITING else record.priority
 
-    def get_ready_since_ns(self, key: str) -> int | None:
-        """Return since when a key has been ready; None if it is not ready."""
-        record = self._pending.get(key)
-        return None if record is None or record.place == PLACE_WAITING else record.ready_since_ns
-
     def restart(self, limiter: RetryLimiter) -> None:
         """Drop all keys and failures after a restart of the operator; counters go on."""
         for level in self.metrics.by_priority.values():
@@ -320,6 +315,11 @@ class ShadowQueue(PriorityQueue):
             self.metrics.at(record.priority).depth -= 1
         self._leave_order(record)
         del self._pending[record.key]
+
+    def discard(self, key: str) -> None:
+        """Remove a key if it is pending."""
+        if key in self._pending:
+            self.drop(self._pending[key])
 
     def _leave_order(self, record: Record) -> None:
         place, record.place = record.place, PLACE_GONE

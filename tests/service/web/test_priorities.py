@@ -1,6 +1,7 @@
 """Priorities on the page of queues and in the API, for each kind of source."""
 
 import json
+from dataclasses import replace
 
 import msgspec
 import pytest
@@ -10,7 +11,9 @@ from advisor.model.report import Figure
 from advisor.model.signal import Quality
 from advisor.report.rendering.json_report import render_json
 from advisor.service.state.history import SampleHistory
+from advisor.service.state.load_history import LoadHistory
 from advisor.sidecar.export.metrics_collector import SidecarView
+from advisor.signals.metrics.joined_history import join_priority_histories
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from fakes.service.running_service import NOW, World, report
 from fakes.service.sidecar_history import queue_view, store_views
@@ -80,6 +83,24 @@ class TestSidecar:
         assert seen.text == Mentions("RayClusters waited 40 ms ... estimated ... differed ... by 1")
         charts = [tag for tag, found in seen.elements if tag == "svg" and found.get("class") == "chart"]
         assert len(charts) == 3
+
+    @pytest.mark.parametrize(("unlogged", "has_note"), [(60, True), (2, False)])
+    def test_unlogged_work_has_a_row_and_a_note_if_it_is_much(self, unlogged: int, *, has_note: bool) -> None:
+        world = World(kind=SIDECAR)
+        views = []
+        for scrape in (1, 2):
+            (shadow,) = queue_view(("0", 1, 0.1, 40 * scrape)).shadows
+            busy = replace(shadow.busy, seconds={"0": 6.0 * scrape, "unknown": 3.0 * scrape})
+            shadow = replace(shadow, busy=busy, unlogged_results={"success": unlogged * scrape})
+            views.append(SidecarView(shadows=(shadow,)))
+        store_views(world, views, step=15.0)
+        seen = page(world, "/queues/one")
+        reconciles_and_workers = [(int(row[1]), float(row[2])) for row in seen.rows[1:]]
+        assert reconciles_and_workers == [(40, 0.4), (unlogged, 0.2), (40 + unlogged, 0.6)]
+        history = LoadHistory(world.store, lambda: world.now).priorities("one", 3600.0)
+        assert join_priority_histories([history, history]).controllers[0].unlogged.reconciles == 2 * unlogged
+        assert ("cover only" in seen.text) is has_note
+        assert ("40% of reconciles" in seen.text) is has_note
 
     def test_starvation_shows_priority_duration_and_finding(self) -> None:
         world = World(kind=SIDECAR)

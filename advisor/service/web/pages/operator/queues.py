@@ -21,6 +21,7 @@ from advisor.service.web.objects.object_page import list_key_sections
 from advisor.service.web.page_layout import View, make_minute_span, make_time_span
 from advisor.service.web.pages.components import (
     format_seconds,
+    format_share,
     has_values,
     layout_charts,
     make_finding_link,
@@ -123,7 +124,10 @@ def _make_headline(
     if queue is None or queue.wait_seconds_mean is None:
         return Headline(f"No queue wait is known for the {span.words}")
     wait = format_seconds(queue.wait_seconds_mean)
-    return Headline(f"{format_kind(queue.controller)}s waited {wait} on average for each reconcile")
+    text = f"{format_kind(queue.controller)}s waited {wait} on average for each reconcile"
+    if (covered_share := queue_figures.find_partial_coverage(queue)) is not None:
+        text += f" in the log, which shows {format_share(covered_share)} of reconciles"
+    return Headline(text)
 
 
 def _list_limits(service: Service, name: str, history: PriorityHistory, report: Report | None) -> Values:
