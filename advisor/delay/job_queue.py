@@ -18,6 +18,7 @@ from collections import deque
 from typing import Final
 
 from advisor.delay.health import Queue, QueueProgress
+from advisor.knowledge.deadlines import SUBMITTER_TIMEOUT_SECONDS
 from advisor.model.signal import Window
 
 _MARGIN_SECONDS: Final = 6.0
@@ -61,6 +62,11 @@ class JobQueue:
     def scraped_at(self) -> float:
         """The time of the last scrape of a working operator; minus infinity if there was none."""
         return self._processes[-1].last_at if self._processes else -math.inf
+
+    @property
+    def is_too_slow(self) -> bool:
+        """Whether RayJobs wait longer at the latest scrape than KubeRay allows itself after a submitter's end."""
+        return self.was_stalled(self.scraped_at - SUBMITTER_TIMEOUT_SECONDS, self.scraped_at)
 
     def add(self, time: float, queue: Queue) -> None:
         """Add the next scrape of a working operator.

@@ -221,6 +221,11 @@ class Ledger:
         self._finished += late_ends
         self._harms += failed_jobs
 
+    def find_jobs_at_risk_time(self) -> float | None:
+        """Return the time of the latest scrape if it shows a queue in which further jobs would fail; otherwise None."""
+        queue = self._job_ends.queue
+        return queue.scraped_at if queue.is_too_slow else None
+
     def list_starving(self) -> list[Harm]:
         """Return the running objects that get no polls. Each goes to `take_harms` once that is over."""
         return [harm for starvation in self._starvations for harm in starvation.list_starving()]

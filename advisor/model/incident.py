@@ -9,7 +9,7 @@ from typing import Annotated, Final
 import msgspec
 
 from advisor.model.finding import FindingCode
-from advisor.model.harm import HarmCount
+from advisor.model.harm import FAILED_JOB, HarmCount
 from advisor.model.inputs.policy import Positive
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind, find_costliest
 from advisor.model.signal import Window
@@ -228,6 +228,11 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     def window(self) -> Window:
         """The time in which its late requests have waited."""
         return Window(self.since, self.last_late)
+
+    @property
+    def has_failed_jobs(self) -> bool:
+        """Whether KubeRay was seen to fail jobs in it because the operator was late."""
+        return any(harms.kind == FAILED_JOB for harms in self.harms)
 
     def list_phases(self) -> tuple[IncidentPhase, ...]:
         """Return its phases; one that has none reads as one phase."""

@@ -52,6 +52,14 @@ def test_allowed_delay_follows_from_the_median_request(fields, seconds):
     assert make_model(LATE, **fields).allowed_seconds == seconds
 
 
+@pytest.mark.parametrize(
+    ("objective_seconds", "is_cleanup", "seconds"), [(10, False, 10), (60, False, 27), (10, True, 27)]
+)
+def test_load_with_late_ends_of_jobs_is_sized_for_kuberays_deadline(objective_seconds, is_cleanup, seconds):
+    given = {"objective": Objective(delay_seconds=objective_seconds)}
+    assert make_model(LATE, given=given, is_cleanup=is_cleanup, has_late_ends=True).allowed_seconds == seconds
+
+
 def test_episode_without_trials_is_neither_late_nor_served_and_has_only_its_figures():
     model = LoadModel(make_kept(LATE).model, make_inputs([], 1))
     assert not any((model.was_late, model.is_late_now, model.is_served_now, model.is_doubtful_now, model.is_burst))

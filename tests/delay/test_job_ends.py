@@ -5,9 +5,11 @@ from dataclasses import replace
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec import structs
 
 from advisor.model.harm import FAILED_JOB
 from advisor.model.incident import Category, Objective
+from advisor.signals.requests.loads import is_late_load
 from tests.delay.ending_jobs import ACTIVE_DEADLINE, END, Ending
 from tests.sidecar.metered_starts import make_meter
 
@@ -115,3 +117,18 @@ def test_watchers_that_started_at_different_times_agree_on_the_identity():
     first, second = (replace(OUTAGE, watched_from=start).answer() for start in (-60, 100))
     assert first.harms == second.harms
     assert [end.identity for end in list_ends(first)] == [end.identity for end in list_ends(second)]
+
+
+@pytest.mark.parametrize(
+    ("ending", "is_at_risk"),
+    [(Ending(queue_seconds=33), True), (Ending(queue_seconds=25), False), (Ending(starved_keys=50), False)],
+)
+def test_further_jobs_are_at_risk_while_a_changed_key_waits_beyond_the_deadline(ending, is_at_risk):
+    assert ending.answer(until=100).jobs_at_risk_at == (END + 100 if is_at_risk else None)
+
+
+def test_one_late_end_makes_a_load_late_among_any_number_of_punctual_cleanups():
+    (end,) = list_ends(OUTAGE.answer())
+    punctual = 100 * [structs.replace(end, turns=((END, END + 1),), deadline_seconds=None)]
+    assert is_late_load([*punctual, end], END + 400, Objective())
+    assert not is_late_load([*punctual, structs.replace(end, deadline_seconds=None)], END + 400, Objective())

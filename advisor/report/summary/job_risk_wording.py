@@ -8,7 +8,6 @@ from typing import Final
 from advisor.knowledge.deadlines import SUBMITTER_DEADLINE, SUBMITTER_TIMEOUT_SECONDS
 from advisor.model.advice import JobRisk, Recommendation
 from advisor.model.formatting import capitalise
-from advisor.model.harm import FAILED_JOB
 from advisor.model.incident import Incident
 
 LIST_FAILED_JOBS: Final = (
@@ -19,9 +18,7 @@ LIST_FAILED_JOBS: Final = (
 
 def describe_incident_risk(incident: Incident) -> str:
     """Say that jobs may fail in an incident, where no watcher counts them. `LIST_FAILED_JOBS` follows the text."""
-    are_failures_counted = incident.request_count is not None or any(
-        harms.kind == FAILED_JOB for harms in incident.harms
-    )
+    are_failures_counted = incident.request_count is not None or incident.has_failed_jobs
     if are_failures_counted or not any(phase.endangers_jobs for phase in incident.phases):
         return ""
     major, minor = SUBMITTER_DEADLINE.first_release

@@ -41,6 +41,7 @@ from advisor.delay.measure import (
     Measure,
     measure_requests,
 )
+from advisor.knowledge.deadlines import SUBMITTER_TIMEOUT_SECONDS
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.harm import Harm, merge_harms
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request
@@ -100,6 +101,7 @@ class Progress(msgspec.Struct, kw_only=True, omit_defaults=True):
     late_seen_at: float = 0.0
     vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
     harms: list[Harm] = []  # those of the ongoing incident
+    jobs_at_risk_at: float = 0.0  # when the watcher last saw RayJobs queue so long that their ends would fail
 
 
 class MeasuredIncident(NamedTuple):
@@ -230,6 +232,7 @@ class Follower:
         progress.estimated_until = now
         progress.vanished_at = None
         progress.harms = merge_harms(progress.harms, recent.harms)
+        progress.jobs_at_risk_at = min(now, recent.jobs_at_risk_at or progress.jobs_at_risk_at)
 
         measure = self._measure_requests()
         recent_waits = self._settle_requests(measure, previous_answer_at - _SETTLING_SECONDS)
@@ -457,6 +460,7 @@ class Follower:
         waits = self._drop_waits_of_past_incidents((*progress.settled_waits, *recent_waits), now)
         if self.ongoing is not None:
             waits.append(self._make_placeholder_wait(self.ongoing))
+            waits += self._list_risk_waits(self.ongoing)
         incidents = [self._record_incident(group, measure) for group in measure.group_incidents(waits)]
         self._forget_old_data(now)
         return incidents
@@ -470,6 +474,16 @@ class Follower:
         """
         until = max(ongoing.last_late, self._progress.late_seen_at)
         return LateWait(ongoing.since, until, seconds=1.0, allowed_seconds=0.0, is_waiting=False, weight=math.inf)
+
+    def _list_risk_waits(self, ongoing: Incident) -> list[LateWait]:
+        """Return a wait that keeps an incident with failed jobs open for as long as the next job would fail too.
+
+        Jobs may end minutes apart. Each would otherwise be an incident of its own, with a false all-clear in between.
+        """
+        until = self._progress.jobs_at_risk_at
+        if until <= ongoing.since or not ongoing.has_failed_jobs:
+            return []
+        return [LateWait(ongoing.since, until, SUBMITTER_TIMEOUT_SECONDS, allowed_seconds=0.0, is_waiting=False)]
 
     def _forget_old_data(self, now: float) -> None:
         """Forget the settled waits and the observed times that no incident can need any more.

@@ -176,6 +176,7 @@ class RequestMeter:
                 downtimes=downtimes,
                 working_since=self._activity.health.get_working_since(now),
                 harms=self._list_harms(since),
+                jobs_at_risk_at=self._ledger.find_jobs_at_risk_time(),
             )
 
     def list_measured(self, since: float, end: float) -> tuple[tuple[Request, ...], tuple[Request, ...]]:

@@ -81,6 +81,7 @@ class RecentRequests(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     downtimes: tuple[tuple[float, float], ...] = ()  # the recent ones; see `Measurements`
     working_since: float | None = None  # when the operator's present process was first seen to work
     has_hot_writer: bool = False  # an object is hot now, and one client makes most of its changes
+    jobs_at_risk_at: float | None = None  # the latest scrape, if RayJobs queued so long then that their ends would fail
     harms: tuple[Harm, ...] = ()  # those that were found since the time that was asked for
 
 

@@ -1,5 +1,7 @@
 """The precedence among the causes of an incident from 110 s to 200 s, and when it ends or keeps its cause."""
 
+import dataclasses
+
 from msgspec.structs import replace
 
 from advisor.delay.measure import Measure
@@ -34,6 +36,11 @@ def lost_at(time):
     return {"lost_leases": (Window(time, time),)}
 
 
+def make_measure(*, is_down):
+    delay = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5)
+    return Measure(delay, 200.0, (), lambda *_: 0.0, has_enough_data=True, downtimes=[DURING] if is_down else [])
+
+
 def episode(window, code=BUSY, **fields):
     return Diagnosis(sparse_case(episode={"window": window, **fields}), (a_finding(code),))
 
@@ -64,8 +71,7 @@ def episode(window, code=BUSY, **fields):
     },
 )
 def test_cause_and_kind_of_a_phase_follow_the_first_explanation_that_applies(is_down, figures, reasons, cause, kind):
-    delay = Delay(objective=Objective(), origin=DelayOrigin.REQUESTS, met_ratio=0.5)
-    measure = Measure(delay, 200.0, (), lambda *_: 0.0, has_enough_data=True, downtimes=[DURING] if is_down else [])
+    measure = make_measure(is_down=is_down)
     found, _, _ = explain_time(ONGOING, Diagnosis(sparse_case(**figures), (a_finding(BUSY),)), None, reasons, measure)
     assert (found.cause, found.kind) == (cause, kind)
 
@@ -157,3 +163,29 @@ COMPUTED = replace(a_finding(RETRIES, lost_seconds=7.0), evidence=(evidence("err
 def test_stated_finding_takes_over_lost_time_and_present_evidence(reason, computed, expected):
     finding = make_stated_finding(reason, computed)
     assert (finding.lost_seconds, len(finding.evidence), finding.confidence) == expected
+
+
+@table(
+    "version, controller, wait_seconds, is_down, is_at_risk",
+    {
+        "RayJobs wait long": ("1.8.0", "rayjob", 31.0, False, True),
+        "RayJobs wait less": ("1.8.0", "rayjob", 20.0, False, False),
+        "only RayClusters wait": ("1.8.0", "raycluster", 90.0, False, False),
+        "outage": ("1.5.1", "rayjob", 0.0, True, True),
+        "unknown release": (None, "rayjob", 31.0, False, True),
+        "release without the deadline": ("1.4.2", "rayjob", 90.0, True, False),
+    },
+)
+def test_jobs_are_at_risk_while_they_get_no_turn_within_the_deadline(
+    version, controller, wait_seconds, is_down, is_at_risk
+):
+    case = sparse_case()
+    queue = replace(
+        case.signals.controllers[0],
+        controller=controller,
+        oldest_wait_seconds_peak=signal("oldest_wait_seconds_peak", wait_seconds),
+    )
+    signals = replace(case.signals, controllers=(queue,), settings=replace(case.signals.settings, version=version))
+    diagnosis = Diagnosis(dataclasses.replace(case, signals=signals, whole=signals), (a_finding(BUSY),))
+    found, _, _ = explain_time(ONGOING, diagnosis, None, [], make_measure(is_down=is_down))
+    assert found.endangers_jobs == is_at_risk

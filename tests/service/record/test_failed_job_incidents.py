@@ -22,7 +22,7 @@ def fail_job(name, at_seconds, **fields):
     return Harm(kind=FAILED_JOB, subject=f"RayJob {name}", since=until - 35, until=until, **fields)
 
 
-def follow(failed_jobs, *, until_seconds, requests=(), objective=OBJECTIVE):
+def follow(failed_jobs, *, until_seconds, requests=(), at_risk_seconds=0, objective=OBJECTIVE):
     """The service restarts before each reading, and each answer repeats all failed jobs, as a second watcher would."""
     watched = Watched()
     for seconds in range(0, until_seconds, STEP_SECONDS):
@@ -30,7 +30,8 @@ def follow(failed_jobs, *, until_seconds, requests=(), objective=OBJECTIVE):
         watched.restart()
         follower = watched.world.store.record.load_follower("eu", objective)
         harms = tuple(job for job in failed_jobs if job.until <= now)
-        answer = replace(make_answer(requests, now, follower.answered_at), harms=harms)
+        at_risk_at = now if seconds < at_risk_seconds else None
+        answer = replace(make_answer(requests, now, follower.answered_at), harms=harms, jobs_at_risk_at=at_risk_at)
         watched.sink.add_entry(follower.add_requests(answer), now)
     return watched
 
@@ -54,6 +55,7 @@ def test_one_failed_job_is_an_incident_whatever_the_objective_allows():
         assert format_result_command(job) in notice.summary.splitlines()
 
 
+@pytest.mark.long
 def test_first_failed_job_of_an_open_incident_is_announced_immediately_and_further_ones_after_half_an_hour():
     jobs = [fail_job(f"team-a/train-{seconds}", seconds) for seconds in (200, 400, 600)]
     watched = follow(jobs, requests=make_requests(0, 4000), until_seconds=4200)
@@ -64,6 +66,17 @@ def test_first_failed_job_of_an_open_incident_is_announced_immediately_and_furth
 def test_next_incident_does_not_count_the_jobs_of_the_last():
     watched = follow([fail_job("team-a/first", 100), fail_job("team-a/second", 400)], until_seconds=600)
     assert [(kind, count) for kind, _, count in list_sent(watched)] == 2 * [("new", 1), ("resolved", 1)]
+
+
+def test_incident_lasts_while_the_queue_would_fail_the_next_job_too():
+    jobs = [fail_job("team-a/first", 100), fail_job("team-a/second", 400)]
+    watched = follow(jobs, at_risk_seconds=700, until_seconds=900)
+    assert list_sent(watched) == [("new", 120, 1), ("resolved", 780, 2)]
+
+
+def test_long_queue_without_a_failed_job_prolongs_no_incident():
+    watched = follow([], requests=make_requests(0, 100), at_risk_seconds=700, until_seconds=300)
+    assert list_sent(watched) == [("new", 30, 0), ("resolved", 180, 0)]
 
 
 def test_harm_of_a_later_release_is_skipped():
