@@ -575,15 +575,16 @@ groups:
       - alert: KubeRayJobsFailedByDelay
         expr: |-
           sum by (cluster, namespace, job) (
-            (kuberay_advisor_jobs_failed_by_delay_total unless last_over_time(kuberay_advisor_jobs_failed_by_delay_total[6h] offset 30m))
+            (kuberay_advisor_jobs_failed_by_delay_total unless kuberay_advisor_jobs_failed_by_delay_total offset 30m)
+            unless increase(kuberay_advisor_jobs_failed_by_delay_total[6h] offset 30m)
             or increase(kuberay_advisor_jobs_failed_by_delay_total[30m])
           ) > 0
-        for: 0s
+        for: 1m
         labels:
           severity: warning
         annotations:
           summary: KubeRay has failed RayJobs that may have succeeded, because the operator was late.
-          description: 'RayJobs failed in the last half hour: about {{ printf "%.0f" $value }}. The operator looked at them too late after their submitters had ended, and did not ask Ray for their results.'
+          description: '{{ $labels.job }} in {{ $labels.namespace }}: about {{ printf "%.0f" $value }} RayJobs were failed in the last half hour. The operator looked at them too late after their submitters had ended, and did not ask Ray for their results.'
           runbook: The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a job runs again, `kubectl kuberay-advisor why rayjob/NAME` shows its true result.
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
       - alert: KubeRayHotKey

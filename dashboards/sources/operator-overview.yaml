@@ -189,7 +189,7 @@
                       expr: >-
                         round(sum by (cluster, namespace) (
                         (max_over_time(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[$__range])
-                        unless last_over_time(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[6h] offset $__range))
+                        unless max_over_time(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[6h] offset $__range))
                         or increase(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[$__range])))
                       legendFormat: '{{{{namespace}}}}'
             - table-panel:

@@ -21,16 +21,18 @@ _KEYS: Final = (
         # A watcher in the operator's Pod starts with each rollout, and may count jobs before its first scrape.
         expr=(
             f"sum by ({OPERATOR}) (\n"
-            f"  ({_FAILED_JOBS} unless last_over_time({_FAILED_JOBS}[6h] offset 30m))\n"
+            f"  ({_FAILED_JOBS} unless {_FAILED_JOBS} offset 30m)\n"
+            # After a gap in the scrapes, an old watcher's series looks new too.
+            f"  unless increase({_FAILED_JOBS}[6h] offset 30m)\n"
             f"  or increase({_FAILED_JOBS}[30m])\n"
             ") > 0"
         ),
-        hold="0s",
+        hold="1m",
         severity=Severity.WARNING,
         summary="KubeRay has failed RayJobs that may have succeeded, because the operator was late.",
         description=(
-            'RayJobs failed in the last half hour: about {{ printf "%.0f" $value }}. The operator looked at them too '
-            "late after their submitters had ended, and did not ask Ray for their results."
+            f'{WHO}: about {{{{ printf "%.0f" $value }}}} RayJobs were failed in the last half hour. The operator '
+            "looked at them too late after their submitters had ended, and did not ask Ray for their results."
         ),
         runbook=(
             "The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a "

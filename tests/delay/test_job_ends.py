@@ -9,6 +9,7 @@ from msgspec import structs
 
 from advisor.model.harm import FAILED_JOB
 from advisor.model.incident import Category, Objective
+from advisor.signals.requests.arrivals import group_requests
 from advisor.signals.requests.loads import is_late_load
 from tests.delay.ending_jobs import ACTIVE_DEADLINE, END, Ending
 from tests.sidecar.metered_starts import make_meter
@@ -132,3 +133,7 @@ def test_one_late_end_makes_a_load_late_among_any_number_of_punctual_cleanups():
     punctual = 100 * [structs.replace(end, turns=((END, END + 1),), deadline_seconds=None)]
     assert is_late_load([*punctual, end], END + 400, Objective())
     assert not is_late_load([*punctual, structs.replace(end, deadline_seconds=None)], END + 400, Objective())
+
+
+def test_late_ends_are_no_load_by_which_a_change_is_judged():
+    assert group_requests(list_ends(OUTAGE.answer()), END + 400) == []

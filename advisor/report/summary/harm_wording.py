@@ -38,8 +38,8 @@ def format_result_command(failed: Harm) -> str:
         return ""
     if failed.submitter_pod:
         pod = ObjectId("Pod", failed.namespace, failed.submitter_pod)
-        return format_kubectl("logs", pod, f"--container={SUBMITTER_CONTAINER} --tail=5")
-    return format_kubectl("logs", ObjectId("Job", failed.namespace, failed.name), "--tail=5")
+        return format_kubectl("logs", pod, f"--container={SUBMITTER_CONTAINER} --tail=50")
+    return format_kubectl("logs", ObjectId("Job", failed.namespace, failed.name), "--tail=50")
 
 
 def _describe_failed_jobs(failed: HarmCount, _incident: Incident) -> HarmText:

@@ -10,6 +10,7 @@ entered a new phase, which is a time with another cause or other settings. Each 
     the served requests a minute double           after 90 s
     the served requests a minute halve            after 60 s
     the backlog grows or stays                    every 2 minutes
+    objects are harmed, or twice as many          immediately
     nothing is late any more                      immediately, and every minute until it is recovering
     a recovery ends                               immediately
     the present phase has no known cause          whenever its age has doubled
@@ -23,11 +24,13 @@ can compare the throughput before and after the rollout.
 """
 
 import math
+from collections.abc import Iterable
 from typing import Final
 
 from advisor.delay.measure import CALM_SECONDS, Measure
 from advisor.delay.work import MINUTE_SECONDS, TRIAL_SECONDS
 from advisor.diagnosis.phases import LASTING_SECONDS
+from advisor.model.harm import HarmCount
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
 from advisor.model.signal import Window
 
@@ -67,6 +70,7 @@ class PhaseWatch:
         self._usual_served_count: float | None = None
         self._was_draining = False  # whether the backlog was draining when it last caused an analysis
         self._calm_checked_at = -math.inf
+        self._harmed_counts: dict[str, int] = {}  # by kind of harm, when that last caused an analysis
 
     def add_reading(self, measure: Measure, present: IncidentPhase, now: float) -> None:
         """Compare a reading with the readings before it, and schedule analyses if the cause may have changed.
@@ -156,6 +160,16 @@ class PhaseWatch:
         if is_last_analysis_old and not is_still_draining:
             self._due_times.append(now)
             self._was_draining = is_draining
+
+    def follow_harms(self, harms: Iterable[HarmCount], now: float) -> None:
+        """Schedule an analysis for now at the first harm of a kind, and whenever the harmed objects have doubled.
+
+        The report's headline leads with their number.
+        """
+        for harmed in harms:
+            if harmed.count >= 2 * self._harmed_counts.get(harmed.kind, 0):
+                self._harmed_counts[harmed.kind] = harmed.count
+                self._due_times.append(now)
 
     def follow_recovery(self, now: float, *, is_calm: bool, is_recovering: bool) -> None:
         """Schedule an analysis for now if a reading (``is_calm``) disagrees with the record (``is_recovering``).

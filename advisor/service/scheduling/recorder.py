@@ -182,6 +182,7 @@ class Recorder:
         present = incident.leading_phase
         watch.phases.add_reading(entry.measure, present, now)
         watch.phases.follow_outlook(incident.outlook, now)
+        watch.phases.follow_harms(ongoing.harms, now)
         watch.phases.follow_recovery(now, is_calm=is_calm(entry.measure, ongoing), is_recovering=incident.is_recovering)
         return watch.phases.is_due(present, now)
 

@@ -45,6 +45,8 @@ def group_requests(requests: Iterable[Request], end: float) -> list[list[Arrival
     for request in requests:
         if request.quote:  # it waited for writes that failed, whatever the settings
             continue
+        if request.deadline_seconds is not None:  # only the late ends of jobs are requests, so they are no whole load
+            continue
         if (turns := request.list_turns(end)) and turns[0][0] < end:
             by_kind.setdefault(request.kind, []).append(Arrival(turns[0][0], request))
     return [group for arrivals in by_kind.values() for group in _divide_at_pauses(arrivals)]

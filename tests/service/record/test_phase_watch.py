@@ -5,6 +5,7 @@ import pytest
 from advisor.delay.measure import Measure
 from advisor.delay.work import Waiting, Work
 from advisor.model.finding import FindingCode
+from advisor.model.harm import FAILED_JOB, HarmCount
 from advisor.model.incident import Delay, DelayOrigin, Objective
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind
 from advisor.model.signal import Window
@@ -155,3 +156,14 @@ def test_recovery_is_looked_for_once_a_minute_and_its_end_immediately(is_calm, i
             watch.add_analysis(now)
             analysed.append(now)
     assert analysed == times
+
+
+def test_first_failed_job_and_each_doubling_start_an_analysis():
+    watch = PhaseWatch()
+    analysed_counts = []
+    for now, count in enumerate((1, 1, 3, 5, 6, 11)):
+        watch.follow_harms([HarmCount(kind=FAILED_JOB, count=count)], now)
+        if watch.is_due(QUEUE, now):
+            watch.add_analysis(now)
+            analysed_counts.append(count)
+    assert analysed_counts == [1, 3, 6]
