@@ -66,8 +66,10 @@ def test_default_maximum_is_hard_only_if_the_user_has_stated_it(policy, workers)
     assert list_advised(made)["concurrency"] == workers
 
 
-def test_hard_limit_lowers_no_present_value():
-    held = recommend(8, make_backlog(8, arriving=20.0), policy=Policy(max_workers=4, hard_limits=True))
+@pytest.mark.parametrize("is_inherited", [False, True])
+def test_hard_limit_is_named_during_a_backlog_and_lowers_no_present_value(is_inherited):
+    backlog = make_backlog(8, arriving=20.0, is_inherited=is_inherited, is_measured=False)
+    held = recommend(8, backlog, policy=Policy(max_workers=4, hard_limits=True))
     assert (list_advised(held), held.advice.limiting_maximum) == ({}, "policy.max_workers")
 
 

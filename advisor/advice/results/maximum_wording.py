@@ -43,7 +43,7 @@ def add_hard_limit(advice: Advice, limits: Limits, inputs: AdviceInputs) -> Advi
         if not is_at_limit or knob.direction is Direction.LOWER or not _is_lacking(name, inputs):
             continue
         limit = f"Your limit {inputs.policy.describe_maximum(name)}"
-        if not knob.moves:
+        if not knob.moves and not inputs.is_measuring_rollout:
             advice = replace(advice, **{name: keep_setting(knob.current, ceiling.reason)})
         if advice.changes_settings:
             advice = replace(advice, next_limit=f"{limit} allows no further step.")
@@ -58,7 +58,7 @@ def add_hard_limit(advice: Advice, limits: Limits, inputs: AdviceInputs) -> Advi
 def _is_lacking(name: SettingName, inputs: AdviceInputs) -> bool:
     """Whether the present backlog lacks a setting, or else a kept load that had at least its present value."""
     if inputs.backlog is not None:
-        return not inputs.is_measuring_rollout and _lacks(inputs.backlog.load, name)
+        return _lacks(inputs.backlog.load, name)
     present_value = inputs.present.get_limit(name)
     loads = (kept.model for kept in inputs.loads)
     return any(_lacks(load, name) and load.settings.values.get_limit(name) >= present_value for load in loads)

@@ -227,8 +227,11 @@ def _explain_unchanged_setting(name: str, report: Report) -> str:
     """Say why a setting gets no new value: "Do not change --qps: REASON", or "No value can be given for --qps: REASON".
 
     The first form is for a setting that the advice keeps, and the second for any other. A second sentence says what
-    limits the operator instead. It is left out if that is not known, or if it contains the reason.
+    limits the operator instead. It is left out if that is not known, or if it contains the reason. A hard limit of
+    the user needs no other reason.
     """
+    if report.advice.limiting_maximum:
+        return report.advice.next_limit
     knob: KnobAdvice = getattr(report.advice, name)
     opening = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
     explanation = make_sentence(f"{opening} {name_setting(report, name)}: {knob.reason}")
