@@ -176,8 +176,9 @@
                 height: 6
                 description: >-
                   RayJobs that KubeRay has failed in the time shown without asking Ray, because the operator looked at them
-                  too late. They may have succeeded. The service's page Incidents lists them by team.
-                worry: It is above 0.
+                  too late. They may have succeeded. The service's page Incidents lists them by team, also those that a new
+                  watcher had counted before its first scrape, which are missing here.
+                worry: It is above 0. Read each job's true result before it runs again.
                 page: incidents
                 unit: none
                 steps: [{from: null, colour: green}, {from: 1, colour: red}]
@@ -185,12 +186,7 @@
                 no_data_short: '{needs_sidecar_short}'
                 targets:
                   - prometheus-target:
-                      # A watcher that starts with a rollout may count jobs before its first scrape.
-                      expr: >-
-                        round(sum by (cluster, namespace) (
-                        (max_over_time(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[$__range])
-                        unless max_over_time(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[6h] offset $__range))
-                        or increase(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[$__range])))
+                      expr: round(sum by (cluster, namespace) (increase(kuberay_advisor_jobs_failed_by_delay_total{{{watch}}}[$__range])))
                       legendFormat: '{{{{namespace}}}}'
             - table-panel:
                 title: Latest incidents

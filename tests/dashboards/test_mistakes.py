@@ -229,10 +229,10 @@ def test_dashboard_uses_current_schema_without_overlaps_or_duplicate_ids(name: s
 def test_overview_starts_with_objective_and_advice_then_stats_that_need_only_the_operator() -> None:
     first, second, *rest = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] == "row"]
     unfolded = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] != "row"]
-    top, figures = unfolded[:8], unfolded[8:]
+    top, figures = unfolded[:9], unfolded[9:]
     assert [panel["title"] for panel in top] == [
         *("State", "Incident", "Requests in time", "Usual delay"),
-        *("Operator delay", "Recommendation", "Latest incidents", "Blocked objects"),
+        *("Operator delay", "Recommendation", "Jobs failed by delay", "Latest incidents", "Blocked objects"),
     ]
     assert second["gridPos"]["y"] <= 20  # rows of 38 px that fit a screen of 900
     assert [figure["type"] for figure in figures] == ["stat"] * 5
