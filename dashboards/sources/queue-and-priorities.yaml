@@ -15,7 +15,7 @@
                 height: 3
                 content: >-
                   KubeRay up to 1.6 has the classic queue: first in, first out, with an empty priority label. From 1.7
-                  on objects of the first list and of the resync have priority -100, all others 0, and 0 always goes first.
+                  on, a restart leaves all objects and their polls at priority -100. Changes have 0, which always goes first.
                   An object that changes during its reconcile waits for that reconcile, but counts as queued, so a queue with idle workers
                   means hot objects, not missing workers.
             - timeseries:
@@ -168,7 +168,7 @@
                 height: 5
                 description: >-
                   A priority is starved when its oldest object has waited 30 s and it gets at most 5% of the reconciles.
-                worry: Starvation lasts longer than a burst.
+                worry: It lasts over a minute for rayjob or rayservice, whose running objects then get no polls.
                 finding: priority-starvation
                 unit: none
                 states:
