@@ -4,15 +4,19 @@ The submitter of "broken-0" exits early beside a punctual operator. The two othe
 minutes: "retry-0" has a backoffLimit, and "deadline-0" an activeDeadlineSeconds that passes in the outage.
 """
 
+import json
 from contextlib import closing
 
 import pytest
 
+from advisor.model.inputs.source_data import SubmitterEnd
 from advisor.sources.net.endpoint import ScrapeAccess
+from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.recordings.sidecar import parse_sidecar_url, read_requests
 from fakes.paths import ROOT
 from lab.shift.inputs import read_scrapes
 from lab.shift.replayed_sidecar import ReplayedSidecar
+from tests.delay.changes import pod
 
 INPUTS = ROOT / "tests" / "data" / "job-endings"
 FAILED_BY_DELAY = {"retry-0": True, "deadline-0": False}
@@ -45,3 +49,10 @@ def test_watcher_counts_and_serves_the_jobs_that_the_outage_has_failed(start_sec
         assert {harm.name: harm.is_retried for harm in served} == expected
         assert watcher.held.measurements().harms == served
         assert count_failed_jobs(watcher) == len(expected)
+
+
+def test_anonymised_recording_keeps_a_sidecars_end_without_the_name_of_its_pod():
+    head = pod(9.0, "head-of-payroll", submitter_end=SubmitterEnd(8.0, pod="head-of-payroll"))
+    line = Pseudonyms().change(head)
+    assert "payroll" not in line
+    assert json.loads(line)["submitter_end"] == {"time": 8.0, "pod": json.loads(line)["name"]}

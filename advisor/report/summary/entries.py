@@ -128,10 +128,8 @@ def _make_problem(report: Report) -> Iterator[Block]:
     reason = get_leading_reason(report)
     affected = [line for line in describe_affected(report) if not _is_named_in_headline(line, reason)]
     incident = get_leading_incident(report)
-    for harm in () if incident is None else describe_harms(incident):
-        yield Entry(harm.label, [Paragraph(harm.detail), Code(harm.command, "sh")])
     if incident is not None:
-        yield from make_risk_entries(incident)
+        yield from make_harm_entries(incident)
     yield Entry("Affected", [Paragraph(line) for line in affected])
     yield Entry("Outlook", [Paragraph("" if incident is None else describe_outlook(incident.outlook))])
     if reason is None:
@@ -143,6 +141,13 @@ def _make_problem(report: Report) -> Iterator[Block]:
     if error is not None:
         yield Entry("Error", [quote_message(error)])
     yield Entry("Known bug", [Paragraph(bug.text) for bug in report.known_bugs[:_MAX_BUGS]])
+
+
+def make_harm_entries(incident: Incident) -> Iterator[Entry]:
+    """Yield an entry for each kind of harm that an incident has done, or may have done."""
+    for harm in describe_harms(incident):
+        yield Entry(harm.label, [Paragraph(harm.detail), Code(harm.command, "sh")])
+    yield from make_risk_entries(incident)
 
 
 def make_risk_entries(incident: Incident) -> Iterator[Entry]:

@@ -201,6 +201,7 @@ class Pseudonyms:
 
     def change(self, change: ObjectChange) -> str:
         """Format an object change as JSON with pseudonyms."""
+        submitter = change.submitter_end
         clean = msgspec.structs.replace(
             change,
             event=self._word(change.event),
@@ -213,6 +214,7 @@ class Pseudonyms:
             node_type=None if change.node_type is None else self._word(change.node_type),
             owner=None if change.owner is None else self._owner(change.owner),
             group=change.group and self.get(change.group),
+            submitter_end=submitter and msgspec.structs.replace(submitter, pod=self.get(submitter.pod)),
         )
         # After the names above, which are then replaced in messages too.
         statements = tuple(map(self._statement, change.statements))

@@ -16,7 +16,7 @@ from advisor.model.results.comparison import Outcome
 from advisor.model.setting_table import SettingName
 from advisor.model.signal import Window
 from advisor.report.document_model import Block, Entry, Headline, Paragraph, Row, Section, Span, Table
-from advisor.report.summary.entries import make_action_blocks
+from advisor.report.summary.entries import make_action_blocks, make_harm_entries
 from advisor.report.summary.incident_wording import (
     RECOVERING,
     describe_account,
@@ -139,6 +139,7 @@ def _make_headline(
         blocks.append(Entry("Do", make_action_blocks(state.step._replace(command=""))))
     if status.incident is not None and outdated is None:
         blocks += _describe_incident(status.incident.incident)
+        blocks += make_harm_entries(status.incident.incident)
     if report is not None:
         blocks += make_failure_entries(report)
     about: tuple[str | Span, ...] = (_describe_settings(status),)
@@ -154,7 +155,7 @@ def _describe_incident(incident: Incident) -> list[Block]:
     if incident.is_recovering:
         return [Paragraph(f"{summarise_incident(incident)}.")]
     blocks: list[Block] = [Paragraph(describe_account(incident)), Paragraph(describe_outlook(incident.outlook))]
-    if incident.request_count and not incident.waiting_count:
+    if incident.request_count and not incident.waiting_count and not incident.harms:
         blocks.append(Paragraph("No request is late now. The incident ends if it stays that way.", is_note=True))
     return blocks
 
