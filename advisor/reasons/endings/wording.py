@@ -25,7 +25,7 @@ _ASK_RAY: Final = (
     "Before you run the job again, see its true result with `ray job list` in its head Pod, if that exists."
 )
 _CHECK_DASHBOARD: Final = "Find out whether the head failed, or the operator could not reach its port 8265."
-_OLD_BACKOFF: Final = "Before KubeRay 1.7, errors of Ray's dashboard can cause the same delay."
+_OLD_BACKOFF: Final = "If your KubeRay is older than 1.7, errors of Ray's dashboard can cause the same delay."
 _OUTCOMES: Final = {
     JobResult.SUCCEEDED: ("the job succeeded in Ray", "The job need not run again, although the RayJob stays Failed."),
     JobResult.STOPPED: ("the job was stopped in Ray", "Find out who stopped the job before you run it again."),

@@ -94,6 +94,14 @@ def test_page_lists_all_failed_jobs_by_team_from_the_record_alone():
     assert "script" not in page.tags()
 
 
+@pytest.mark.parametrize("address", ["/objects?q=train", "/objects/team-a/rayjob/train"])
+def test_deleted_job_is_found_with_the_command_for_its_true_result(address):
+    job, other = fail_job("team-a/train", 100), fail_job("team-a/train-2", 100)
+    text = ParsedPage(follow([job, other], until_seconds=200).world.client().get(address).text).text
+    assert format_result_command(job) in text
+    assert other.name not in text
+
+
 @pytest.mark.parametrize(
     ("pod", "source"), [("", ["job/a; b"]), ("head", ["pod/head", "--container=ray-job-submitter"])]
 )
