@@ -111,7 +111,8 @@ def make_plan(
     first = tuple(Pass(query, step) for query in queries.plain())
     sums = _join_queries(computed)
     fine, *fine_further = (*(Pass(query, None) for query in queries.list_raw()), Pass(sums, interval))
-    return Plan(span, interval, first, (Pass(container, step), Pass(sums, step)), fine, step, tuple(fine_further))
+    others = Pass(_join_queries((container, *computed)), step)
+    return Plan(span, interval, first, (others,), fine, step, tuple(fine_further))
 
 
 def _join_queries(queries: Sequence[Query]) -> Query:
