@@ -190,7 +190,7 @@ class TestPage:
         assert "concurrency 1 → 4" in seen.text
         wait = next(found for found in change.predicted.predictions if found.quantity == "queue_wait_seconds_mean")
         assert f"{format_value(wait.then, 'seconds')} at best" in seen.text
-        assert "Pods created" in seen.text
+        assert [row[0] for row in seen.rows if "100 RayClusters" in row[2]] == ["before", "after"]
         assert [found["class"] for tag, found in seen.elements if tag == "svg"]
         assert change.predicted is not None
         assert change.measured is not None
