@@ -61,6 +61,8 @@ class AdviceInputs:
     memory_kill: MemoryKill | None = None
     # The admission webhooks that can see Ray's Pods; None if their configurations have not been read.
     webhooks: tuple[MeasuredWebhook, ...] | None = None
+    # Without the configurations: those that the API server's metrics show, each with a load and an assumed timeout.
+    inferred_webhooks: tuple[MeasuredWebhook, ...] = ()
     # How well the objective was met on each day, the oldest day first. The days are only passed on to the
     # recommendation, and decide nothing.
     days: tuple[Day, ...] = ()
@@ -103,7 +105,7 @@ class AdviceInputs:
     @property
     def bounding_webhooks(self) -> list[MeasuredWebhook]:
         """The webhooks that fail open, without those that the user has exempted."""
-        failing_open = (known for known in self.webhooks or () if known.webhook.is_failing_open)
+        failing_open = (known for known in self.webhooks or self.inferred_webhooks if known.webhook.is_failing_open)
         return [known for known in failing_open if known.webhook.name not in self.policy.exempt_webhooks]
 
     @property

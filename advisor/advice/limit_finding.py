@@ -32,10 +32,10 @@ from advisor.model.advice import Capacity
 from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.webhooks import PodWebhook
 
-ASSUMED_WEBHOOK: Final = PodWebhook(
+_USUAL_WEBHOOK: Final = PodWebhook(
     name="", is_mutating=False, timeout_seconds=GATEKEEPER_TIMEOUT_SECONDS, is_failing_open=True
 )
-"""In a preparation, it stands for configurations that were not read."""
+"""Without the configurations, a preparation goes beyond a first step only if even this webhook would bear that."""
 
 
 def find_limits(inputs: AdviceInputs) -> Limits:
@@ -120,13 +120,16 @@ def count_capacity_workers(capacity: Capacity, inputs: AdviceInputs) -> float:
 
 def _bound_by_webhook(webhook: PodWebhook, pods_per_second: float, inputs: AdviceInputs) -> Bound:
     rate = f"{60.0 * pods_per_second:,.0f}"
+    timeout = f"{webhook.timeout_seconds:g} s"
+    if inputs.webhooks is None:
+        timeout = f"an assumed {timeout}"
     return Bound(
         setting=SettingName.CONCURRENCY,
         value=_ignore_small_rise(count_safe_workers(webhook, pods_per_second), inputs),
         source=Source.WEBHOOK,
         reason=f"more reconcile workers could let Pods skip the webhook {webhook.name}",
         webhook=webhook.name,
-        evidence=f"It is known to judge {rate} Pods a minute, and fails open after {webhook.timeout_seconds:g} s.",
+        evidence=f"It is known to judge {rate} Pods a minute, and fails open after {timeout}.",
     )
 
 
@@ -149,8 +152,9 @@ def _list_precautions(pod_seconds: float, inputs: AdviceInputs) -> Iterator[Boun
         timely_workers, "with more reconcile workers, a Pod could take longer than policy.max_write_seconds"
     )
     if inputs.webhooks is None:
-        safe_workers = count_safe_workers(ASSUMED_WEBHOOK, 1.0 / pod_seconds)
-        yield _take_precaution(safe_workers, "more reconcile workers could let Pods skip the assumed webhook")
+        reason = "more reconcile workers are prepared only if the webhook configurations can be read"
+        safe_workers = count_safe_workers(_USUAL_WEBHOOK, 1.0 / pod_seconds)
+        yield _take_precaution(max(safe_workers, policy.first_step_workers), reason)
     for known in inputs.bounding_webhooks:
         if known.load is None:
             yield _bound_by_webhook(known.webhook, 1.0 / pod_seconds, inputs)._replace(source=Source.PRECAUTION)

@@ -13,7 +13,7 @@ If these get 2.2 Pods a second through, 5 are allowed. If 5 get no more through 
 5.0
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -66,6 +66,22 @@ def follow_webhook(
         if load.failed_ratio < _OUTAGE_RATIO:
             known = _add_load(known, load)
     return known
+
+
+def follow_inferred_webhooks(
+    loads: Mapping[PodWebhook, Sequence[WebhookLoad]], earlier: Sequence[MeasuredWebhook], now: float
+) -> tuple[MeasuredWebhook, ...]:
+    """Return the inferred webhooks that have a load, among those with new ``loads`` and the ``earlier`` ones.
+
+    A quiet hour shows no webhook, and an API server that restarts forgets that one has failed open. So both are kept.
+    """
+    failing_open = {known.webhook for known in earlier if known.webhook.is_failing_open}
+    followed = {}
+    for webhook in (*(known.webhook for known in earlier), *loads):
+        as_failing_open = replace(webhook, is_failing_open=True)
+        remembered = as_failing_open if as_failing_open in failing_open else webhook
+        followed[webhook.name, webhook.is_mutating] = follow_webhook(remembered, loads.get(webhook, ()), earlier, now)
+    return tuple(known for known in followed.values() if known.load is not None)
 
 
 def _find_kept(webhook: PodWebhook, earlier: Sequence[MeasuredWebhook], now: float) -> MeasuredWebhook:

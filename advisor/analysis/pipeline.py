@@ -13,7 +13,7 @@ from advisor.advice.loads.kept import keep_episode
 from advisor.advice.patches import Target
 from advisor.advice.server.capacity import find_capacity
 from advisor.advice.values import keep_settings, list_needed, select_unapplied
-from advisor.advice.webhook_rates import follow_webhook
+from advisor.advice.webhook_rates import follow_inferred_webhooks, follow_webhook
 from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, list_operating_points
 from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.inputs.settings import apply_settings
@@ -28,6 +28,7 @@ from advisor.model.readiness import Costs
 from advisor.model.reason import Reason
 from advisor.model.report import EpisodeReport, ProfileUsed, Report
 from advisor.model.setting_table import SettingName
+from advisor.model.webhooks import MeasuredWebhook
 from advisor.report.figures import collect_figures
 from advisor.report.summary.headline import make_headline
 from advisor.report.summary.phase_actions import add_phase_actions
@@ -135,7 +136,7 @@ def _add_webhooks(inputs: AdviceInputs, observed: "Observations", past: Past | N
     if webhooks is None:
         webhooks = [known.webhook for known in earlier if known.load is not None]
         if not webhooks:
-            return inputs
+            return _add_inferred_webhooks(inputs, observed, () if last is None else last.inferred_webhooks)
     now = inputs.findings.window.end
     measured = (
         follow_webhook(webhook, observed.list_webhook_loads(webhook, spans), earlier, now) for webhook in webhooks
@@ -163,6 +164,19 @@ def _add_memory_kill(
     earlier = None if last is None else last.memory_kill
     kill = follow_memory_kill(earlier, reasons, observed, inputs.findings.window.end)
     return dataclasses.replace(inputs, memory_kill=kill)
+
+
+def _add_inferred_webhooks(
+    inputs: AdviceInputs, observed: "Observations", earlier: tuple[MeasuredWebhook, ...]
+) -> AdviceInputs:
+    """Add the webhooks that only the API server's metrics show."""
+    from advisor.analysis.server_rows import list_all_spans  # facts load faster without
+
+    webhooks = observed.infer_pod_webhooks([known.webhook.name for known in earlier])
+    spans = list_all_spans(observed) if webhooks else []
+    loads = {webhook: observed.list_webhook_loads(webhook, spans) for webhook in webhooks}
+    inferred = follow_inferred_webhooks(loads, earlier, inputs.findings.window.end)
+    return dataclasses.replace(inputs, inferred_webhooks=inferred)
 
 
 def _add_usual_work(

@@ -86,5 +86,7 @@ MAX_EVENTS_PER_OBJECT: Final = 25
 """Most Events of one object in a burst, before 1.7 (kubernetes/client-go, tools/record/events_cache.go)."""
 MIN_WEBHOOK_TIMEOUT_SECONDS: Final = 1.0
 """The least `timeoutSeconds` that Kubernetes allows an admission webhook."""
+GATEKEEPER_WEBHOOKS: Final = ("validation.gatekeeper.sh", "mutation.gatekeeper.sh")
+"""These see all objects, and fail open by default (open-policy-agent/gatekeeper, deploy/gatekeeper.yaml)."""
 GATEKEEPER_TIMEOUT_SECONDS: Final = 3.0
 """Its validating webhook fails open after this time (open-policy-agent/gatekeeper, deploy/gatekeeper.yaml)."""

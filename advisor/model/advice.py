@@ -153,6 +153,8 @@ class Risk(msgspec.Struct, frozen=True, kw_only=True):
     summary: str
     watch: str  # figures that must not rise, as part of a sentence
     rollback: dict[str, float]
+    check: str = ""  # the first sentences of the summary, if they ask for a check before the change
+    command: str = ""  # the shell command for that check
 
 
 class JobRisk(msgspec.Struct, frozen=True, kw_only=True):
@@ -546,6 +548,9 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     condition: str = ""  # on which the loads are expected to meet the objective, where that is unproven
     is_provisional: bool = False  # whether it is a step for the present backlog, which may need a further one
     webhooks: tuple[MeasuredWebhook, ...] | None = None  # that can see Ray's Pods; null if they were not read
+    # If they were not read: those that the API server's metrics show to be slow or to fail open. Their timeouts are
+    # assumed, and one that is not known to fail open may still do so.
+    inferred_webhooks: tuple[MeasuredWebhook, ...] = ()
     has_backlog: bool = False  # whether late requests wait for full workers now
     awaits_backlog: bool = False  # whether the settings get time to show their effect on a backlog that they inherited
     trial: RolloutTrial | None = None  # of the last rollout, if that met a backlog or has ended failures

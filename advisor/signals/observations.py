@@ -37,6 +37,7 @@ from advisor.signals.metrics.api_server import ApiServerSeries
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
 from advisor.signals.metrics.identity import list_compatible_releases, observe_operator
+from advisor.signals.metrics.inferred_webhooks import divide_time, infer_pod_webhooks
 from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
 from advisor.signals.metrics.server_parts import Calls
@@ -499,6 +500,13 @@ class Observations:
     def list_pod_webhooks(self) -> list[PodWebhook] | None:
         """Return the webhooks that can see Ray's Pods; None if they were not read, or for another operator."""
         return list_pod_webhooks(self._store) if self._profile.is_kuberay else None
+
+    def infer_pod_webhooks(self, followed: Sequence[str]) -> list[PodWebhook]:
+        """Return the webhooks that seem to see Ray's Pods by metrics alone; of the ``followed``, also quick ones."""
+        if not self._profile.is_kuberay or len(self.answered_scrapes) < 2:  # a count needs two scrapes
+            return []
+        times = divide_time(self.answered_scrapes)
+        return list(infer_pod_webhooks(self._store, times, self._client.list_requests("POST", times), followed))
 
     def list_webhook_loads(self, webhook: PodWebhook, spans: Sequence[PodSpan]) -> list[WebhookLoad]:
         """Return what a webhook has taken during some spans of the operator's Pods."""

@@ -72,7 +72,7 @@ CAPACITY = Capacity(time=0.0, tried_workers=10.0, before=WRITES, after=WRITES, w
     ("given", "workers"),
     [
         pytest.param({}, 16, id="no webhook"),
-        pytest.param({"webhooks": None}, 4, id="unread configurations"),
+        pytest.param({"webhooks": None}, 10, id="unread configurations"),
         pytest.param({"webhooks": make_webhooks(is_failing_open=True)}, 4, id="fails open"),
         pytest.param({"webhooks": make_webhooks(is_failing_open=True, seen_seats=0)}, 4, id="no calls were read"),
         pytest.param({"webhooks": make_webhooks(is_failing_open=False)}, 16, id="refuses"),
@@ -91,6 +91,22 @@ def test_workers_stay_within_each_bound_although_the_burst_stays_late(given, wor
     prepared = decide(SLOW, **given)
     assert list_prepared(prepared) == {"concurrency": workers, "cpu_cores": 0.5}
     assert "still be late" in readiness_wording.describe_prepared(prepared)
+
+
+@pytest.mark.parametrize(
+    ("is_failing_open", "exempt", "workers", "is_assumed", "is_named_as_risk"),
+    [(True, (), 4, True, False), (False, (), 10, False, True), (True, ("policy",), 10, False, False)],
+)
+def test_inferred_webhook_bounds_workers_if_it_fails_open_and_is_otherwise_named(
+    is_failing_open, exempt, workers, is_assumed, is_named_as_risk
+):
+    inferred = make_webhooks(is_failing_open=is_failing_open)
+    given = {"webhooks": None, "inferred_webhooks": inferred, "policy": Policy(exempt_webhooks=exempt)}
+    prepared = decide(SLOW, **given)
+    assert ("3 s" in readiness_wording.describe_assumptions(prepared)) is is_assumed
+    for advice in (prepared.preparation, decide(loads=keep(occur(1)), cores=None, **given).advice):
+        assert advice.concurrency.value == workers
+        assert ("webhook policy" in advice.risk.summary) is is_named_as_risk
 
 
 def test_webhook_that_allows_no_more_workers_is_named():
@@ -173,7 +189,7 @@ def test_answer_without_observations_is_marked_and_gives_way_to_measured_costs()
     assumed = recommend_for_costs(Costs(), Objective(), Policy())
     assert list_prepared(assumed) == FIRST_STEP
     assert "assumed" in describe_status(assumed)
-    assert "fails open after 3 s" in readiness_wording.describe_assumptions(assumed)
+    assert "kubectl get" in readiness_wording.describe_check(assumed)
     measured = decide(SLOW, last=assumed)
     assert list_prepared(measured)["concurrency"] == 16
     assert readiness_wording.describe_assumptions(measured) == ""
@@ -191,11 +207,12 @@ def test_values_hold_except_that_the_workers_fall_and_rise_with_their_bound():
 
 @pytest.mark.parametrize("measured_pods", [4, 50])
 def test_preparation_follows_an_applied_one_only_if_its_bound_rises(measured_pods):
-    bounded = decide(replace(SLOW, measured_pods=measured_pods), webhooks=None)
+    webhooks = make_webhooks(is_failing_open=True)
+    bounded = decide(replace(SLOW, measured_pods=measured_pods), webhooks=webhooks)
     waiting_for_lease = decide(Costs(), None, bounded)
-    applied = decide(Costs(), 4, waiting_for_lease, cores=0.5, webhooks=None)
+    applied = decide(Costs(), 4, waiting_for_lease, cores=0.5, webhooks=webhooks)
     assert applied.readiness.costs == bounded.readiness.costs
-    assert decide(SLOW, 4, applied, cores=0.5, webhooks=None).preparation is None
+    assert decide(SLOW, 4, applied, cores=0.5, webhooks=webhooks).preparation is None
     assert list_prepared(decide(SLOW, 4, applied, cores=0.5)) == {"concurrency": 16}
 
 

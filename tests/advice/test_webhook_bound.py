@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.advice.changes import HarmfulChange
-from advisor.advice.webhook_rates import count_safe_workers, estimate_rate, follow_webhook
+from advisor.advice.webhook_rates import count_safe_workers, estimate_rate, follow_inferred_webhooks, follow_webhook
 from advisor.analysis import Options, override
 from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.inputs.source_opening import open_source
@@ -19,6 +19,7 @@ from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
 from advisor.report.summary.action_wording import describe_action
+from advisor.signals.metrics.inferred_webhooks import infer_pod_webhooks
 from advisor.signals.metrics.webhook_loads import list_pod_webhooks, list_webhook_loads
 from advisor.signals.samples.series_names import FAILED_OPEN
 from advisor.sources.metrics.webhook_samples import list_webhook_samples
@@ -275,3 +276,39 @@ def test_load_without_read_calls_is_stored_with_figures_that_earlier_releases_ca
     )
     stored = msgspec.to_builtins(load)
     assert stored["call_seconds"] / stored["call_count"] == 0.5
+
+
+BURST = (0, 0, 100, 0, 0)
+"""The operator's Pods in each of five minutes."""
+
+
+@pytest.mark.parametrize(
+    ("name", "calls", "call_seconds", "skipped_count", "policies"),
+    [
+        pytest.param("policy", BURST, 0.6, 40, [True], id="it has failed open before"),
+        pytest.param("validation.gatekeeper.sh", BURST, 0.01, 0, [True], id="Gatekeeper"),
+        pytest.param("policy", BURST, 0.6, 0, [False], id="slow, and of unknown policy"),
+        pytest.param("policy", BURST, 0.003, 0, [], id="quick, and of unknown policy"),
+        pytest.param("policy", (50, 50, 150, 50, 50), 0.6, 40, [True], id="beside other clients"),
+        pytest.param("policy", (200, 200, 200, 200, 200), 0.6, 40, [], id="its calls do not rise"),
+        pytest.param("policy", (0, 0, 3, 0, 0), 0.6, 40, [], id="too few calls"),
+    ],
+)
+def test_webhook_is_inferred_only_if_its_calls_rise_with_the_pods(name, calls, call_seconds, skipped_count, policies):
+    named = {"name": name, "type": "validating"}
+    creations = named | {"operation": "CREATE"}
+    totals = list(accumulate(calls, initial=0.0))
+    counters = store(
+        series(f"{DURATION}_count", creations, every(60.0, *totals, start=0.0)),
+        series(f"{DURATION}_sum", creations, every(60.0, *(call_seconds * total for total in totals), start=0.0)),
+        series(FAILED_OPEN, named, every(60.0, *[skipped_count] * 6, start=0.0)),
+    )
+    inferred = infer_pod_webhooks(counters, range(0, 301, 60), [2 * pod_count for pod_count in BURST])
+    assert [webhook.is_failing_open for webhook in inferred] == policies
+
+
+def test_inferred_webhook_outlasts_a_quiet_hour_and_a_restart_of_the_api_server():
+    known = measure(ONE)
+    after_restart = msgspec.structs.replace(POLICY, is_failing_open=False)
+    assert follow_inferred_webhooks({}, [known], now=3600.0) == (known,)
+    assert follow_inferred_webhooks({after_restart: [known.load]}, [known], now=3600.0) == (known,)

@@ -65,7 +65,7 @@ def test_short_report_has_one_patch_and_does_not_say_to_keep_the_settings(flags,
     assert "Change nothing" not in text
 
 
-@pytest.mark.parametrize(("flags", "workers"), [((), 1), (("--set=policy.planned_burst=100",), 8)])
+@pytest.mark.parametrize(("flags", "workers"), [((), 1), (("--set=policy.planned_burst=100",), 10)])
 @pytest.mark.long
 def test_only_a_stated_burst_is_written(flags, workers, tmp_path, capsys):
     values = tmp_path / "values.yaml"

@@ -19,6 +19,7 @@ from advisor.advice.results.explanation import describe_risk
 from advisor.advice.results.knobs import make_memory_knob
 from advisor.advice.results.resources import advise_burst
 from advisor.advice.results.upgrade import find_qps_release
+from advisor.advice.results.webhook_wording import add_webhook_check
 from advisor.advice.search import (
     Outcome,
     get_highest,
@@ -143,7 +144,8 @@ def _choose_values(readiness: Readiness, limits: Limits, inputs: AdviceInputs, *
         return held.with_values({SettingName.CONCURRENCY: _round_down(ceiling.value)})
     is_held_down = was_bounded or workers < inputs.policy.first_step_workers
     # A webhook's measured rate is steady, whereas a ceiling that is assumed from the costs varies from hour to hour.
-    can_rise = bool(ceiling.webhook) or ceiling.value >= FAR_FACTOR * workers
+    allows_first_step = workers < inputs.policy.first_step_workers <= ceiling.value
+    can_rise = bool(ceiling.webhook) or allows_first_step or ceiling.value >= FAR_FACTOR * workers
     found = _search(readiness, limits, inputs) if is_held_down and can_rise else held
     return found if found.get(SettingName.CONCURRENCY, 0.0) > workers else held
 
@@ -233,4 +235,5 @@ def _make_advice(raised: SettingValues, readiness: Readiness, inputs: AdviceInpu
         memory_bytes=make_memory_knob(advice, inputs),
         min_cpu_cores=None if present.is_known(SettingName.CPU) else raised.get(SettingName.CPU),
     )
-    return add_patches(replace(advice, risk=describe_risk(advice, inputs.findings.episode)), inputs.target)
+    advice = replace(advice, risk=describe_risk(advice, inputs.findings.episode))
+    return add_patches(add_webhook_check(advice, inputs), inputs.target)

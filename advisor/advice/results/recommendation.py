@@ -96,6 +96,7 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         meets_objective=None if status is Status.PENDING else meets_objective,
         headroom=choice.headroom,
         webhooks=inputs.webhooks,
+        inferred_webhooks=inputs.inferred_webhooks,
         loads=loads,
         days=inputs.days,
         condition=_find_condition(loads, choice, inputs),

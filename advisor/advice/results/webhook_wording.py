@@ -7,11 +7,18 @@ from msgspec.structs import replace
 from advisor.advice.inputs import AdviceInputs
 from advisor.advice.limits import Bound, Source
 from advisor.advice.load_model import LoadModel
+from advisor.advice.webhook_rates import count_safe_workers, estimate_rate
 from advisor.model.advice import Advice, Direction, Recommendation, keep_setting
+from advisor.model.formatting import format_value
 from advisor.model.setting_table import SettingName
+from advisor.model.signal import Unit
 
 _FIX: Final = "Ask its owner for more replicas or CPU, quicker answers or a longer timeoutSeconds."
 _LOOK_UP: Final = "First look for Pod webhooks with failurePolicy Ignore: a timeout lets Pods skip them."
+_SHOW_WEBHOOKS: Final = (
+    "kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations --output=jsonpath="
+    """'{range .items[*].webhooks[*]}{.name} {.failurePolicy} {.timeoutSeconds} {.rules[*].resources}{"\\n"}{end}'"""
+)
 
 
 def add_webhook_limit(advice: Advice, ceiling: Bound, inputs: AdviceInputs) -> Advice:
@@ -75,7 +82,30 @@ def add_webhook_risk(advice: Advice, inputs: AdviceInputs) -> Advice:
     if unmeasured:
         warning = f"The webhook {unmeasured[0]} lets Pods pass after a timeout, and no answers of it were measured."
     elif inputs.webhooks is None and inputs.target.profile.is_kuberay:
-        warning = _LOOK_UP
+        warning = _ask_to_look_up(advice, inputs)
     else:
         return advice
     return replace(advice, risk=replace(advice.risk, summary=f"{advice.risk.summary} {warning}"))
+
+
+def add_webhook_check(preparation: Advice, inputs: AdviceInputs) -> Advice:
+    """Lead the risk of more prepared workers with the command that lists the webhooks, if those were not read."""
+    risk = preparation.risk
+    if risk is None or inputs.webhooks is not None or not preparation.concurrency.moves:
+        return preparation
+    check = _ask_to_look_up(preparation, inputs)
+    risk = replace(risk, summary=f"{check} {risk.summary}", check=check, command=_SHOW_WEBHOOKS)
+    return replace(preparation, risk=risk)
+
+
+def _ask_to_look_up(advice: Advice, inputs: AdviceInputs) -> str:
+    """Ask for a look at the webhooks, and name those that would be too slow for the new workers if they fail open."""
+    sentences = [_LOOK_UP]
+    for known in inputs.inferred_webhooks:
+        webhook, load = known.webhook, known.load
+        if load is None or webhook.is_failing_open or webhook.name in inputs.policy.exempt_webhooks:
+            continue
+        if count_safe_workers(webhook, estimate_rate(webhook, load)) < advice.sizing.concurrency:
+            seconds = format_value(load.pod_seconds or load.mean_seconds, Unit.SECONDS)
+            sentences.append(f"The webhook {webhook.name} takes up to {seconds} for a Pod.")
+    return " ".join(sentences)

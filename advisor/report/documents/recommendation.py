@@ -44,6 +44,8 @@ def make_recommendation_blocks(recommendation: Recommendation, *, has_patch: boo
     yield Paragraph(recommendation.advice.arithmetic if has_patch else "")
     yield Paragraph(readiness_wording.describe_prepared(recommendation))
     yield Paragraph(readiness_wording.describe_cost(recommendation))
+    if has_patch:
+        yield from readiness_wording.list_check_blocks(recommendation)
     yield Paragraph(recommendation_wording.describe_headroom(recommendation))
     yield Paragraph(readiness_wording.describe_assumptions(recommendation), is_note=True)
     yield Paragraph(recommendation_wording.describe_last_change(recommendation))

@@ -335,6 +335,7 @@ def _make_readiness(report: Report) -> Iterator[Block]:
     yield Entry("Expect", [Paragraph(" ".join(filter(None, effects)))], rank=IMPORTANT_RANK)
     yield Entry("Assumed", [Paragraph(readiness_wording.describe_assumptions(recommendation))], rank=IMPORTANT_RANK)
     if preparation is not None:
+        yield Entry("Risk", readiness_wording.list_check_blocks(recommendation), rank=IMPORTANT_RANK)
         yield Entry("Patch", _make_patch_blocks(preparation.patches), rank=IMPORTANT_RANK)
 
 

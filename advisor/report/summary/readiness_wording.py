@@ -5,13 +5,14 @@ Each function `describe_...` returns whole sentences, or "" if there is nothing 
 
 from typing import Final
 
-from advisor.advice.limit_finding import ASSUMED_WEBHOOK
 from advisor.advice.readiness.burst import round_count
-from advisor.model.advice import Recommendation
+from advisor.knowledge.defaults import GATEKEEPER_TIMEOUT_SECONDS
+from advisor.model.advice import Recommendation, Risk
 from advisor.model.formatting import format_setting, format_value, mention_setting
 from advisor.model.readiness import Costs, Readiness
 from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
+from advisor.report.document_model import Block, Code, Paragraph
 from advisor.report.forecast_wording import BURST_ERROR_FACTOR, format_forecast, format_roughly, make_burst_forecast
 from advisor.report.summary.action_wording import describe_setting_changes, join_with_and
 from advisor.report.summary.job_risk_wording import describe_backlog_risk, describe_restart_risk
@@ -90,7 +91,7 @@ def describe_cost(recommendation: Recommendation) -> str:
 
 
 def describe_assumptions(recommendation: Recommendation) -> str:
-    """Name the costs and settings that were not measured, and the webhook that stands for unread configurations."""
+    """Name the costs and settings that were not measured, and a limiting webhook's timeout that was not read."""
     readiness = recommendation.readiness
     if readiness is None:
         return ""
@@ -107,16 +108,31 @@ def describe_assumptions(recommendation: Recommendation) -> str:
     limits = {SettingName.QPS: "no QPS limit", SettingName.CPU: "no CPU limit"}
     assumed += [text for name, text in limits.items() if name not in readiness.present.settings]
     sentences = [f"Not measured, so assumed: {join_with_and(assumed)}."] if assumed else []
-    if recommendation.webhooks is None and (recommendation.preparation is not None or readiness.bound):
-        sentences.append(
-            "The webhook configurations were not read, so a webhook is assumed that takes a Pod's whole time and "
-            f"fails open after {ASSUMED_WEBHOOK.timeout_seconds:g} s."
-        )
+    if recommendation.webhooks is None and readiness.limiting_webhook:
+        timeout = _format_seconds(GATEKEEPER_TIMEOUT_SECONDS)
+        sentences.append(f"The timeout of the webhook {readiness.limiting_webhook} is assumed to be {timeout}.")
     if readiness.is_assumed and recommendation.preparation is not None:
         sentences.append(
             "Slower Pods may allow fewer reconcile workers, so let a few clusters start before you apply this."
         )
     return " ".join(sentences)
+
+
+def describe_check(recommendation: Recommendation) -> str:
+    """Say what to check before the preparation is applied, and end with the command for that."""
+    risk = _get_unchecked_risk(recommendation)
+    return "" if risk is None else f"{risk.check} To check, run: {risk.command}"
+
+
+def list_check_blocks(recommendation: Recommendation) -> list[Block]:
+    """Return the same for a document, in which the command can be copied."""
+    risk = _get_unchecked_risk(recommendation)
+    return [] if risk is None else [Paragraph(risk.check), Code(risk.command, "sh")]
+
+
+def _get_unchecked_risk(recommendation: Recommendation) -> Risk | None:
+    risk = None if recommendation.preparation is None else recommendation.preparation.risk
+    return risk if risk is not None and risk.command else None
 
 
 def _name_burst(readiness: Readiness) -> str:

@@ -176,6 +176,7 @@ def _describe_standing(standing: Recommendation) -> Paragraph:
         describe_last_change(standing) if standing.preparation is None else "",
         readiness_wording.describe_prepared(standing),
         readiness_wording.describe_cost(standing),
+        readiness_wording.describe_check(standing),
     )
     yield from filter(None, sentences)
 

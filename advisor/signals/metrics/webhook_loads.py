@@ -7,14 +7,14 @@ those Pods, and all calls to a webhook add up to 60 ms for each of them, then it
 
 import math
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import accumulate
 from statistics import median
 from typing import Final, NamedTuple
 
 from advisor.model.advice import PodSpan
 from advisor.model.inputs.source_data import Series, SeriesStore, cut_label
-from advisor.model.signal import divide
+from advisor.model.signal import Window, divide
 from advisor.model.webhooks import PodWebhook, WebhookLoad
 from advisor.signals.metrics.server_parts import CREATE, Calls, sum_calls
 from advisor.signals.samples.curves import Curve, merge_times
@@ -39,7 +39,7 @@ _READ_SECONDS: Final = 60.0
 _MAX_LOAD_SECONDS: Final = 600.0
 _MAX_TIMEOUT_SECONDS: Final = 30.0
 """The API server accepts no longer timeout (kubernetes/api, admissionregistration/v1/types.go)."""
-_DURATION: Final = "apiserver_admission_webhook_admission_duration_seconds"
+WEBHOOK_DURATION: Final = "apiserver_admission_webhook_admission_duration_seconds"
 _REQUESTS: Final = "apiserver_request_duration_seconds"
 
 
@@ -69,7 +69,7 @@ def list_pod_webhooks(store: SeriesStore) -> list[PodWebhook] | None:
         is_present = len(series) > 0 and series.times[-1] >= read_at
         if is_present and kind in WEBHOOK_TYPES and 0.0 < series.values[-1] <= _MAX_TIMEOUT_SECONDS:
             webhook = PodWebhook(
-                name=_get_name(series),
+                name=get_webhook_name(series),
                 is_mutating=WEBHOOK_TYPES[kind],
                 timeout_seconds=series.values[-1],
                 is_failing_open=policy == "Ignore",
@@ -81,7 +81,7 @@ def list_pod_webhooks(store: SeriesStore) -> list[PodWebhook] | None:
 
 def can_skip_unseen(store: SeriesStore) -> bool:
     """Whether a webhook may fail open, although no API server was read that would count its skipped calls."""
-    if _list_reads(store):
+    if list_reads(store):
         return False
     webhooks = list_pod_webhooks(store)
     return webhooks is None or any(webhook.is_failing_open for webhook in webhooks)
@@ -104,28 +104,35 @@ def list_webhook_loads(store: SeriesStore, webhook: PodWebhook, spans: Sequence[
 
 
 def _count_calls(store: SeriesStore, webhook: PodWebhook, spans: Sequence[PodSpan]) -> list[_Counted]:
-    reads = _list_reads(store)
+    reads = list_reads(store)
     ends = [span.window.end for span in spans]
     # A read's counts are spread over the time since the read before it, so a pause also has calls for these Pods.
     starts = [max(end, span.window.start - _READ_SECONDS) for end, span in zip((-math.inf, *ends), spans, strict=False)]
+    windows = list(map(Window, starts, ends))
 
     def list_increases(name: str, is_wanted: Callable[[Series], bool]) -> list[float]:
-        selected = filter(is_wanted, store.get(name))
-        curves = [Curve(series, scrapes=reads.get(get_instance(series.labels), ())) for series in selected]
-        return [
-            sum(_interpolate(curve, end) - _interpolate(curve, start) for curve in curves)
-            for start, end in zip(starts, ends, strict=True)
-        ]
+        return sum_increases(filter(is_wanted, store.get(name)), reads, windows)
 
     def list_calls(histogram: str, is_wanted: Callable[[Series], bool]) -> list[Calls]:
         seconds = list_increases(f"{histogram}_sum", is_wanted)
         return list(map(Calls, seconds, list_increases(f"{histogram}_count", is_wanted)))
 
     pods = list_calls(_REQUESTS, _is_pod_creation)
-    creations = list_calls(_DURATION, lambda series: _is_about(series, webhook, CREATE))
-    calls = list_calls(_DURATION, lambda series: _is_about(series, webhook))
-    skipped_counts = list_increases(FAILED_OPEN, lambda series: _is_about(series, webhook))
+    creations = list_calls(WEBHOOK_DURATION, lambda series: is_about(series, webhook, CREATE))
+    calls = list_calls(WEBHOOK_DURATION, lambda series: is_about(series, webhook))
+    skipped_counts = list_increases(FAILED_OPEN, lambda series: is_about(series, webhook))
     return list(map(_Counted, spans, pods, creations, calls, skipped_counts))
+
+
+def sum_increases(
+    counters: Iterable[Series], reads: Mapping[str, Sequence[float]], windows: Sequence[Window]
+) -> list[float]:
+    """Return what some counters of the API servers have counted together in each window."""
+    curves = [Curve(series, scrapes=reads.get(get_instance(series.labels), ())) for series in counters]
+    return [
+        sum(_interpolate(curve, window.end) - _interpolate(curve, window.start) for curve in curves)
+        for window in windows
+    ]
 
 
 def _make_load(webhook: PodWebhook, parts: Sequence[_Counted]) -> WebhookLoad:
@@ -163,10 +170,10 @@ def _is_pod_creation(series: Series) -> bool:
     return (series.labels.get("verb"), series.labels.get("resource")) == ("POST", "pods")
 
 
-def _list_reads(store: SeriesStore) -> dict[str, Sequence[float]]:
+def list_reads(store: SeriesStore) -> dict[str, Sequence[float]]:
     """Return the times at which each API server was read."""
     sampled: dict[str, list[Sequence[float]]] = {}
-    for series in (*store.get(f"{_REQUESTS}_count"), *store.get(f"{_DURATION}_count")):
+    for series in (*store.get(f"{_REQUESTS}_count"), *store.get(f"{WEBHOOK_DURATION}_count")):
         sampled.setdefault(get_instance(series.labels), []).append(series.times)
     return {instance: merge_times(times) for instance, times in sampled.items()}
 
@@ -180,11 +187,13 @@ def _interpolate(curve: Curve, time: float) -> float:
     return curve.totals[after - 1] + share * (curve.totals[after] - curve.totals[after - 1])
 
 
-def _is_about(series: Series, webhook: PodWebhook, operation: str = "") -> bool:
+def is_about(series: Series, webhook: PodWebhook, operation: str = "") -> bool:
+    """Whether a series of the API server counts the calls of a webhook, for one operation or for any."""
     has_type = WEBHOOK_TYPES.get(series.labels.get("type", "")) == webhook.is_mutating
     has_operation = not operation or series.labels.get("operation") == operation
-    return has_type and has_operation and _get_name(series) == webhook.name
+    return has_type and has_operation and get_webhook_name(series) == webhook.name
 
 
-def _get_name(series: Series) -> str:
+def get_webhook_name(series: Series) -> str:
+    """Return the name of the webhook that a series is about."""
     return cut_label(" ".join(series.labels.get("name", "").split()))  # it becomes part of a sentence

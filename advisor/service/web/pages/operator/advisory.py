@@ -32,7 +32,7 @@ from advisor.report.summary import recommendation_wording
 from advisor.report.summary.incident_wording import describe_objective
 from advisor.report.summary.job_risk_wording import describe_restart_risk
 from advisor.report.summary.load_wording import format_load_delay
-from advisor.report.summary.readiness_wording import describe_assumptions
+from advisor.report.summary.readiness_wording import describe_assumptions, list_check_blocks
 from advisor.report.summary.server_failures import describe_own_failures
 from advisor.service.state.change_log import list_changes
 from advisor.service.state.collecting import ASSUMED_SETTINGS, COLLECTING, assume_recommendation, is_collecting
@@ -287,6 +287,7 @@ def _list_settings(name: str, recommendation: Recommendation) -> Iterator[Sectio
         Paragraph(_describe_cost(advice) if advice.changes_settings else "", is_note=True),
         Paragraph(describe_restart_risk(recommendation), is_note=True),
         Paragraph(advice.timing),
+        *list_check_blocks(recommendation),
         Paragraph(Span("Try other values", href=url_for("pages.whatif", name=name))),
     ]
     yield Section("Settings", values, "settings", "half" if advice.patches else "")
