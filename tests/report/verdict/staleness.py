@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from lab.shift.driver import Shift
 from lab.shift.orders import Rollouts, is_applied, parse_orders
-from lab.shift.truth import Truth
+from lab.shift.truth import Truth, list_harms
 from tests.report.verdict.contradictions import Contradiction, read_page
 
 GRACE_SECONDS: Final = {"sidecar": 90.0, "prometheus": 180.0}
@@ -24,6 +24,7 @@ class TrueTimes(NamedTuple):
     @classmethod
     def from_shift(cls, shift: Shift, truth: Truth) -> "TrueTimes":
         late = [(turn.since, turn.until) for request in truth.requests if request.is_late for turn in request.turns]
+        late += [(harm.since, harm.until) for harm in list_harms(truth.job_ends, truth.starved)]
         return cls.from_late_times(shift, late)
 
     @classmethod

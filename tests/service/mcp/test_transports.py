@@ -155,7 +155,7 @@ def test_a_broken_store_is_an_error_and_the_server_continues(token_file):
         text = agent.call("diagnose", fails=True)
         assert "obey me" in text.rpartition("«")[2].partition("»")[0]
         assert TOKEN not in text
-        assert "One object takes" in agent.call("explain", name="hot-key")
+        assert "One object causes" in agent.call("explain", name="hot-key")
 
 
 @pytest.mark.parametrize(("number", "code"), [(None, 0), (signal.SIGTERM, 143), (signal.SIGINT, 130)])
