@@ -30,8 +30,8 @@ from lab.sidecar_run import read_footprint
 
 EARLIER: Final = "41a8d26"
 """The commit whose analysis is the baseline of CPU time."""
-_LEAD_SECONDS: Final = 6.0
-_SETTLE_SECONDS: Final = 6.0
+LEAD_SECONDS: Final = 6.0
+SETTLE_SECONDS: Final = 6.0
 _STEADY_SECONDS: Final = 12.0
 _TIMEOUT_SECONDS: Final = 120.0
 _COMPARED_ANALYSES: Final = 4
@@ -71,14 +71,18 @@ class Result(NamedTuple):
     earlier_analyses: list[Analysis]
 
 
-class _Program(NamedTuple):
+class Program(NamedTuple):
+    """A running watcher or service."""
+
     url: str
     pid: int
 
     def read(self, path: str) -> httpx.Response:
+        """Return its answer for a path."""
         return httpx.get(self.url + path, trust_env=False, timeout=_TIMEOUT_SECONDS).raise_for_status()
 
     def read_cpu_seconds(self) -> float:
+        """Return the CPU time that it has used so far."""
         return read_footprint(self.pid)["cpu_seconds"]
 
 
@@ -89,7 +93,7 @@ def measure(loads: Sequence[Load], setup: Setup) -> Result:
     with TemporaryDirectory() as folder, _install(api, operator, setup, Path(folder)) as (watcher, service):
         began = watcher.read_cpu_seconds()
         for load in loads:
-            time.sleep(operator.plan(load) + _SETTLE_SECONDS - time.time())
+            time.sleep(operator.plan(load) + SETTLE_SECONDS - time.time())
         loaded = watcher.read_cpu_seconds()
         time.sleep(_STEADY_SECONDS)
         steady_cores = (watcher.read_cpu_seconds() - loaded) / _STEADY_SECONDS
@@ -125,45 +129,59 @@ def _analyse(source: Path, url: str, count: int) -> list[Analysis]:
     return msgspec.json.Decoder(Analysis).decode_lines(run_command(command, environ={"PYTHONPATH": str(source)}))
 
 
+def _start(stack: ExitStack, process: Process, port: int) -> Program:
+    process.start()
+    stack.callback(process.stop)
+    stack.callback(process.check)
+    return Program(f"http://127.0.0.1:{port}", process.pid or 0)
+
+
+def start_watcher(
+    stack: ExitStack,
+    api: StandIn,
+    operator: ScriptedOperator,
+    values: Mapping[str, str],
+    folder: Path,
+    *,
+    checkout: Path = ROOT,
+    enter: Sequence[Path] = (),
+) -> Program:
+    """Serve the stand-in and the operator's metrics, and start a checkout's watcher on them; all end with the stack."""
+
+    def send_metrics(handler: Handler) -> None:
+        answer(operator.format_metrics())(handler)
+
+    metrics = stack.enter_context(serving(send_metrics))
+    kubeconfig = write_kubeconfig(folder / "kubeconfig", stack.enter_context(served(api)))
+    (port,) = free_ports(1)
+    command = (
+        *(*PROGRAM, "sidecar", f"--listen=127.0.0.1:{port}", f"--kubeconfig={kubeconfig}"),
+        *(f"--operator-metrics={metrics.url}", f"--log-pod={NAMESPACE}/{POD}"),
+        *(f"--cpu-budget={values['watcher.cpuBudget']}", f"--memory-limit={values['watcher.memoryLimit']}"),
+    )
+    # Without PYTHONSAFEPATH, the package of the working directory would come first.
+    environ = {"PYTHONPATH": str(checkout), "PYTHONSAFEPATH": "1"}
+    watcher = _start(stack, Process("sidecar", command, folder / "sidecar.log", environ, enter), port)
+    wait_until("the watcher", lambda: value(watcher.url, "kuberay_advisor_waiting_requests") == 0, _TIMEOUT_SECONDS)
+    return watcher
+
+
 @contextmanager
-def _install(
-    api: StandIn, operator: ScriptedOperator, setup: Setup, folder: Path
-) -> Iterator[tuple[_Program, _Program]]:
+def _install(api: StandIn, operator: ScriptedOperator, setup: Setup, folder: Path) -> Iterator[tuple[Program, Program]]:
     """Yield the watcher and the service, once the operator has been scraped twice."""
-    watcher_port, service_port = free_ports(2)
     with ExitStack() as stack:
-
-        def start(port: int, *words: str, enter: Sequence[Path] = ()) -> _Program:
-            process = Process(words[0], (*PROGRAM, *words), folder / f"{words[0]}.log", enter=enter)
-            process.start()
-            stack.callback(process.stop)
-            stack.callback(process.check)
-            return _Program(f"http://127.0.0.1:{port}", process.pid or 0)
-
-        def send_metrics(handler: Handler) -> None:
-            answer(operator.format_metrics())(handler)
-
-        metrics = stack.enter_context(serving(send_metrics))
-        kubeconfig = write_kubeconfig(folder / "kubeconfig", stack.enter_context(served(api)))
         container = make_container(f"kuberay-scale-{os.getpid()}")
         stack.callback(container.remove)
-        watcher = start(
-            watcher_port,
-            *("sidecar", f"--listen=127.0.0.1:{watcher_port}", f"--kubeconfig={kubeconfig}"),
-            *(f"--operator-metrics={metrics.url}", f"--log-pod={NAMESPACE}/{POD}"),
-            f"--cpu-budget={setup.values['watcher.cpuBudget']}",
-            f"--memory-limit={setup.values['watcher.memoryLimit']}",
-            enter=container.entrances(),
-        )
-        wait_until("the watcher", lambda: value(watcher.url, "kuberay_advisor_waiting_requests") == 0, _TIMEOUT_SECONDS)
+        watcher = start_watcher(stack, api, operator, setup.values, folder, enter=container.entrances())
         container.limit_cpu(setup.cpu_limit_cores)
         (config := folder / "advisor.toml").write_text(
             f'[[operators]]\nname = "kuberay"\nsidecar.url = "{watcher.url}"\n'
         )
+        (service_port,) = free_ports(1)
         options = (f"--config={config}", f"--listen-port={service_port}", f"--store-path={folder / 'history.db'}")
-        service = start(service_port, "serve", *options)
+        service = _start(stack, Process("serve", (*PROGRAM, "serve", *options), folder / "serve.log"), service_port)
         stop = threading.Event()
         stack.callback(stop.set)
         threading.Thread(target=operator.run, args=(stop,), daemon=True).start()
-        time.sleep(_LEAD_SECONDS)
+        time.sleep(LEAD_SECONDS)
         yield watcher, service

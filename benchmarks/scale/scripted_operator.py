@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
-from benchmarks.scale.stand_in import StandIn, list_templates
+from benchmarks.scale.stand_in import StandIn, list_submitter_templates, list_templates
 from fakes.kubernetes.api_server import raw
 from fakes.kubernetes.operator_cluster import POD, format_time, make_container
 
@@ -34,6 +34,7 @@ class Load(NamedTuple):
 
     kind: str
     size: int
+    has_submitters: bool = False
 
 
 @dataclass(slots=True)
@@ -41,6 +42,7 @@ class _Object:
     kind: str
     submitted_at: float
     fields: dict[str, Any]
+    has_submitter: bool
 
 
 class ScriptedOperator:
@@ -73,7 +75,7 @@ class ScriptedOperator:
             times = {"submit": submitted_at, "create": served_at, "start": started_at, "report": ready_at}
             fields: dict[str, Any] = {phase: f"{format_time(at)[:19]}Z" for phase, at in times.items()}
             fields |= {"number": number, "namespace": f"project-{number % _NAMESPACE_COUNT}"}
-            self._objects.append(_Object(load.kind, submitted_at, fields))
+            self._objects.append(_Object(load.kind, submitted_at, fields, load.has_submitters))
             for phase, at in times.items():
                 heapq.heappush(self._due, (at, number, phase))
         return ready_at
@@ -88,7 +90,8 @@ class ScriptedOperator:
             _, number, phase = heapq.heappop(self._due)
             obj = self._objects[number]
             fields = obj.fields | {"now": f"{format_time(now)[:23]}Z"}
-            for template in list_templates(obj.kind, phase):
+            templates = list_submitter_templates(phase) if obj.has_submitter else list_templates(obj.kind, phase)
+            for template in templates:
                 self._api.add_copy(template, fields)
                 if not template.name:
                     # A real queue serves keys in order, so the counters must show none that passes the backlog.

@@ -1,4 +1,4 @@
-"""An API server that sends copies of what KubeRay 1.8.0 wrote and logged for one RayCluster and one RayJob.
+"""An API server that sends copies of what KubeRay 1.8.0 wrote and logged for a RayCluster, a RayJob and a submitter.
 
 The files beside this one were recorded in the lab. Their texts have ``%`` fields for the copy's number, its namespace,
 and the time of each phase. A text is made only when it is sent, since those of 10,000 clusters take two gigabytes.
@@ -40,13 +40,28 @@ def list_templates(kind: str, phase: str) -> list[Template]:
     return [template for template in msgspec.json.Decoder(Template).decode_lines(lines) if template.phase == phase]
 
 
+@cache
+def list_submitter_templates(phase: str) -> list[Template]:
+    """Return the same for a RayJob with a submitter's Job. The RayJob was recorded in HTTPMode."""
+    templates = (*list_templates("Job", phase), *list_templates("RayJob", phase))
+    return [msgspec.structs.replace(one, text=one.text.replace("HTTPMode", "K8sJobMode")) for one in templates]
+
+
+@cache
+def _keep_metadata(text: str) -> str:
+    event = msgspec.json.decode(text)
+    event["object"] = {part: value for part, value in event["object"].items() if part not in ("spec", "status")}
+    return msgspec.json.encode(event).decode() + "\n"
+
+
 class _Copy(NamedTuple):
     serial: int
     template: Template
     fields: Mapping[str, Any]
 
-    def format(self) -> bytes:
-        return (self.template.text % {**self.fields, "serial": self.serial}).encode()
+    def format(self, *, is_metadata_only: bool = False) -> bytes:
+        text = _keep_metadata(self.template.text) if is_metadata_only else self.template.text
+        return (text % {**self.fields, "serial": self.serial}).encode()
 
 
 class StandIn(ApiServer):
@@ -66,7 +81,7 @@ class StandIn(ApiServer):
                 self._unread_log.append(copy)
                 return
             plural, namespace, name = KINDS[template.kind].plural, fields["namespace"], template.name % fields
-            labels = {CLUSTER_LABEL: template.cluster % fields}
+            labels = {CLUSTER_LABEL: template.cluster % fields, "app.kubernetes.io/created-by": "kuberay-operator"}
             metadata = {"name": name, "namespace": namespace, "resourceVersion": str(copy.serial), "labels": labels}
             self._objects[plural][f"{namespace}/{name}"] = {"metadata": metadata}
             self._copies[plural].append(copy)
@@ -78,7 +93,7 @@ class StandIn(ApiServer):
         ends_at = bookmarked_at + seconds
         while request.cuts == self.cuts and time.monotonic() < ends_at:
             if position < len(copies):
-                yield copies[position].format()
+                yield copies[position].format(is_metadata_only="PartialObjectMetadata" in request.accept)
                 version, position = copies[position].serial, position + 1
             elif time.monotonic() - bookmarked_at >= _BOOKMARK_SECONDS:
                 bookmarked_at = time.monotonic()
