@@ -7,6 +7,7 @@ The results of these seeds have been looked at, so they are not unseen:
 - loops: 4635 and 5798
 - recurring loads: 3633 and 31944
 - backlogs: 905
+- the sweep: 29458
 - the simulated week (``make week``): 12830
 """
 
