@@ -62,7 +62,7 @@ def make_verdict(
         comparison = _compare_delays(pair, evidence, rules)
     elif isinstance(evidence, RolloutTrial):
         by_rate = _judge_rate(evidence, _get_capacity(after))
-        comparison = replace(with_outcome(_compare_figures(pair, rules), *by_rate), trial=evidence)
+        comparison = replace(with_outcome(_compare_figures(pair, rules, evidence), *by_rate), trial=evidence)
     else:
         comparison = _compare_figures(pair, rules)
 
@@ -212,8 +212,11 @@ def _make_delay_quantity(change: DelayChange, rules: ComparisonRules) -> Quantit
     )
 
 
-def _compare_figures(pair: ReportPair, rules: ComparisonRules, verdict: DelayVerdict | None = None) -> Comparison:
+def _compare_figures(
+    pair: ReportPair, rules: ComparisonRules, evidence: RolloutTrial | DelayVerdict | None = None
+) -> Comparison:
     """Compare the figures of both reports. Beside a verdict on the delay, each one that got worse is only a cost."""
+    verdict = evidence if isinstance(evidence, DelayVerdict) else None
     load, deciding = compare_load(pair, rules), None if verdict is None else verdict.deciding
     obstacles = list(list_obstacles(pair, load, rules))
     if deciding is not None:
@@ -226,7 +229,11 @@ def _compare_figures(pair: ReportPair, rules: ComparisonRules, verdict: DelayVer
         outcome, reasons = judge_figures(quantities, pair)
     is_comparable = outcome is not Outcome.NOT_COMPARABLE
     settings = tuple(_list_settings(pair.before.report, pair.after.report))
-    notes = tuple(list_notes(pair, load, settings, quantities, rules, comparable=is_comparable))
+    notes = tuple(
+        list_notes(
+            pair, load, settings, quantities, rules, comparable=is_comparable, do_figures_decide=evidence is None
+        )
+    )
     if verdict is not None:
         quantities = tuple(replace(quantity, decides=False) for quantity in quantities)
         notes += tuple(f"some figures cannot be compared: {obstacle.text}" for obstacle in obstacles[:1])

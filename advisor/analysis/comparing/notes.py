@@ -51,8 +51,9 @@ def list_notes(
     rules: ComparisonRules,
     *,
     comparable: bool,
+    do_figures_decide: bool = True,
 ) -> Iterator[str]:
-    """Yield notes that help to read the verdict."""
+    """Yield notes that help to read the verdict. How the reports count their load matters only if they decide."""
     changed = [setting.name for setting in settings if setting.changed]
     if not changed:
         yield "no known setting changed between the two"
@@ -63,7 +64,8 @@ def list_notes(
         yield from _note_worker_gain(load, settings, {quantity.name: quantity for quantity in quantities}, rules)
     else:
         yield from _note_still_comparable(quantities)
-    yield from _note_load(load)
+    if do_figures_decide:
+        yield from _note_load(load)
 
 
 def _note_new_limit(pair: ReportPair) -> Iterator[str]:

@@ -393,7 +393,9 @@ def test_fold_of_a_change_has_the_loads_of_its_verdict() -> None:
     watched = Watched()
     watched.sees(BEGIN, before())
     watched.sees(BEGIN + 300.0, quiet(BEGIN + 270.0))
-    watched.sees(BEGIN + 1200.0, replace(after, figures=after.figures | {"demand.pods_created": fewer_pods}))
+    figures = after.figures | {"demand.pods_created": fewer_pods}
+    del figures["demand.clusters_created"]
+    watched.sees(BEGIN + 1200.0, replace(after, figures=figures))
     (change,) = watched.changes()
     assert change.outcome is Outcome.BETTER
     assert any(measure.alike is False for measure in change.measured.comparison.load)
@@ -403,3 +405,4 @@ def test_fold_of_a_change_has_the_loads_of_its_verdict() -> None:
     assert all(load in explain_verdict(change) for load in loads)
     assert "123" not in shown.text
     assert "too different" not in shown.text
+    assert "counted only" not in shown.text
