@@ -104,7 +104,10 @@ def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = Fals
     """
     advice = advice.after_upgrade()
     after = settings.values
-    advised = [(knob, after.get(name)) for name, knob in advice.knobs() if knob.should_change]
+    changed = {name: knob for name, knob in advice.knobs() if knob.should_change}
+    if advice.min_cpu_cores:
+        changed.pop(SettingName.CPU, None)  # it was unknown, so nothing shows whether it has changed
+    advised = [(knob, after.get(name)) for name, knob in changed.items()]
     if advised and all(value is not None and value == knob.current for knob, value in advised):
         yield "none of the advised values was set"
     for name, knob in advice.knobs():
