@@ -90,3 +90,7 @@ def test_size_names_the_input_in_which_it_differs_from_analyze(capsys):
     text = " ".join(capsys.readouterr().out.split())
     assert text == Mentions("analyze may give other values ... --request-ms ... webhook")
     assert "urgent" not in text
+
+
+def test_standby_replica_gets_no_preparation():
+    assert report_on(SHARED / "recordings" / "standby-replica").recommendation.preparation is None

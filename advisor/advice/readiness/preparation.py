@@ -34,6 +34,7 @@ from advisor.advice.values import get_values, keep_settings, list_moves, lowers_
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.knowledge.versions import latest
 from advisor.model.advice import Advice, Recommendation, RecommendationState, raise_setting
+from advisor.model.finding import FindingCode
 from advisor.model.formatting import capitalise
 from advisor.model.inputs.policy import with_finite_values
 from advisor.model.readiness import REFERENCE_BURST, Costs, Readiness
@@ -119,6 +120,8 @@ def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, 
     may an offer of half a first step or less displace them, since it would spend the restart on too few workers.
     """
     if inputs.backlog is not None or advice.upgrade is not None or advice.memory_bytes.should_change:
+        return False
+    if inputs.findings.episode.cause is FindingCode.NOT_LEADER:  # the replica that works may be far from quiet
         return False
     if inputs.applied and not readiness.is_stated:
         return False
