@@ -75,14 +75,14 @@ lab-sweep: | .venv-test/.stamp ## run 300 jobs at the chart's defaults and after
 	  test -d $$folder || $(LAB).shift run $$folder --seed $$seed --release $(RELEASE) --sweep $$settings || exit; \
 	  $(LAB).shift sweep --live $$folder || exit; done; done
 
-GATEKEEPER_RUNS ?= unlimited quarter-core unlimited+10 quarter-core+10
+GATEKEEPER_RUNS ?= unlimited quarter-core unlimited@prometheus quarter-core@prometheus unlimited+10 quarter-core+10
 
 .PHONY: lab-gatekeeper
-lab-gatekeeper: $(GATEKEEPER_RUNS:%=lab-recordings/gatekeeper-%/trial.json) ## follow the advice through a burst behind a real Gatekeeper, beside ten fixed workers (GATEKEEPER_RUNS; about 25 minutes)
+lab-gatekeeper: $(GATEKEEPER_RUNS:%=lab-recordings/gatekeeper-%/trial.json) ## follow the advice through a burst behind a real Gatekeeper, beside ten fixed workers (GATEKEEPER_RUNS; about 40 minutes)
 	$(LAB).gatekeeper score $(^D)
 
 lab-recordings/gatekeeper-%/trial.json: | .venv-test/.stamp
-	$(LAB).gatekeeper run $(subst +, --workers=,$*) $(@D) $(LAB_ARGS)
+	$(LAB).gatekeeper run $(subst @, --source=,$(subst +, --workers=,$*)) $(@D) $(LAB_ARGS)
 
 .PHONY: lab-loops
 lab-loops: | .venv-test/.stamp ## provoke KubeRay's loops beside ordinary life, and score how soon they are named (SEEDS, RELEASE; 9 minutes)

@@ -14,7 +14,7 @@ from lab.binaries import BuildError
 from lab.gatekeeper.driver import TRIAL, Plan, run_trial
 from lab.gatekeeper.scores import describe_run, judge_bars, read_run
 from lab.scenario import ScenarioError
-from lab.shift.channels import read_said
+from lab.shift.channels import SOURCES, read_said
 from lab.shift.monitoring import PROGRAMS
 
 _CPU_LIMITS: Final = {"unlimited": None, "quarter-core": 0.25}
@@ -28,25 +28,34 @@ def main() -> None:
 @main.command()
 @click.argument("limit", type=click.Choice(list(_CPU_LIMITS)))
 @click.argument("folder", type=click.Path(path_type=Path, resolve_path=True))
+@click.option("--source", type=click.Choice(SOURCES), default="sidecar", show_default=True, help="Follow its advice.")
 @click.option("--workers", type=click.IntRange(1), help="A baseline: these workers and one core, whatever is advised.")
 @click.option("--count", type=click.IntRange(1), default=REFERENCE_BURST, show_default=True, help="RayClusters.")
-@click.option("--quiet-seconds", type=click.IntRange(15), help="Before the burst: 150, or 15 for a baseline.")
+@click.option("--quiet-seconds", type=click.IntRange(15), help="Before the burst: 165, or 15 for a baseline.")
 @click.option("--after-seconds", type=click.IntRange(10), help="After the burst: 60, or 10 for a baseline.")
 def run(
-    limit: str, folder: Path, *, workers: int | None, count: int, quiet_seconds: int | None, after_seconds: int | None
+    limit: str,
+    folder: Path,
+    *,
+    source: str,
+    workers: int | None,
+    count: int,
+    quiet_seconds: int | None,
+    after_seconds: int | None,
 ) -> None:
     """Run one trial with this CPU limit of Gatekeeper into a new FOLDER, and print its scores."""
     if folder.exists():
         raise click.UsageError(f"{folder} exists; remove it, or name another folder")
     if missing := [program for program in PROGRAMS if shutil.which(program) is None]:
         raise click.ClickException(f"{', '.join(missing)} is not installed; run: make system-deps")
-    usual_quiet_seconds, usual_after_seconds = (15, 10) if workers else (150, 60)
+    usual_quiet_seconds, usual_after_seconds = (15, 10) if workers else (165, 60)
     plan = Plan(
         gatekeeper_cores=_CPU_LIMITS[limit],
         fixed_workers=workers,
         cluster_count=count,
         quiet_seconds=quiet_seconds or usual_quiet_seconds,
         after_seconds=after_seconds or usual_after_seconds,
+        source=source,
     )
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     start = time.monotonic()

@@ -55,6 +55,7 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     cluster_count: int
     quiet_seconds: int
     after_seconds: int  # for which the advisor is still read when the burst is over
+    source: str = "sidecar"  # whose advice is followed
 
 
 class Trial(msgspec.Struct, frozen=True, kw_only=True):
@@ -97,7 +98,7 @@ def run_trial(plan: Plan, folder: Path, say: Callable[[str], None]) -> None:
         now = time.time()
         shift = Shift(seed=0, start=now, end=now, settings=[(now, settings)], happenings=[], problems=recorder.problems)
         stack.callback(shift.write, folder)
-        trial = _Driver(lab, parts, shift, monitoring.service_url).run(plan, gatekeeper)
+        trial = _Driver(lab, parts, shift, monitoring.service_url, plan.source).run(plan, gatekeeper)
     inputs.compress(folder / "inputs", parts.operator.log)
     shutil.rmtree(folder / "lab" / "etcd")
     (folder / TRIAL).write_bytes(msgspec.json.encode(trial))
@@ -106,11 +107,12 @@ def run_trial(plan: Plan, folder: Path, say: Callable[[str], None]) -> None:
 class _Driver:
     """Plays the users, the kubelet of the operator, and an engineer who applies what the service recommends."""
 
-    def __init__(self, lab: Laboratory, parts: Infrastructure, shift: Shift, service_url: str) -> None:
+    def __init__(self, lab: Laboratory, parts: Infrastructure, shift: Shift, service_url: str, source: str) -> None:
         self._lab = lab
         self._parts = parts
         self._shift = shift
         self._service_url = service_url
+        self._source = source
         self._users = Users(lab.cluster)
         self._numbers = itertools.count()
         self._obey_at = math.inf
@@ -139,7 +141,7 @@ class _Driver:
 
     def _prepare(self) -> None:
         """Roll out the preparation, or the recommendation if that goes first."""
-        recommendation = read_recommendation(self._service_url)
+        recommendation = read_recommendation(self._service_url, self._source)
         if preparation := recommendation.get("preparation"):
             self._roll_out(apply_knobs(self._settings, preparation))
         else:
@@ -171,7 +173,8 @@ class _Driver:
                 self._shift.happenings.append(Happening(RESTART, now, now))
             if now >= self._obey_at:
                 self._obey_at += _OBEY_SECONDS
-                self._roll_out(apply_recommendation(self._settings, read_recommendation(self._service_url)))
+                recommendation = read_recommendation(self._service_url, self._source)
+                self._roll_out(apply_recommendation(self._settings, recommendation))
 
     def _roll_out(self, settings: OperatorSettings) -> None:
         if settings != self._settings:

@@ -129,12 +129,13 @@ def judge_preparation(run: Run) -> Bar:
 
 def judge_steps_back(run: Run) -> Bar:
     """A step back counts even if it was withdrawn before the engineer looked."""
-    text = "with the watcher, it never asks for fewer workers"
-    is_asked = any(order.wanted < order.running for order in run.list_orders("sidecar"))
+    source = run.trial.plan.source
+    text = f"from the source {source}, it never asks for fewer workers"
+    is_asked = any(order.wanted < order.running for order in run.list_orders(source))
     is_taken = any(new.concurrency < old.concurrency for (_, old), (_, new) in pairwise(run.shift.settings))
     if is_asked or is_taken:
         return Bar(text, is_met=False)
-    return Bar(text, True if run.list_readings("sidecar") else None)
+    return Bar(text, True if run.list_readings(source) else None)
 
 
 def judge_failed_calls(run: Run) -> Bar:

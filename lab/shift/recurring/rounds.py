@@ -105,10 +105,10 @@ def follow_recommendation(plan: Plan, seconds: float) -> None:
     plan.happenings += [Happening(ROLLOUT, seconds, seconds), Happening(RECOMMENDED, seconds, seconds)]
 
 
-def read_recommendation(service_url: str) -> dict[str, Any]:
-    """Return what the service recommends from the sidecar, which is how the chart installs it."""
+def read_recommendation(service_url: str, source: str = "sidecar") -> dict[str, Any]:
+    """Return what the service recommends from a source; by default the watcher, which is how the chart installs it."""
     try:
-        answer = httpx.get(f"{service_url}/api/v1/operators/sidecar/recommendation", trust_env=False, timeout=30)
+        answer = httpx.get(f"{service_url}/api/v1/operators/{source}/recommendation", trust_env=False, timeout=30)
         return dict(answer.raise_for_status().json())
     except httpx.HTTPError as error:
         raise LabError(f"the service gave no recommendation: {error}") from error

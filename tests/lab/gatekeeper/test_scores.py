@@ -14,7 +14,15 @@ from lab.shift.driver import Shift
 from lab.shift.inputs import Scrape
 
 
-def make_run(*statements, rollouts=((150, 10),), failures=(), cores=0.25, fixed_workers=None, calls_per_second=5):
+def make_run(
+    *statements,
+    rollouts=((150, 10),),
+    failures=(),
+    cores=0.25,
+    fixed_workers=None,
+    calls_per_second=5,
+    source="sidecar",
+):
     """`failures` has the time of each call of the validating webhook that failed open."""
     scrapes = []
     for time in range(0, 500, 10):
@@ -23,7 +31,12 @@ def make_run(*statements, rollouts=((150, 10),), failures=(), cores=0.25, fixed_
             lines.append(f'apiserver_admission_webhook_fail_open_count{{name="{VALIDATING}"}} {count}')
         scrapes.append(Scrape(time, "apiserver", "\n".join(lines)))
     plan = Plan(
-        gatekeeper_cores=cores, fixed_workers=fixed_workers, cluster_count=100, quiet_seconds=150, after_seconds=60
+        gatekeeper_cores=cores,
+        fixed_workers=fixed_workers,
+        cluster_count=100,
+        quiet_seconds=150,
+        after_seconds=60,
+        source=source,
     )
     trial = Trial(plan=plan, burst_since=200.0, burst_until=400.0, gatekeeper_cpu_seconds=40.0)
     settings = [(time, OperatorSettings(concurrency=workers)) for time, workers in ((0, 1), *rollouts)]
@@ -50,6 +63,12 @@ def test_only_workers_from_before_the_burst_are_prepared(rollouts, is_met):
 )
 def test_step_back_with_the_watcher_counts_without_a_rollout(reading, is_met):
     assert scores.judge_steps_back(make_run(reading)).is_met is is_met
+
+
+@pytest.mark.parametrize(("lowering_source", "is_met"), [("prometheus", False), ("sidecar", True)])
+def test_only_the_followed_source_can_step_back(lowering_source, is_met):
+    readings = (make_reading(235, "prometheus", "keep", 10), make_reading(250, lowering_source, "lower", 4))
+    assert scores.judge_steps_back(make_run(*readings, source="prometheus")).is_met is is_met
 
 
 def test_step_back_that_no_reading_caught_counts_by_its_rollout():
