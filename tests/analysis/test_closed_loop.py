@@ -306,8 +306,34 @@ def test_preparation_is_judged_by_waits_where_the_rule_is_harmless_and_by_unchec
     }
     stories = [add_quiet_beginning(make_burst(webhook)) for webhook in (ROOMY, FAILS_OPEN)]
     trials = list(map(make_trial, stories, (harmless, skipping)))
-    assert [bar.is_met for bar in judge_preparation(trials)] == [is_met] * 2
+    assert [bar.is_met for bar in judge_preparation(trials)] == [is_met, is_met, None, True]
     assert f"0.25 h; {unchecked_pods} unchecked Pods" in format_tables(trials)
+
+
+@pytest.mark.parametrize(("slow_seconds", "is_met"), [(280.0, True), (300.0, False)])
+def test_waits_from_metrics_alone_are_judged_by_their_geometric_mean_where_nothing_fails_open(slow_seconds, is_met):
+    waits = [
+        (make_burst(ROOMY, has_watcher=False), 50.0),
+        (make_burst(FEW_SEATS, has_watcher=False), slow_seconds),
+        (make_burst(FAILS_OPEN, has_watcher=False), 900.0),
+        (make_burst(ROOMY, has_watcher=True), 900.0),
+    ]
+    trials = [make_trial(story, {ADVICE: make_trace(seconds), THUMB: make_trace(100.0)}) for story, seconds in waits]
+    _, _, from_metrics, _ = judge_preparation(trials)
+    assert from_metrics.is_met is is_met
+
+
+@pytest.mark.parametrize(
+    ("with_watcher", "from_metrics", "with_rule", "is_met"),
+    [(0, 19, 10, True), (1, 19, 10, False), (0, 1, 0, False), (0, 0, 0, None)],
+)
+def test_unchecked_pods_of_all_stories_must_be_fewer_than_with_the_rule(with_watcher, from_metrics, with_rule, is_met):
+    trials = []
+    for has_watcher, count in ((True, with_watcher), (False, from_metrics)):
+        traces = {ADVICE: make_trace(unchecked_pods=count), THUMB: make_trace(unchecked_pods=with_rule)}
+        trials.append(make_trial(make_burst(FAILS_OPEN, has_watcher=has_watcher), traces))
+    *_, all_unchecked = judge_preparation(trials)
+    assert all_unchecked.is_met is is_met
 
 
 @pytest.mark.untraced

@@ -17,6 +17,7 @@ _MAX_RATIO_TO_EARLIER: Final = 1.1
 _MAX_RATIO_TO_THUMB: Final = 1.2
 _MIN_CLOSE_SHARE: Final = 0.9
 _HARMLESS: Final = "with the watcher, where nothing fails with the rule"
+_METRICS_CLOSED: Final = "from metrics alone, where no webhook fails open"
 _NO_SCORE: Final = "-"
 
 
@@ -105,6 +106,22 @@ def judge_preparation(trials: Sequence[Trial]) -> Iterator[Bar]:
         baseline=_TITLES[THUMB],
     )
     yield _compare("fails open", [trial for trial in trials if trial.story.is_failing_open], _UNCHECKED, EARLIER, 1.0)
+    yield _compare(_METRICS_CLOSED, _group_stories(trials)[_METRICS_CLOSED], _WAITS, THUMB, _MAX_RATIO_TO_THUMB)
+    yield _judge_all_unchecked(trials)
+
+
+def _judge_all_unchecked(trials: Sequence[Trial]) -> Bar:
+    """Stories in which neither policy lets a Pod pass unchecked do not test this bar."""
+    own, thumb = _UNCHECKED.measure(trials, ADVICE), _UNCHECKED.measure(trials, THUMB)
+    is_met = None
+    if own is not None and thumb is not None and own + thumb > 0:
+        is_met = own < thumb
+    return Bar(
+        text=f"all stories: fewer {_UNCHECKED.name}",
+        is_met=is_met,
+        score=_UNCHECKED.describe(trials, ADVICE),
+        baseline=f"{_TITLES[THUMB]}: {_UNCHECKED.describe(trials, THUMB)}",
+    )
 
 
 def _is_thumb_harmless(trial: Trial) -> bool:
@@ -137,10 +154,12 @@ def _describe_story(trial: Trial, policy: str) -> str:
 
 def _group_stories(trials: Sequence[Trial]) -> dict[str, list[Trial]]:
     watched = [trial for trial in trials if trial.story.has_watcher]
+    unwatched = [trial for trial in trials if not trial.story.has_watcher]
     return {
         _HARMLESS: [trial for trial in watched if _is_thumb_harmless(trial)],
         "the others with the watcher": [trial for trial in watched if not _is_thumb_harmless(trial)],
-        "from metrics alone": [trial for trial in trials if not trial.story.has_watcher],
+        _METRICS_CLOSED: [trial for trial in unwatched if not trial.story.is_failing_open],
+        "the others from metrics alone": [trial for trial in unwatched if trial.story.is_failing_open],
     }
 
 

@@ -1,4 +1,4 @@
-"""One trial: run the policies in a story and score them. All runs but that of the present advice are cached."""
+"""One trial: run the policies in a story and score them. Each run is cached until its code changes."""
 
 import gc
 import hashlib
@@ -37,6 +37,7 @@ _EARLIER_SOURCES: Final = (
     "benchmarks/regret/closed_loop/service.py",
 )
 """The code that decides a run of the earlier advisor, besides the package of its own commit."""
+_ADVICE_SOURCES: Final = (*_EARLIER_SOURCES, "advisor/**/*.py")
 _RULE_SOURCES: Final = (
     *_RUN_SOURCES,
     "benchmarks/regret/closed_loop/rules.py",
@@ -64,7 +65,8 @@ def run_trial(story: Story, cache: Path, policies: Sequence[str]) -> Trial:
 def _run_policy(story: Story, cache: Path, policy: str) -> Trace:
     if policy == ADVICE:
         gc.collect()  # what the story before has left
-        return follow_advice(story)
+        path = _get_path(story, cache, ADVICE, _ADVICE_SOURCES)
+        return _read_or_run(path, partial(follow_advice, story))
     if policy == EARLIER:
         path = _get_path(story, cache, EARLIER, _EARLIER_SOURCES)
         return _read_or_run(path, partial(_follow_earlier, story, cache))
