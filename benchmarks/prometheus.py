@@ -1,9 +1,12 @@
 """Analysis of one operator's week in a real Prometheus, compared with range queries of the plain client library.
 
-``python -m benchmarks.prometheus [RUNS]``. Each measurement runs in its own process and counts its CPU time from the
-first request on, without the server's.
+``python -m benchmarks.prometheus [RUNS] [--checkout FOLDER]``. Each measurement runs in its own process and counts its
+CPU time from the first request on, without the server's. With a checkout, the baseline is that checkout's analysis, and
+the week also has an API server with two webhooks.
 """
 
+import argparse
+import os
 import statistics
 import subprocess
 import sys
@@ -18,6 +21,7 @@ from fakes.prometheus.tools import Tool
 from lab.prometheus_builds import find
 
 RUNS = 5
+_ROOT = Path(__file__).parents[1]
 _OURS = """
 import resource, sys, time
 from advisor.analysis import Options, load_source, make_report
@@ -57,9 +61,10 @@ class _Measured:
     mebibytes: float
 
 
-def _measure(program: str, address: str, week: Week) -> _Measured:
+def _measure(program: str, address: str, week: Week, checkout: Path) -> _Measured:
     command = [sys.executable, "-c", program, address, str(week.start), str(week.end)]
-    done = subprocess.run(command, capture_output=True, text=True, check=True)
+    environment = os.environ | {"PYTHONPATH": str(checkout)}
+    done = subprocess.run(command, cwd=checkout, env=environment, stdout=subprocess.PIPE, text=True, check=True)
     return _Measured(*map(float, done.stdout.split()))
 
 
@@ -70,23 +75,41 @@ def _tool() -> Tool:
         return find("system")
 
 
+def _parse_checkout(text: str) -> Path:
+    checkout = Path(text).resolve()
+    if not (checkout / "advisor" / "__init__.py").is_file():
+        raise argparse.ArgumentTypeError(f"{checkout} has no package advisor; run: git worktree add FOLDER 67f91d0")
+    return checkout
+
+
 def main() -> None:
     """Measure both alternately and print medians and their ratio."""
-    runs = int(sys.argv[1]) if len(sys.argv) > 1 else RUNS
-    tool, week = _tool(), Week()
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.prometheus", description="Measure a week's analysis.")
+    parser.add_argument("runs", type=int, nargs="?", default=RUNS)
+    parser.add_argument("--checkout", type=_parse_checkout, help="compare with the analysis of this checkout")
+    options = parser.parse_args()
+    if options.checkout is None:
+        baseline_name, baseline_program = "plain library, the same series without buckets, fetched only", _PLAIN
+    else:
+        baseline_name, baseline_program = f"the same in {options.checkout}", _OURS
+    tool, week = _tool(), Week(has_api_server=options.checkout is not None)
+    rows = []
     with tempfile.TemporaryDirectory() as folder:
         create_tsdb(tool, week.texts(), Path(folder))
         with running(tool, Path(folder)) as address:
-            rows = [(_measure(_OURS, address, week), _measure(_PLAIN, address, week)) for _ in range(runs)]
-    print(f"{tool}, {week.days} days at {week.step:.0f} s, {runs} runs, medians")
+            for _ in range(options.runs):
+                ours = _measure(_OURS, address, week, _ROOT)
+                baseline = _measure(baseline_program, address, week, options.checkout or _ROOT)
+                rows.append((ours, baseline))
+    print(f"{tool}, {week.days} days at {week.step:.0f} s, {options.runs} runs, medians")
     for name, measured in (
         ("analysis, to the report", [ours for ours, _ in rows]),
-        ("plain library, the same series without buckets, fetched only", [plain for _, plain in rows]),
+        (baseline_name, [baseline for _, baseline in rows]),
     ):
         seconds = statistics.median(measurement.seconds for measurement in measured)
         mebibytes = statistics.median(measurement.mebibytes for measurement in measured)
         print(f"{name:62} {seconds:5.2f} s CPU  {measured[0].requests:3.0f} requests  {mebibytes:4.0f} MiB")
-    print(f"ratio {statistics.median(ours.seconds / plain.seconds for ours, plain in rows):.2f}")
+    print(f"ratio {statistics.median(ours.seconds / baseline.seconds for ours, baseline in rows):.2f}")
 
 
 if __name__ == "__main__":

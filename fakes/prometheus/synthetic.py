@@ -433,6 +433,25 @@ def _container_metrics() -> Iterator[_Metric]:
     )
 
 
+def _api_server_metrics() -> Iterator[_Metric]:
+    """Yield sums and counts of an API server with Gatekeeper, whose only client is the operator."""
+
+    def summary(name: str, labels: Sequence[Mapping[str, str]], mean_seconds: float) -> _Metric:
+        def read(operator: _Operator) -> list[float]:
+            count = operator.verbs["POST"].calls.read()
+            return [count * mean_seconds, count] * len(labels)
+
+        heads = (head for own in labels for part in ("sum", "count") for head in _heads(f"{name}_{part}", [own]))
+        return _Metric(name, "summary", tuple(heads), "api-server", read)
+
+    webhooks = [
+        {"name": "mutation.gatekeeper.sh", "type": "admit", "operation": "CREATE"},
+        {"name": "validation.gatekeeper.sh", "type": "validating", "operation": "CREATE"},
+    ]
+    yield summary("apiserver_request_duration_seconds", [{"verb": "POST", "resource": "pods"}], _CALL_SECONDS)
+    yield summary("apiserver_admission_webhook_admission_duration_seconds", webhooks, _CALL_SECONDS / 4)
+
+
 def _metrics(busy: Sequence[str], verbs: Sequence[str], clusters: int) -> list[_Metric]:
     return [
         *_container_metrics(),
@@ -483,6 +502,7 @@ class _PodScrapes:
             "objects": f'{endpoint},pod="{self.pod.name}"}} ',
             "container": f'{in_pod},instance="10.0.0.1:10250",job="kubelet",metrics_path="/metrics/cadvisor"}} ',
             "state": f'{in_pod},instance="10.1.0.9:8080",job="kube-state-metrics",node="node-1"}} ',
+            "api-server": f'instance="10.0.0.2:6443",job="apiserver"{cluster_label}}} ',
         }
 
 
@@ -521,6 +541,7 @@ class Week:
     step: float = 60.0
     cluster: str | None = None
     rollout: bool = False
+    has_api_server: bool = False  # its counters restart with the operator's
 
     @property
     def end(self) -> float:
@@ -555,6 +576,8 @@ class Week:
     def texts(self) -> Iterator[Iterator[str]]:
         """Yield one text per two-hour block."""
         metrics = _metrics(_CONTROLLERS, tuple(_CALLS), _RAY_CLUSTERS)
+        if self.has_api_server:
+            metrics.extend(_api_server_metrics())
         block = math.floor(self.start / BLOCK_SECONDS)
         held: list[_PodScrapes] = []
         for time, pod, values in self._scrapes(metrics):
