@@ -306,7 +306,7 @@ def test_preparation_is_judged_by_waits_where_the_rule_is_harmless_and_by_unchec
     }
     stories = [add_quiet_beginning(make_burst(webhook)) for webhook in (ROOMY, FAILS_OPEN)]
     trials = list(map(make_trial, stories, (harmless, skipping)))
-    assert [bar.is_met for bar in judge_preparation(trials)] == [is_met, is_met, None, True]
+    assert [bar.is_met for bar in judge_preparation(trials)] == [is_met, is_met, is_met, None, True]
     assert f"0.25 h; {unchecked_pods} unchecked Pods" in format_tables(trials)
 
 
@@ -319,7 +319,7 @@ def test_waits_from_metrics_alone_are_judged_by_their_geometric_mean_where_nothi
         (make_burst(ROOMY, has_watcher=True), 900.0),
     ]
     trials = [make_trial(story, {ADVICE: make_trace(seconds), THUMB: make_trace(100.0)}) for story, seconds in waits]
-    _, _, from_metrics, _ = judge_preparation(trials)
+    *_, from_metrics, _ = judge_preparation(trials)
     assert from_metrics.is_met is is_met
 
 

@@ -106,6 +106,8 @@ def judge_preparation(trials: Sequence[Trial]) -> Iterator[Bar]:
         baseline=_TITLES[THUMB],
     )
     yield _compare("fails open", [trial for trial in trials if trial.story.is_failing_open], _UNCHECKED, EARLIER, 1.0)
+    watched = _select_failing_open(trials, has_watcher=True)
+    yield _compare("fails open, with the watcher", watched, _UNCHECKED, EARLIER, 1.0)
     yield _compare(_METRICS_CLOSED, _group_stories(trials)[_METRICS_CLOSED], _WAITS, THUMB, _MAX_RATIO_TO_THUMB)
     yield _judge_all_unchecked(trials)
 
