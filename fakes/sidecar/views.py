@@ -126,6 +126,7 @@ def full() -> SidecarView:
     """Build a view with log, scrapes, watches and a priority queue."""
     return SidecarView(
         delays={RequestKind.SCALE_UP: delay(), Category.REPAIR: delay()},
+        failed_job_count=2,
         webhooks=(PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=True),),
         operator_pods=(PodSettingsView("kuberay", "operator-0", "1.8.0", _SETTINGS),),
         shadows=(
@@ -206,6 +207,7 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
     example_state = key_state()
     return SidecarView(
         delays=dict.fromkeys((*RequestKind, *Category), delay()),
+        failed_job_count=2,
         operator_pods=[PodSettingsView("kuberay", f"operator-{number}", "1.8.0", _SETTINGS) for number in range(2)],
         shadows=tuple(
             ShadowView(
