@@ -320,10 +320,13 @@ class Measure:
 
         If the operator keeps up otherwise, a pause delays the requests that come after it by at most its own length.
         Those that it has held up may wait as long again, because the new process puts them behind the later ones.
+        Once no late request waits any more, the pause has been made up for, and explains no further ones.
         """
         if not pause.start - self.delay.objective.delay_seconds <= incident.since <= pause.end:
             return False
         waits = [wait for wait in self.late if _overlaps(wait, incident)]
+        if 2 * _count_unbroken(waits, pause.end) < len(waits):
+            return False
         later_waits = [wait for wait in waits if wait.since > pause.end]
         keeps_up = not later_waits or _measure_excess_seconds(later_waits) <= pause.seconds
         return bool(waits) and keeps_up and _measure_excess_seconds(waits) <= 2.0 * pause.seconds
@@ -413,6 +416,18 @@ class Measure:
 def _sum_weights(waits: Iterable[LateWait]) -> float:
     """Return the number of requests that these waits stand for."""
     return sum(wait.weight for wait in waits)
+
+
+def _count_unbroken(waits: Iterable[LateWait], since: float) -> int:
+    """Count the waits that began before the first moment after ``since`` at which none of them was waiting."""
+    count = 0
+    busy_until = since
+    for wait in sorted(waits, key=attrgetter("since")):
+        if wait.since > busy_until:
+            break
+        count += 1
+        busy_until = max(busy_until, wait.until)
+    return count
 
 
 def _overlaps(wait: LateWait, incident: Incident) -> bool:

@@ -90,6 +90,14 @@ def test_pause_explains_only_waits_that_began_with_it_and_are_no_longer(first_ar
     assert measure.is_explained_by_pause(incident, Window(100, 120)) == is_explained
 
 
+def test_pause_does_not_explain_a_burst_that_came_after_its_own_requests_were_served():
+    requests = [make_request((100, 122))] * 3 + [make_request((140, 163))] * 50
+    measure = measure_requests(requests, 0, 300, Objective())
+    (incident,) = measure.find_incidents()
+    assert incident.since == 100
+    assert not measure.is_explained_by_pause(incident, Window(100, 120))
+
+
 def test_requests_that_were_given_up_are_counted_even_after_their_waits_were_joined():
     measure = measure_requests([*BACKLOG, *[make_request((0, 100), is_cancelled=True)] * 37], 0, 300, Objective())
     incident = measure.make_incident(condense_waits(measure.late, single_count=2))
