@@ -55,6 +55,7 @@ _PAGE = Page(
     ),
     thresholds=("starved_keys", "target_utilisation"),
 )
+_LIFT_OBJECT = "if one of the waiting objects is urgent, change any of its annotations: that gives it priority 0"
 
 
 def _examine(case: Case) -> Finding | None:
@@ -95,7 +96,7 @@ def _describe(case: Case, controller: ControllerSignals, low: PriorityDepth, hig
             evidence("reconcile workers busy", controller.utilisation),
         ),
         checks=(check("Is the queue of real changes empty?", evidence("objects in it, mean", high.mean)),),
-        next_steps=_blame_writers(case, controller),
+        next_steps=_blame_writers(case, controller) or (_LIFT_OBJECT,),
         subject=controller.controller,
         lost_seconds=low.mean.or_else(0.0) * case.signals.window.seconds,
     )

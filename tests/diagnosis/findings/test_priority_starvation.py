@@ -67,4 +67,4 @@ def test_unknown_figures_give_no_finding() -> None:
 @pytest.mark.parametrize(("hot_share", "writer", "count"), [(0.9, "argo", 1), (0.9, "", 0), (None, "argo", 0)])
 def test_only_the_writer_of_a_hot_object_is_blamed(hot_share: float | None, writer: str, count: int) -> None:
     finding = must_find(CODE, case(starving(), replace(key(share=0.9), hot_share=hot_share, writer=writer)))
-    assert ["argo" in step for step in finding.next_steps] == [True] * count
+    assert ["argo" in step for step in finding.next_steps if "write" in step] == [True] * count
