@@ -126,10 +126,15 @@ def test_there_are_no_more_workers_than_objects():
     assert get_changes(plan(case(saturated(), loaded_client(), objects(5)))[0])["concurrency"] == 5
 
 
-@pytest.mark.parametrize(("name", "workers"), [("rayjob", 128), ("raycluster", 10)])
-def test_steady_polls_get_the_workers_that_they_need_and_writes_a_step(name, workers):
+@pytest.mark.parametrize(
+    ("name", "are_writes_slow", "workers"), [("rayjob", False, 128), ("rayjob", True, 10), ("raycluster", True, 10)]
+)
+def test_steady_polls_get_the_workers_that_they_need_and_writes_a_step(name, are_writes_slow, workers):
     steady = saturated(name, adds_per_second=10.0, work_seconds_mean=5.0, reconciles_per_second=0.2)
-    few = loaded_client(requests_per_second=0.4, write_requests_per_second=0.4, post_requests_per_second=0.2)
+    api_time = {} if are_writes_slow else {"api_seconds": 0.0}
+    few = loaded_client(
+        requests_per_second=0.4, write_requests_per_second=0.4, post_requests_per_second=0.2, **api_time
+    )
     assert get_changes(plan(case(steady, few))[0])["concurrency"] == workers
 
 

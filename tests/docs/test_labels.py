@@ -18,7 +18,7 @@ from scripts.manual_pages import read_section
 from tests.support import run
 
 _WRITTEN_LINES: Final = re.findall(r'Entry\(\s*"([^"]+)"', inspect.getsource(entries))
-_COMPUTED_LINES: Final = ("Before", "Phases", "Finding", "Earlier")
+_COMPUTED_LINES: Final = ("Before", "Phases", "Finding", "Earlier", "Failed", "Starved")
 _LABELS: Final = {
     "report the-state": ("CRITICAL", "WARNING", "WAS CRITICAL", "WAS WARNING", "OK"),
     "report the-lines": (*_WRITTEN_LINES, *_COMPUTED_LINES),

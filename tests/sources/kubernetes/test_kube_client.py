@@ -51,8 +51,8 @@ def test_list_sends_limit_token_and_label_selector(api: ApiServer, client: KubeC
     assert api.requests[1].query["continue"] == "1"
 
 
-@pytest.mark.parametrize(("kind", "is_partial"), [("Service", True), ("Job", True), ("Pod", False)])
-def test_services_and_jobs_are_read_as_metadata_only(
+@pytest.mark.parametrize(("kind", "is_partial"), [("Service", True), ("Job", False), ("Pod", False)])
+def test_only_kinds_whose_status_is_not_needed_are_read_as_metadata(
     api: ApiServer, client: KubeClient, kind: str, *, is_partial: bool
 ) -> None:
     api.put(raw(kind, "a"))
