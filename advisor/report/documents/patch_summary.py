@@ -128,8 +128,6 @@ def _describe(report: Report, edit: SettingEdit) -> str:
     observed = f"observed: {format_setting(edit.setting, knob.current, 'unknown')}"
     if edit.after is None:
         advised = format_setting(edit.setting, knob.value)
-        if edit.setting == SettingName.CPU and report.advice.min_cpu_cores:
-            return f"{head} stays {code(str(edit.before))}, which is at least the advised {advised}."
         return f"{head} is {code(str(edit.before))} already ({observed}, advised: {advised}). Is the file rolled out?"
     before = "unset" if edit.before is None else code(edit.before)
     return f"{head}: {before} to {code(edit.after)} ({observed}).\n  Why: {escape_markdown(knob.reason)}."
