@@ -118,6 +118,7 @@ def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, 
 
     An offer is joined by a stated burst, and by values that hold already: it must not replace them by lower ones. Nor
     may an offer of half a first step or less displace them, since it would spend the restart on too few workers.
+    But an offer that answers a present warning stays, with the forecast for its own load.
     """
     if inputs.backlog is not None or advice.upgrade is not None or advice.memory_bytes.should_change:
         return False
@@ -127,7 +128,8 @@ def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, 
         return False
     if state is RecommendationState.OFFERED:
         is_small = FAR_FACTOR * advice.sizing.concurrency <= inputs.policy.first_step_workers
-        return (readiness.is_stated or readiness.is_final or is_small) and not lowers_workers(advice)
+        can_yield = is_small and not inputs.findings.has_present_problem
+        return (readiness.is_stated or readiness.is_final or can_yield) and not lowers_workers(advice)
     asks_for_change = any(knob.should_change for _, knob in advice.knobs())
     return state is RecommendationState.STEADY and not asks_for_change
 
