@@ -152,7 +152,7 @@ def _list_precautions(pod_seconds: float, inputs: AdviceInputs) -> Iterator[Boun
         timely_workers, "with more reconcile workers, a Pod could take longer than policy.max_write_seconds"
     )
     if inputs.webhooks is None:
-        reason = "more reconcile workers are prepared only if the webhook configurations can be read"
+        reason = "more reconcile workers are advised only if the webhook configurations can be read"
         safe_workers = count_safe_workers(_USUAL_WEBHOOK, 1.0 / pod_seconds)
         yield _take_precaution(max(safe_workers, policy.first_step_workers), reason)
     for known in inputs.bounding_webhooks:

@@ -150,7 +150,8 @@ def _add_job_risk(inputs: AdviceInputs, observed: "Observations", past: Past | N
     if not inputs.target.profile.is_kuberay:
         return inputs
     last = None if past is None else past.changes.recommendation
-    risk = find_job_risk(observed, inputs.target.settings.version, None if last is None else last.job_risk)
+    version = inputs.target.settings.version_treated_as or inputs.target.settings.version
+    risk = find_job_risk(observed, version, None if last is None else last.job_risk)
     return dataclasses.replace(inputs, job_risk=risk)
 
 

@@ -68,7 +68,7 @@ def write_history(
             times.append(time)
             while changes and changes[0].t <= time:
                 meter.add_change(changes.popleft())
-            text = render_exposition(replace(view, delays=meter.view(time)))
+            text = render_exposition(replace(view, delays=meter.view(time), failed_job_count=meter.failed_job_count))
             to.writelines(with_target(_timed(text, time), _SIDECAR))
         to.writelines(with_target(_service(times, report, incidents), _SERVICE))
         to.write(_END)

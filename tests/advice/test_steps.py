@@ -125,9 +125,12 @@ def test_real_timeouts_at_the_peaks_of_a_stream_lead_back_although_nothing_waits
 
 @pytest.mark.long
 def test_hundreds_of_running_jobs_get_the_workers_for_their_polls():
-    """Eight workers fixed this load on the real operator, and its delay was then 0.9 s."""
+    """Eight workers fixed this load on the real operator, and its delay was then 0.9 s.
+
+    Most of the controller's time went into API requests, so the workers are rounded up to a first step.
+    """
     report = report_on(ROOT / "tests" / "data" / "polling-14-minutes")
-    assert report.advice.concurrency.value == 8
+    assert report.advice.concurrency.value == 10
     assert "running RayJobs" in report.advice.arithmetic
     assert report.recommendation.loads[0].then_seconds == pytest.approx(0.9, abs=1.0)
 

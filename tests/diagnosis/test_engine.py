@@ -6,6 +6,7 @@ from itertools import pairwise
 import msgspec
 import pytest
 
+from advisor.analysis.options import list_settings
 from advisor.diagnosis import engine, findings
 from advisor.diagnosis.engine import Diagnosis, choose_main_episode, diagnose, rule_for
 from advisor.diagnosis.findings import RULES
@@ -213,7 +214,7 @@ def test_every_setting_is_used(kind: type[msgspec.Struct]) -> None:
     owners = ("thresholds.py", "policy.py")
     sources = [path for path in folder.rglob("*.py") if path.name not in owners]
     text = "\n".join(path.read_text(encoding="utf-8") for path in sources)
-    unused = [name for name in kind.__struct_fields__ if not re.search(rf"\.{name}\b", text)]
+    unused = [field.name for field in list_settings(kind) if not re.search(rf"\.{field.name}\b", text)]
     assert not unused
 
 

@@ -166,7 +166,7 @@ def _suspect_timers(case: Case) -> str:
             return (
                 f"{timer_share:.0%} of the reconciles of {controller.controller} set a timer, so timers may be most of "
                 "its load, and a longer period would lower that. To see how many reconcile workers they need, state "
-                "their period as demand.resync_seconds in a facts file."
+                "their period in a facts file (kuberay-advisor docs formats)."
             )
     return ""
 
