@@ -105,10 +105,10 @@ def test_several_objects_in_a_loop_are_named_without_a_claim_about_waits(tmp_pat
     assert "Nothing waits" not in finding.summary
 
 
-def test_dense_reconciles_of_a_few_seconds_are_only_noted(tmp_path):
+def test_dense_reconciles_of_a_few_seconds_are_only_suspected(tmp_path):
     report = analyse_files(save_log(tmp_path, write_json, seconds=3, per_second=100))
     assert not any(map(is_cause, report.findings))
-    assert "shop/orders is reconciled 300 times" in report.source.notes[0].message
+    assert "shop/orders 300 times" in report.candidates[0].reason
 
 
 def test_calm_log_of_another_operator_shows_neither_a_cause_nor_health(tmp_path):

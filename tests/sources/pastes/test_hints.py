@@ -186,4 +186,4 @@ def test_timers_are_suspected_if_they_keep_most_objects_queued(analyse, timer_sh
     controllers = {"mirror": BACKLOG | {"requeue_after_ratio": timer_share}}
     facts = {"controllers": controllers, "demand": {"objects": {"mirror": objects}}}
     summary = analyse(json.dumps(facts), "facts.json")["findings"][0]["summary"]
-    assert ("demand.resync_seconds" in summary) == is_suspected
+    assert ("timer" in summary) == is_suspected
