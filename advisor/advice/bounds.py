@@ -56,12 +56,25 @@ def search_within(models: Sequence[LoadModel], limits: Limits, standing: Sizing,
         allowed[SettingName.CONCURRENCY] = _select_enough_for_polls(
             allowed[SettingName.CONCURRENCY], models, inputs.policy
         )
-    chosen = search_settings(outcomes, allowed, inputs.policy, preferred)
+    # A CPU limit that may not exist must not hold the workers back. So it is sized last, for the chosen workers.
+    is_cpu_sized_last = _may_lack_cpu_limit(models, inputs)
+    searched = {**allowed, SettingName.CPU: (math.inf,)} if is_cpu_sized_last else allowed
+    chosen = search_settings(outcomes, searched, inputs.policy, preferred)
     if chosen in preferred or inputs.candidates:
         return chosen
     if chosen.concurrency > current.concurrency:
         chosen = complete_first_step(chosen, allowed[SettingName.CONCURRENCY], inputs.policy)
+    if is_cpu_sized_last:
+        only_cpu = {**allowed, SettingName.CONCURRENCY: (chosen.concurrency,), SettingName.QPS: (chosen.qps,)}
+        chosen = search_settings(outcomes, only_cpu, inputs.policy)
     return _drop_needless_limit(chosen, allowed, limits, inputs)
+
+
+def _may_lack_cpu_limit(models: Sequence[LoadModel], inputs: AdviceInputs) -> bool:
+    """Whether no CPU limit is known or stated, and all loads were measured to run without any throttling."""
+    if inputs.present.is_known(SettingName.CPU) or inputs.candidates or not models:
+        return False
+    return all(model.load.rulings.cpu_cores.is_untried for model in models)
 
 
 def _can_stay(
@@ -331,5 +344,5 @@ def _get_least_cpu_limit(models: Sequence[LoadModel], target: Target, policy: Po
     used_cores = [model.load.rates.cpu_cores or 0.0 for model in models if model.load.rulings.cpu_cores.may_help]
     if not target.profile.is_kuberay or not any(used_cores):
         return math.inf
-    cores = max((CHART_CPU_LIMIT_CORES, *used_cores))
+    cores = round(max((CHART_CPU_LIMIT_CORES, *used_cores)), 2)  # a multiple of it can be recommended
     return cores if cores < policy.max_cpu_cores / _MIN_RAISE_FACTOR else math.inf

@@ -110,7 +110,13 @@ def test_cpu_headroom_is_configurable():
     assert tight < ample
 
 
-@pytest.mark.parametrize(("used", "limit", "throttled"), [(0.05, None, 0.0), (None, 0.1, None), (0.05, 0.0, None)])
+def test_unknown_limit_that_never_throttled_gets_a_minimum_and_holds_no_workers_back():
+    unknown, unlimited = advise_cpu(0.05, None, 0.0), advise_cpu(0.05, 0.0, None)
+    assert unknown.min_cpu_cores > 0.1
+    assert unknown.concurrency.value == unlimited.concurrency.value
+
+
+@pytest.mark.parametrize(("used", "limit", "throttled"), [(None, 0.1, None), (0.05, 0.0, None)])
 def test_cpu_is_kept_without_a_limit_or_a_known_use(used, limit, throttled):
     knob = advise_cpu(used, limit, throttled).cpu_cores
     assert (knob.direction, knob.value) == (Direction.KEEP, limit)

@@ -155,7 +155,7 @@ def test_missing_limiter_wait_is_put_down_to_the_release_only_if_that_lacks_it(v
         pytest.param({"cpu_cores": None, "cpu_limit_cores": 0.1}, USELESS, "use", id="unknown use"),
         pytest.param({}, POSSIBLE, "limit", id="unknown limit"),
         pytest.param({"cpu_throttled_ratio": 0.1}, POSSIBLE, "limit", id="one that throttles"),
-        pytest.param({"cpu_throttled_ratio": 0.0}, USELESS, "limit", id="never throttled"),
+        pytest.param({"cpu_throttled_ratio": 0.0}, POSSIBLE, "limit", id="never throttled"),
         pytest.param({"cpu_limit_cores": 0.0}, USELESS, "limit", id="no limit"),
         pytest.param({"cpu_limit_cores": 1.0}, POSSIBLE, "limit", id="far from the limit"),
         pytest.param({"cpu_cores": 0.49, "cpu_limit_cores": 0.5}, NEEDED, "98%", id="near it"),

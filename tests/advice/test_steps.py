@@ -88,7 +88,8 @@ def test_applied_step_is_followed_by_no_other_until_the_load_has_come_again():
 def test_forecast_beyond_the_measured_range_names_its_condition_and_promises_nothing():
     report = report_on(EXAMPLE)
     standing = report.recommendation
-    assert (standing.needed, standing.meets_objective, standing.headroom) == ({"concurrency": 10}, None, None)
+    assert standing.needed == {"concurrency": 10, "cpu_cores": 1.0}
+    assert (standing.meets_objective, standing.headroom) == (None, None)
     assert {prediction.condition for prediction in report.predictions} == {standing.condition}
     assert "27.1 ms" in describe_status(standing)
     assert "27 worker-seconds" in report.advice.arithmetic

@@ -120,7 +120,7 @@ def test_advice_line_names_settings_with_units(
         example.advice.concurrency, direction=Direction.KEEP, value=example.advice.concurrency.current
     )
     knob = KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason="because")
-    advice = msgspec.structs.replace(example.advice, concurrency=unchanged, **{name: knob})
+    advice = msgspec.structs.replace(example.advice, concurrency=unchanged, min_cpu_cores=None, **{name: knob})
     assert line in plain_report(msgspec.structs.replace(example, advice=advice), width=1000)
 
 

@@ -128,8 +128,24 @@ def test_change_has_its_contributions_limit_risk_and_one_patch():
     assert "--qps" in entries["Needed"]
     assert "17 s" in entries["Needed"]
     assert "API server" in entries["Limit"]
-    assert "--reconcile-concurrency 1" in entries["Risk"]
+    assert "--reconcile-concurrency 1" in entries["Check"]
+    assert "slow down" in entries["Risk"]
     assert entries["Patch"] == "kubectl patch x"
+
+
+def test_entry_that_is_too_long_leaves_its_room_to_less_important_ones():
+    patch = Patch(kind="helm-values", title="values", text="a: 1\n" * MAX_LINES)
+    entries = read_entries(replace(example(), advice=replace(example().advice, patches=(patch,))))
+    assert "Patch" not in entries
+    assert {"Check", "Requests"} <= entries.keys()
+
+
+def test_patch_of_any_length_leaves_room_for_a_note_on_the_input():
+    source = replace(example().source, notes=(ReadNote(where="file", message="it is cut off"),))
+    for line_count in range(1, MAX_LINES):
+        patch = Patch(kind="helm-values", title="values", text="a: 1\n" * line_count)
+        advice = replace(example().advice, patches=(patch,))
+        assert "Input" in read_entries(replace(example(), advice=advice, source=source))
 
 
 def test_crowded_report_keeps_the_risk_and_the_patch_of_its_change():

@@ -1,4 +1,6 @@
-"""Commands, pages and agents give the same workers and the same forecast for each stored recording."""
+"""Commands, pages and agents give the same workers, CPU limit and forecast for each stored recording."""
+
+from dataclasses import replace
 
 import pytest
 import yaml
@@ -6,6 +8,7 @@ import yaml
 from advisor.analysis import Options, load_source
 from advisor.analysis.fleet import summarise_report
 from advisor.analysis.whatif.job_queue import JobQueueRules
+from advisor.analysis.whatif.leading_load import apply_values
 from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
 from advisor.analysis.whatif.scenario import analyse_input, encode_snapshot, take_snapshot
 from advisor.report.forecast_wording import format_forecast
@@ -22,6 +25,7 @@ from tests.service.web.whatif_requests import WhatIfWorld
 from tests.support import run
 
 RECORDINGS = sorted((ROOT / "tests" / "shared").glob("recordings*/*/"))
+EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 FEWEST_RUNS = RunLimits(seconds=0.0, draws=0, draws_around=0, workers=1, qps_values=1)
 OPTIONS = {"concurrency": "concurrency", "qps": "qps", "burst": "burst", "cpu_cores": "cpu"}
 
@@ -34,9 +38,17 @@ def ask_what_if(world, values):
         answer = call(world, "what_if", **values)
         while "the work continues" in answer:
             answer = call(world, "what_if", **values)
-        return [answer, get_page(world.client(), submit_form(world.client(), values)).text]
+        return [answer, get_page(world.client(), submit_form(world.client(), values))]
     finally:
         world.whatifs.stop(HANG_SECONDS)
+
+
+def check_fold(shown, leading):
+    """The folded figures show the gain of the forecast, or the page says that they are of another load."""
+    is_other_load = "Another load" in shown.text
+    assert is_other_load == (leading.readiness is not None)
+    if not is_other_load and leading.published.seconds < leading.published.now_seconds / 2:
+        assert next(row[-1] for row in shown.rows if row[0] == "mean queue wait").startswith(("-", "less"))
 
 
 @pytest.mark.untraced
@@ -51,6 +63,10 @@ def test_every_channel_has_the_same_workers_and_forecast(recording, tmp_path, ca
     chart_values.write_text(f"reconcileConcurrency: {present_workers}\nresources: {{limits: {{cpu: 100m}}}}\n")
     assert run("analyze", str(recording), "--write-patch", str(chart_values)) == 0
     assert yaml.safe_load(chart_values.read_text())["reconcileConcurrency"] == report.advice.sizing.concurrency
+    patch_summary = capsys.readouterr().out
+    if report.advice.min_cpu_cores:
+        written_cpu = yaml.safe_load(chart_values.read_text())["resources"]["limits"]["cpu"]
+        assert written_cpu == f"{1000 * report.advice.min_cpu_cores:.0f}m"
 
     world = WhatIfWorld()
     world.store.add_report("one", NOW, summarise_report(report), render_json(report).encode())
@@ -67,6 +83,7 @@ def test_every_channel_has_the_same_workers_and_forecast(recording, tmp_path, ca
     if report.predictions:
         assert figure in describe_gain(report)
         assert figure in diagnosis
+        assert figure in patch_summary
 
     stated = {OPTIONS[name]: value for name, value in leading.recommended.items() if name in OPTIONS}
     values = {name: value if name == "cpu" else int(value) for name, value in stated.items()}
@@ -74,9 +91,24 @@ def test_every_channel_has_the_same_workers_and_forecast(recording, tmp_path, ca
     assert run("whatif", "--recording", str(recording), *(f"--{name}={value}" for name, value in values.items())) == 0
     printed = " ".join(capsys.readouterr().out.split())
     world.store.set_whatif_snapshot("one", NOW, encode_snapshot(take_snapshot("one", loaded, report, leading)))
-    for answer in (printed, *ask_what_if(world, values)):
+    told, shown = ask_what_if(world, values)
+    check_fold(shown, leading)
+    for answer in (printed, told, shown.text):
         forecast, _, recommendation = answer.partition("Recommendation: ")
         assert leading.name in forecast
         assert figure in forecast
         assert figure in recommendation
         assert "Choose" not in forecast
+
+
+@pytest.mark.untraced
+@pytest.mark.long
+def test_unknown_cpu_limit_gets_the_minimum_that_the_forecast_needs():
+    report, leading = analyse_input(load_source(RecordingSource(EXAMPLE)), Options())
+    recommended = apply_values(leading.present, leading.recommended)
+    at_default, at_minimum, above = (
+        leading.forecast(replace(recommended, cpu_limit_cores=cores)) for cores in (0.1, report.advice.min_cpu_cores, 4)
+    )
+    assert report.advice.min_cpu_cores == 1.0
+    assert format_forecast(at_minimum) == format_forecast(above)
+    assert at_default.seconds > 3 * at_minimum.seconds

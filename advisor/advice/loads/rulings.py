@@ -67,7 +67,7 @@ class Ruling(msgspec.Struct, frozen=True, omit_defaults=True):
     is_for_memory: bool = False  # whether more workers are harmful only until the memory limit is raised
     # Whether the first finding is a slow API server that is not proven to be full, so that only trying more workers can
     # show whether these would help (`_is_worth_trying_workers`). Objects must have waited for a worker, except in the
-    # load of the present backlog.
+    # load of the present backlog. For the CPU limit: whether it is unknown and has never throttled, so may not exist.
     is_untried: bool = False
     is_for_refusals: bool = False  # whether a higher value is harmful only while the API server answers 429
 
@@ -530,7 +530,7 @@ def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
     The first case that applies decides:
 
     1. The use of CPU is unknown: `USELESS`, even if a known limit throttles.
-    2. The operator has no limit, or its limit is unknown and throttling was measured as 0: `USELESS`.
+    2. The operator has no limit: `USELESS`.
     3. The limit is unknown: `POSSIBLE`, however often the operator was throttled.
     4. The limit holds the operator back (`causes.is_cpu_bound`): `NEEDED`.
     5. Otherwise: `POSSIBLE`.
@@ -542,10 +542,11 @@ def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
     if used_cores is None:
         return Ruling(Effect.USELESS, "CPU use is not known" if limit_cores else "no CPU limit is known")
     if not limit_cores:
-        # A limit of 0 means that there is none, and None that it is unknown. A container without a limit is never
-        # throttled, so an unknown limit that never throttled is taken to be absent.
-        has_no_limit = limit_cores is not None or throttled_ratio == 0.0
-        return Ruling(Effect.USELESS if has_no_limit else Effect.POSSIBLE, "no CPU limit is known")
+        # A limit of 0 means that there is none, and None that it is unknown. An unknown limit that has not
+        # throttled few workers may still throttle many.
+        if limit_cores is not None:
+            return Ruling(Effect.USELESS, "no CPU limit is known")
+        return Ruling(Effect.POSSIBLE, "no CPU limit is known", is_untried=throttled_ratio == 0.0)
     if not causes.is_cpu_bound(diagnosis.case):
         return Ruling(Effect.POSSIBLE, "CPU is not the limit")
     if throttled_ratio is None:

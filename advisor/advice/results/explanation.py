@@ -8,7 +8,7 @@ harm. This module changes no value. For a step from 2 to 8 workers and from QPS 
     reason for QPS               8 reconcile workers would wait in the client limiter at 20
     contribution of QPS          a delay of 5 s with all changes, and of 10 s if QPS stayed at 20
     next limit                   The next bottleneck is the API server, at about 150 writes/s in all.
-    risk                         Delays may grow if the API server or an admission webhook is close to its capacity.
+    risk                         Delays may grow if the API server or an admission webhook is nearly full.
 """
 
 import math
@@ -269,18 +269,14 @@ def describe_risk(advice: Advice, load: Load, *, is_kuberay: bool = True) -> Ris
     if raised_names.isdisjoint(SIZING_SETTINGS):
         return None
 
-    dangers = ["the API server or an admission webhook is close to its capacity"]
+    servers = "the API server or an admission webhook"
     if SettingName.CONCURRENCY in raised_names and any(queue.waits_for_calls for queue in load.queues):
-        dangers.append("the services that reconciles call cannot answer several calls at the same time")
-    summary = f"Delays may grow if {', or if '.join(dangers)}."
-    if SettingName.CPU in raised_names and advice.cpu_cores.current is None:
-        summary += " The present CPU limit is not known: leave it if it is higher."
+        servers = "the API server, a webhook or a service that reconciles call"
+    summary = f"Delays may grow if {servers} is nearly full."
     raises_a_limit = not raised_names.isdisjoint(RESOURCE_LIMITS)
     if raises_a_limit and is_kuberay:
         # The chart sets no requests, so Kubernetes copies the limits. Its strategy is Recreate.
-        summary += (
-            " The new Pod needs room (node and quota): the chart requests the whole limit, and stops the old Pod first."
-        )
+        summary += " The old Pod stops first, and the new one needs room for its whole limit (node and quota)."
     elif raises_a_limit:
         summary += " The new Pod may need more room on its node."
 

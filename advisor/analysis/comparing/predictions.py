@@ -1,5 +1,6 @@
 """Checks the predictions of a report against the figures of a later one."""
 
+import math
 from collections.abc import Iterator
 from typing import Final
 
@@ -127,6 +128,8 @@ def _describe_deviation(name: str, knob: KnobAdvice, after: SettingValues, *, is
     if not is_exact and knob.current is not None:
         accepted.append(knob.current)
     limits = [SettingValues({name: value}).get_limit(name) for value in accepted]
+    if name == SettingName.CPU and knob.current is None:
+        limits.append(math.inf)  # the advised limit was a minimum
     if min(limits) <= after.get_limit(name) <= max(limits):
         return ""
     return f"is {actual:g} instead of the advised {knob.value:g}"

@@ -51,6 +51,8 @@ def add_cpu_limit(loaded: LoadedInput, path: Path) -> LoadedInput:
     used_cores = signals.process.cpu_cores.value
     if signals.settings.cpu_limit_cores.known or used_cores is None:
         return loaded
+    if signals.process.cpu_throttled_ratio.value == 0.0:
+        return loaded  # no limit has shaped the load, so the file gets the minimum and the forecast of a plain report
     cores = open_checkout(path).read_cpu_limit(signals.settings.version, loaded.args, loaded.placement)
     if not cores or cores == math.inf:
         return loaded

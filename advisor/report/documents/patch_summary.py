@@ -14,7 +14,7 @@ from advisor.report import report_wording as wording
 from advisor.report.rendering.markdown_text import code, escape_markdown, fence_code, markdown_table
 from advisor.report.summary import readiness_wording
 from advisor.report.summary.action_wording import describe_action
-from advisor.report.summary.entries import describe_gain, describe_risk
+from advisor.report.summary.entries import describe_follow_up, describe_gain, describe_risk
 from advisor.report.summary.recommendation_wording import describe_assumed, describe_status
 
 
@@ -119,7 +119,7 @@ def _list_caveats(report: Report) -> Iterator[str]:
     if recommendation is not None and (recommendation.is_provisional or recommendation.meets_objective is False):
         yield describe_status(recommendation)
     if risk := describe_risk(report):
-        yield f"Risk: {risk}"
+        yield f"Risk: {risk} {describe_follow_up(report)}".rstrip()
 
 
 def _describe(report: Report, edit: SettingEdit) -> str:
@@ -128,6 +128,8 @@ def _describe(report: Report, edit: SettingEdit) -> str:
     observed = f"observed: {format_setting(edit.setting, knob.current, 'unknown')}"
     if edit.after is None:
         advised = format_setting(edit.setting, knob.value)
+        if edit.setting == SettingName.CPU and report.advice.min_cpu_cores:
+            return f"{head} stays {code(str(edit.before))}, which is at least the advised {advised}."
         return f"{head} is {code(str(edit.before))} already ({observed}, advised: {advised}). Is the file rolled out?"
     before = "unset" if edit.before is None else code(edit.before)
     return f"{head}: {before} to {code(edit.after)} ({observed}).\n  Why: {escape_markdown(knob.reason)}."

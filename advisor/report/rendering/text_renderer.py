@@ -71,14 +71,17 @@ class _Layout:
         return lines if lines and lines[0] else lines[1:]
 
     def _fit(self, blocks: Sequence[Block], room: int) -> list[_Pieces]:
-        """Return the lines of the blocks that fit, and a hint that names the omitted entries."""
+        """Return the lines of the blocks that fit, chosen by rank, and a hint that names the omitted entries."""
         parts = [list(self._blocks([block], 0)) for block in blocks]
         optional = [
             (place, block) for place, block in enumerate(blocks) if isinstance(block, model.Entry) and block.rank
         ]
+        used_lines = sum(map(len, parts)) - sum(len(parts[place]) for place, _ in optional)
         omitted = []
-        for place, entry in sorted(optional, key=lambda pair: (pair[1].rank, pair[0]), reverse=True):
-            if sum(map(len, parts)) >= room:
+        for place, entry in sorted(optional, key=lambda pair: (pair[1].rank, pair[0])):
+            if used_lines + len(parts[place]) < room:
+                used_lines += len(parts[place])
+            else:
                 parts[place] = []
                 omitted.append(f'"{_join(self._style(entry.title))}"')
         hint = (

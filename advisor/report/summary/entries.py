@@ -45,6 +45,7 @@ from advisor.report.summary.action_wording import (
     name_setting,
 )
 from advisor.report.summary.entry_parts import (
+    CAVEAT_RANK,
     EXTRA_RANK,
     IMPORTANT_RANK,
     MAX_LISTED,
@@ -300,6 +301,7 @@ def _make_change(report: Report) -> Iterator[Block]:
         # When an upgrade of KubeRay is recommended, the last of `advice.actions` says what that upgrade requires.
         yield Entry("Note", [Paragraph(make_sentence(text)) for text in advice.actions[-1:]], rank=IMPORTANT_RANK)
     yield Entry("Then", _make_further_instruction(report), rank=USEFUL_RANK)
+    yield Entry("Check", [Paragraph(describe_follow_up(report))], rank=USEFUL_RANK)
 
 
 def _can_show_readiness(report: Report) -> bool:
@@ -393,19 +395,22 @@ def _describe_contributions(report: Report) -> str:
 
 
 def describe_risk(report: Report) -> str:
-    """Say what the recommended settings may harm, which figures would show that, and how to go back.
-
-    The form is "RISK. Watch FIGURES; to go back, set --reconcile-concurrency 1." The part on going back is left out if
-    the earlier values are unknown. Return "" if the report has no risk, as when it recommends no change.
-    """
+    """Say what the recommended settings and their restart may harm; "" without a risk, as when nothing is to change."""
     risk = report.advice.risk
     restart_risk = describe_restart_risk(report.recommendation) if report.advice.changes_settings else ""
     if risk is None:
         return restart_risk
-    summary = f"{make_sentence(risk.summary)} {restart_risk}".strip()
+    return f"{make_sentence(risk.summary)} {restart_risk}".strip()
+
+
+def describe_follow_up(report: Report) -> str:
+    """Say which figures would show that harm, and how to go back if the earlier values are known; "" without a risk."""
+    risk = report.advice.risk
+    if risk is None:
+        return ""
     earlier_values = describe_values(report, risk.rollback)
     going_back = f"; to go back, set {earlier_values}" if earlier_values else ""
-    return f"{summary} Watch {risk.watch}{going_back}."
+    return f"Watch {risk.watch}{going_back}."
 
 
 def _make_patch_blocks(patches: Sequence[Patch]) -> list[Block]:
@@ -498,7 +503,7 @@ def _make_input(report: Report) -> Iterator[Block]:
     """
     notes = report.source.notes
     note_lines = [f"{note.where}: {note.message}" for note in notes[:MAX_LISTED]]
-    yield Entry("Input", make_shortened_list(note_lines, len(notes), "notes"), rank=IMPORTANT_RANK)
+    yield Entry("Input", make_shortened_list(note_lines, len(notes), "notes"), rank=CAVEAT_RANK)
     short_lines = (wording.source_line(report, has_counts=False), wording.profile_line(report))
     yield Entry("Data", [Paragraph(line, is_note=True) for line in short_lines], views=View.BRIEF)
     full_lines = (wording.source_line(report), wording.profile_line(report, verbose=True))

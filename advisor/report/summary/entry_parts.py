@@ -16,13 +16,13 @@ from advisor.report.document_model import Block, Code, Line, Paragraph, Span
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary.headline import describe_past
 
-# If the short report has too many lines for a terminal, it leaves out entries by their rank: first the extra entries,
-# then the useful ones, and then the important ones. Within a rank, the last entry goes first. It stops as soon as the
-# rest fits. An entry without a rank is always shown. With --verbose, in Markdown and on web pages, no entry is left out
-# for its rank.
-IMPORTANT_RANK: Final = 1
-USEFUL_RANK: Final = 2
-EXTRA_RANK: Final = 3
+# A terminal's short report has room for a limited number of lines. It always shows the entries without a rank, and then
+# takes each further entry that still fits, in the order of these ranks. With --verbose, in Markdown and on web pages,
+# no entry is left out for its rank.
+CAVEAT_RANK: Final = 1  # what puts the whole report in doubt, such as a file that was cut off
+IMPORTANT_RANK: Final = 2
+USEFUL_RANK: Final = 3
+EXTRA_RANK: Final = 4
 
 MAX_LISTED: Final = 3
 """The short report shows at most this many items of each of three lists: the possible causes, the ongoing stated

@@ -16,11 +16,11 @@ from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, THUMB
 from benchmarks.regret.command import make_parser, publish
 from benchmarks.regret.earlier_advisor import extract_earlier
 
-PUBLISHED_SEEDS: Final = range(925386, 925416)
+PUBLISHED_SEEDS: Final = range(124245, 124275)
 """Draw the first at random, and draw again after a change that was made with these in view.
 
 The advice was developed with these seeds, so they are not unseen: 0 to 599, 370653 to 370682, 398018 to 398047,
-407395 to 407424, 672920 to 672949, 877293 to 877322, 916814 to 916843, and 994675 to 994704.
+407395 to 407424, 672920 to 672949, 877293 to 877322, 916814 to 916843, 925386 to 925415, and 994675 to 994704.
 Nor are 132547 to 132591, 507528 to 507542, and 800520 to 800534.
 """
 

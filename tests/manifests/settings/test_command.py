@@ -1,8 +1,10 @@
 """``analyze --write-patch``, alone and in the jobs that open a pull request."""
 
+import gzip
 import json
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -36,7 +38,7 @@ def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, cap
     assert summary.startswith("Set KubeRay operator concurrency to 10\n\n`workers-saturated`")
     assert "`values.yaml: reconcileConcurrency`: `1` to `10`" in summary
     assert "| mean queue wait | 9.1 s |" in summary
-    assert all(caveat in summary for caveat in ("100m", "0.41 cores", "(unknown) is too low", "to go back"))
+    assert all(caveat in summary for caveat in ("100m", "1 core", "none was written", "to go back"))
     assert "as advised" not in summary
     after = f"--recording '{shared}/recordings/after-ten-workers'"
     for line in summary.split("```")[1].splitlines()[1:]:
@@ -120,8 +122,19 @@ def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: P
 @pytest.mark.long
 def test_advice_starts_from_the_cpu_limit_in_the_file(values: Path, limit: str, capsys, *, is_raised: bool) -> None:
     values.write_text(f"reconcileConcurrency: 1\nresources:\n  limits:\n    cpu: {limit}\n")
-    assert analyze("--output", "json", "--out", "report.json") == 0
+    metrics = shutil.copytree(EXAMPLE, Path("throttling-unknown")) / "metrics.om.gz"
+    lines = gzip.decompress(metrics.read_bytes()).splitlines(keepends=True)
+    metrics.write_bytes(gzip.compress(b"".join(line for line in lines if b"_cfs_" not in line)))
+    assert analyze("--output", "json", "--out", "report.json", recording=metrics.parent) == 0
     cpu = json.loads(Path("report.json").read_text())["advice"]["cpu_cores"]
     assert (cpu["current"], cpu["direction"]) == ((0.2, "raise") if is_raised else (4, "keep"))
     assert (f"cpu: {limit}\n" not in values.read_text()) is is_raised
     assert "100m" not in capsys.readouterr().out
+
+
+@pytest.mark.long
+def test_minimum_does_not_lower_the_cpu_limit_in_the_file(values: Path, capsys) -> None:
+    values.write_text("reconcileConcurrency: 1\nresources: {limits: {cpu: 4}}\n")
+    assert analyze() == 0
+    assert values.read_text() == "reconcileConcurrency: 10\nresources: {limits: {cpu: 4}}\n"
+    assert "rolled out?" not in capsys.readouterr().out

@@ -57,7 +57,7 @@ class TestForm:
         page = get_page(world.client(), PATH)
         advised = get_form_values(page)
         assert int(advised["concurrency"] or "") > 1
-        assert (advised["qps"], advised["burst"], advised["cpu"]) == ("100", "200", "")
+        assert (advised["qps"], advised["burst"], advised["cpu"]) == ("100", "200", "0.44")
         assert "CPU limit not known" in page.text
         assert "CPU limit off" not in page.text
         link = next(href for href in page.hrefs() if "concurrency=1&" in href)
