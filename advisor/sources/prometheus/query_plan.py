@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import groupby, starmap
 from typing import Final
 
-from advisor.model.inputs.source_data import Selection
+from advisor.model.inputs.source_data import Selection, Series
 from advisor.model.signal import Window
 from advisor.signals.metrics.container import OPERATOR_CONTAINERS
 from advisor.signals.samples.series_names import (
@@ -44,6 +44,7 @@ OBJECTS: Final = "kuberay_"
 _OWN: Final = {Scope.CONTROLLER: "workers, queue and reconciles", Scope.PROCESS: "API client, process and leadership"}
 """The scopes of the operator's own series, and the purpose of their queries."""
 
+_PART_LABEL: Final = "advisor_query_part"
 _COUNTERS: Final = ("_total", "_sum", "_count", "_bucket")
 _SERIES_LABELS: Final = (
     "code", "container", "controller", "host", "id", "le", "method", "name", "namespace", "pod", "priority", "resource",
@@ -68,7 +69,8 @@ class Plan:
         first: queries over the whole range.
         further: later queries, which need the names of the operator's Pods.
         fine: query for raw samples of the busiest spans; None for a short range, which ``first`` reads as raw samples.
-        fine_further: the other queries for each of those spans.
+        fine_further: the other queries for raw samples of each of those spans.
+        fine_sums: the queries for what the store computes of each of those spans.
     """
 
     span: Window
@@ -78,11 +80,16 @@ class Plan:
     fine: Pass | None
     coarse_step: float | None
     fine_further: tuple[Pass, ...] = ()
+    fine_sums: tuple[Query, ...] = ()
 
     @property
     def fine_passes(self) -> tuple[Pass, ...]:
-        """All queries for each of the busiest spans."""
+        """The queries for raw samples of each of the busiest spans."""
         return () if self.fine is None else (self.fine, *self.fine_further)
+
+    def make_sums_pass(self, *further: Query) -> Pass:
+        """Return one pass for the sums of such a span, and for further queries."""
+        return Pass(_join_queries((*self.fine_sums, *further)), self.interval)
 
     @property
     def fine_points(self) -> int:
@@ -108,20 +115,31 @@ def make_plan(
         further = (Pass(container, None), *(Pass(query, interval) for query in computed))
         return Plan(span, interval, first, further, None, None)
     step = coarse_step(span, interval)
-    first = tuple(Pass(query, step) for query in queries.plain())
-    sums = _join_queries(computed)
-    fine, *fine_further = (*(Pass(query, None) for query in queries.list_raw()), Pass(sums, interval))
+    first = (Pass(queries.join_plain(), step),)
+    fine, *fine_further = (Pass(query, None) for query in queries.list_raw())
     others = Pass(_join_queries((container, *computed)), step)
-    return Plan(span, interval, first, (others,), fine, step, tuple(fine_further))
+    return Plan(span, interval, first, (others,), fine, step, tuple(fine_further), computed)
 
 
 def _join_queries(queries: Sequence[Query]) -> Query:
-    """Return one query for the results of several, which have no metric in common."""
+    """Return one query for the results of several; `remove_part_label` restores their series.
+
+    The operator `or` drops a series that differs from an earlier one only in its name, and VictoriaMetrics 1.79 ignores
+    `on (__name__)`. So each part gets a label of its own.
+    """
+    texts = [query.text for query in queries if query.text]
+    parts = (f'label_replace({text}, "{_PART_LABEL}", "{number}", "", "")' for number, text in enumerate(texts))
     return Query(
-        " or on (__name__) ".join(f"({query.text})" for query in queries if query.text),
+        " or ".join(parts),
         "; ".join(query.purpose for query in queries),
         tuple(text for query in queries for text in query.by_name),
     )
+
+
+def remove_part_label(series: Series) -> Series:
+    """Return a series without the label that a joined query has added."""
+    labels = {label: value for label, value in series.labels.items() if label != _PART_LABEL}
+    return Series(series.name, labels, series.times, series.values)
 
 
 def coarse_step(span: Window, interval: float) -> float:
@@ -155,7 +173,7 @@ def make_server_starts_query(operator: Operator, instances: Collection[str]) -> 
     servers = selector(["apiserver_request_duration_seconds_count"], (*targets, *lease_writes))
     kept = ", ".join(map(format_label, sorted({"__name__", "instance", *operator.copy_labels})))
     text = f"max by ({kept}) ({selector([CLOCK], targets)} and on (job, instance) {servers})"
-    return Query(text, "which API server has answered each scrape")
+    return Query(text, "which API server has answered each scrape", (text,))
 
 
 def is_short(span: Window, interval: float) -> bool:
@@ -200,6 +218,10 @@ class _Queries:
             self._make_query((*self._list_plain(scope), *self._list_native(scope)), purpose)
             for scope, purpose in _OWN.items()
         )
+
+    def join_plain(self) -> Query:
+        """Return one query for all of those counters and gauges."""
+        return self._make_query((*self._list_plain(*_OWN), *self._list_native(*_OWN)), "; ".join(_OWN.values()))
 
     def buckets(self) -> Query:
         """Return the query for histogram buckets."""
@@ -330,9 +352,8 @@ def plan_queries(operator: Operator, selection: Selection, span: Window, interva
             purpose = f"{planned.query.purpose}, step {planned.step:.0f} s"
             yield PlannedQuery("query_range", purpose, planned.query.text, points, requests)
     for planned in plan.fine_passes:
-        query = planned.query
-        if planned.step is None:
-            yield PlannedQuery("query", query.purpose, f"{query.text}[...]", plan.fine_points, MAX_SPANS)
-        else:
-            purpose = f"{query.purpose}, step {planned.step:.0f} s"
-            yield PlannedQuery("query_range", purpose, query.text, plan.fine_points, MAX_SPANS)
+        yield PlannedQuery("query", planned.query.purpose, f"{planned.query.text}[...]", plan.fine_points, MAX_SPANS)
+    if plan.fine_sums:
+        sums = plan.make_sums_pass().query
+        purpose = f"{sums.purpose}, step {plan.interval:.0f} s"
+        yield PlannedQuery("query_range", purpose, sums.text, plan.fine_points, MAX_SPANS)

@@ -42,6 +42,7 @@ from advisor.sources.prometheus.query_plan import (
     make_query,
     make_server_starts_query,
     probe_query,
+    remove_part_label,
     select_spans,
 )
 from advisor.sources.prometheus.surroundings import select_nearest
@@ -182,14 +183,13 @@ class PrometheusSource:
         plan = make_plan(self._operator, selection, self._span, interval, self._labels)
         samples += self._read(plan.further, self._span)
         samples = align_to_scrapes(samples, _objects(selection), plan.coarse_step or plan.interval)
-        fine_spans: Sequence[Window] = ()
+        server_starts = self._read_server_starts(samples, plan)
         if plan.fine is None:
             self._note_interval_change(samples, plan.interval)
         else:
-            fine_spans = self._choose_fine_spans(samples, plan, selection)
-            samples = self._refine(samples, plan, fine_spans, selection)
+            samples, server_starts = self._refine(samples, server_starts, plan, selection)
             self.is_coarse = True
-        samples = self._separate_api_servers(select_nearest(samples, self._operator.shared), plan, fine_spans)
+        samples = self._separate_api_servers(select_nearest(samples, self._operator.shared), server_starts)
         self._version = _version(samples)
         self.notes.extend(ReadNote(where=self._client.name, message=text) for text in self._client.warnings)
         return self._store((*samples, *absences))
@@ -245,20 +245,20 @@ class PrometheusSource:
             self._add_note(f"not known whether the operator was down where it has no samples: {error}")
             return []
 
-    def _separate_api_servers(self, samples: list[Series], plan: Plan, fine_spans: Sequence[Window]) -> list[Series]:
-        """Give each API server its own series, where a target has reached several."""
-        targets = {get_instance(series.labels) for series in samples if series.name in SERVER_SERIES}
-        if not targets or self._labels:  # a down-sampled value is of many scrapes
-            return samples
-        query = make_server_starts_query(self._operator, targets)
+    def _read_server_starts(self, samples: Sequence[Series], plan: Plan) -> list[Series]:
+        """Return when the process started that has answered each read of an API server, as far as that is known."""
+        counters = [series for series in select_nearest(samples, self._operator.shared) if series.name in SERVER_SERIES]
+        if not counters or self._labels:  # a down-sampled value is of many scrapes
+            return []
+        query = make_server_starts_query(self._operator, _list_instances(counters))
         try:
-            start_times = self._read((Pass(query, plan.coarse_step or plan.interval),), self._span)
-            # Each read of the counters needs its start time. Servers that answer in turn can hide between coarse steps.
-            for span in fine_spans:
-                start_times = splice(start_times, self._read((Pass(query, plan.interval),), span), span)
+            return self._read((Pass(query, plan.coarse_step or plan.interval),), self._span)
         except StoreError as error:
             self._add_note(f"not known whether several API servers answer at one address: {error}")
-            return samples
+            return []
+
+    def _separate_api_servers(self, samples: Sequence[Series], start_times: Sequence[Series]) -> list[Series]:
+        """Give each API server its own series, where a target has reached several."""
         if shared := sorted(get_instance(series.labels) for series in start_times if is_shared(series)):
             self._add_note(
                 f"several API servers answer at {format_names(shared, most=3)}, and each scrape reads only one, "
@@ -351,7 +351,7 @@ class PrometheusSource:
                 self._client.close()
                 raise
         merged = merge_native_histograms(
-            (series for result in results for series in result.series),
+            (remove_part_label(series) for result in results for series in result.series),
             (histogram for result in results for histogram in result.histograms),
             # As with classic histograms, buckets are read only from raw samples.
             buckets=any(query_pass.step is None for query_pass in passes),
@@ -378,18 +378,33 @@ class PrometheusSource:
         )
         return select_spans(ranked[:MAX_SPANS], plan.fine_points, plan.interval, margin)
 
-    def _refine(self, samples: list[Series], plan: Plan, spans: Sequence[Window], selection: Selection) -> list[Series]:
-        """Replace the coarse samples of some spans with those that a short range would have."""
+    def _refine(
+        self, samples: list[Series], server_starts: list[Series], plan: Plan, selection: Selection
+    ) -> tuple[list[Series], list[Series]]:
+        """Replace the coarse samples and start times of the busiest spans with those that a short range would have."""
+        spans = self._choose_fine_spans(samples, plan, selection)
+        sums_pass = plan.make_sums_pass()
+        if server_starts:
+            # Each read of the counters needs its start time. Servers that answer in turn can hide between coarse steps.
+            sums_pass = plan.make_sums_pass(make_server_starts_query(self._operator, _list_instances(server_starts)))
         for span in spans:
-            raw = [series for series in self._read(plan.fine_passes, span) if not self._is_of_other_job(series)]
-            self._note_interval_change(raw, plan.interval)
-            samples = splice(samples, align_to_scrapes(raw, _objects(selection), plan.interval), span)
+            raw = self._read(plan.fine_passes, span)
+            computed = self._read((sums_pass,), span)
+            server_starts = splice(server_starts, (series for series in computed if series.name == CLOCK), span)
+            sums = [series for series in computed if series.name != CLOCK]
+            fine = [series for series in (*raw, *sums) if not self._is_of_other_job(series)]
+            self._note_interval_change(fine, plan.interval)
+            samples = splice(samples, align_to_scrapes(fine, _objects(selection), plan.interval), span)
         seconds = sum(span.seconds for span in spans)
         self._add_note(
             f"read at one sample in {plan.coarse_step:.0f} s, and {seconds / 3600:.1f} h in {len(spans)} "
             "stretches where most happened as scraped; distributions are of those alone"
         )
-        return samples
+        return samples, server_starts
+
+
+def _list_instances(samples: Iterable[Series]) -> set[str]:
+    return {get_instance(series.labels) for series in samples}
 
 
 def _objects(selection: Selection) -> frozenset[str]:

@@ -60,6 +60,7 @@ CASES = {
     "no-start-times": (ControlPlane(has_start_times=False), []),
     "one-change-to-an-older-server": (ControlPlane(lambda second: int(second > SKIPS_AT)), []),
     "change-at-the-last-read": (ControlPlane(lambda second: int(second == SECONDS[-1])), []),
+    "two-servers-in-turn": (ControlPlane(lambda second: second // 30 % 2), []),
     "server-without-the-counter": (ControlPlane(old_totals=(0, 95, 310)), []),
     "equal-totals": (ControlPlane(old_totals=(40, 40, 310)), []),
     "real-skips-at-one-address": (ControlPlane(new_skips=25), [(25, True)]),
@@ -98,3 +99,15 @@ def test_only_new_skips_are_reported_and_a_shared_address_is_noted(address, clus
     assert [(run.count, run.is_lower_bound) for run in report.unchecked_calls] == expected
     notes = [note.message for note in report.source.notes if "API servers" in note.message]
     assert ["shared:443" in note for note in notes] == ([True] if plane.choose_server else [])
+
+
+@pytest.mark.long
+def test_servers_that_answer_in_turn_do_not_hide_between_the_steps_of_a_long_range(address):
+    day = Window(SPAN.end - DAY, SPAN.end)
+    with PrometheusClient(address) as client:
+        operator = find_operator(client, OperatorFilter(cluster="two-servers-in-turn"), day)
+        source = PrometheusSource(client, operator, day)
+        report = make_report(load_source(source), UNSIMULATED)
+    assert source.is_coarse
+    assert not report.unchecked_calls
+    assert any("shared:443" in note.message for note in source.notes)

@@ -128,7 +128,7 @@ def test_every_recording_gives_same_report_through_prometheus(tool: Tool, shared
 
 @pytest.mark.release
 def test_days_are_read_coarsely_and_bursts_as_scraped(tool: Tool, tmp_path: Path) -> None:
-    days = Week(days=2, step=60.0)
+    days = Week(days=2, step=60.0, has_api_server=True)
     create_tsdb(tool, days.texts(), tmp_path / "tsdb")
     with running(tool, tmp_path / "tsdb") as address, PrometheusClient(address) as client:
         span = Window(days.start, days.end)
