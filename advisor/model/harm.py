@@ -11,6 +11,8 @@ from typing import Final
 
 import msgspec
 
+from advisor.model.reason import ObjectId
+
 FAILED_JOB: Final = "failed-job"
 """KubeRay has failed a RayJob without asking Ray, because the operator looked at it only after a deadline."""
 STARVED: Final = "starved"
@@ -48,17 +50,17 @@ class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def object_kind(self) -> str:
         """The kind of the object, such as "RayJob"."""
-        return self.subject.partition(" ")[0]
+        return ObjectId.parse(self.subject).kind
 
     @property
     def namespace(self) -> str:
         """The namespace of the object."""
-        return self.subject.partition(" ")[2].partition("/")[0]
+        return ObjectId.parse(self.subject).namespace
 
     @property
     def name(self) -> str:
         """The name of the object; "" if metrics have only counted it."""
-        return self.subject.partition("/")[2]
+        return ObjectId.parse(self.subject).name
 
 
 class HarmCount(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,7 +1,7 @@
 """Reasons: what Kubernetes, KubeRay or the operator states about a failure."""
 
 import enum
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Self
 
 import msgspec
 
@@ -24,6 +24,17 @@ class ObjectId(NamedTuple):
     kind: str
     namespace: str
     name: str
+
+    @classmethod
+    def parse(cls, subject: str) -> Self:
+        """Read the subject of a request, a harm or a reason. A part that it lacks is "".
+
+        >>> ObjectId.parse("RayJob team/a")
+        ObjectId(kind='RayJob', namespace='team', name='a')
+        """
+        kind, _, key = subject.partition(" ")
+        namespace, _, name = key.partition("/")
+        return cls(kind, namespace, name)
 
 
 class Owner(enum.StrEnum):

@@ -157,12 +157,11 @@ def list_held_requests(requests: Iterable[Request], judge: Judge, now: float) ->
     for request in requests:
         if (first := request.held_since) is None or now - first < _HELD_SECONDS:
             continue
-        kind, _, key = request.subject.partition(" ")
-        namespace, _, name = key.partition("/")
-        top = judge.get_top(ObjectId(kind, namespace, name))
+        held = ObjectId.parse(request.subject)
+        top = judge.get_top(held)
         if request.terminating_pod:
             subject, match = (
-                ObjectId("Pod", namespace, request.terminating_pod),
+                ObjectId("Pod", held.namespace, request.terminating_pod),
                 Match(ReasonKind.FINALIZER_STAYS, _TERMINATING),
             )
         elif request.quote == SUSPEND_REMOVED:

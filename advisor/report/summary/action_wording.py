@@ -29,7 +29,7 @@ from advisor.model.finding import Question, Severity
 from advisor.model.formatting import capitalise, format_clock, format_instant, format_setting, uncapitalise
 from advisor.model.incident import Incident
 from advisor.model.inputs.change import ChangedSetting
-from advisor.model.reason import KnownBug
+from advisor.model.reason import KnownBug, ObjectId
 from advisor.model.report import Report
 from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, SETTINGS, SettingName
 from advisor.report.summary.incident_wording import name_holders
@@ -296,8 +296,7 @@ def _add_holders(worded: ActionText, holding: Holding, incident: Incident, repor
 
 def _make_describe_command(subject: str) -> str:
     """Turn "RayJob team/a" into "kubectl describe rayjob/a --namespace=team", quoted for a shell."""
-    kind, _, full_name = subject.partition(" ")
-    namespace, _, name = full_name.partition("/")
+    kind, namespace, name = ObjectId.parse(subject)
     return shlex.join(("kubectl", "describe", f"{kind.lower()}/{name}", f"--namespace={namespace}"))
 
 

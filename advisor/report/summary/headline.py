@@ -32,7 +32,7 @@ from advisor.model.formatting import (
 )
 from advisor.model.incident import Incident
 from advisor.model.inputs.change import CausingChange
-from advisor.model.reason import Reason, State
+from advisor.model.reason import ObjectId, Reason, State
 from advisor.model.report import Report
 from advisor.model.signal import Unit
 from advisor.model.signals import KeyLoad
@@ -364,19 +364,12 @@ def _describe_objects_of_reason(reason: Reason) -> list[str]:
         return [f"every object that the operator manages{runs_as}"]
     if reason.objects == (UNNAMED,):
         return []
-    namespaces = {_get_namespace(subject) for subject in reason.objects if "/" in subject}
+    namespaces = {ObjectId.parse(subject).namespace for subject in reason.objects if "/" in subject}
     if len(namespaces) <= 1:
         return [objects]
     # A reason keeps the names of only its first few objects. The other objects may be in further namespaces.
     at_least = "at least " if reason.object_count > len(reason.objects) else ""
     return [f"{objects}, in {at_least}{len(namespaces)} namespaces"]
-
-
-def _get_namespace(subject: str) -> str:
-    """Return "team" for "RayJob team/a"."""
-    _, _, full_name = subject.partition(" ")
-    namespace, _, _ = full_name.partition("/")
-    return namespace
 
 
 def _describe_stuck_groups(groups: tuple[UnreadyGroup, ...]) -> list[str]:

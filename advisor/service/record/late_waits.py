@@ -17,6 +17,7 @@ from typing import Final
 
 from advisor.delay.measure import LateWait
 from advisor.model.incident import Request
+from advisor.model.reason import ObjectId
 
 _GROUPS_PER_DOUBLING: Final = 8
 """Waits are joined only if their lengths are in the same group of a logarithmic scale. With eight groups for each
@@ -102,7 +103,4 @@ def count_by_namespace(waits: Iterable[LateWait]) -> dict[str, int]:
 
 
 def _get_namespace(request: Request) -> str:
-    """Return "team" for a request about "RayJob team/a"."""
-    _, _, full_name = request.subject.partition(" ")
-    namespace, _, _ = full_name.partition("/")
-    return namespace
+    return ObjectId.parse(request.subject).namespace
