@@ -11,7 +11,7 @@ from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.analysis.whatif.leading_load import apply_values
 from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
 from advisor.analysis.whatif.scenario import analyse_input, encode_snapshot, take_snapshot
-from advisor.report.forecast_wording import format_forecast
+from advisor.report.forecast_wording import format_forecast, format_roughly
 from advisor.report.rendering.json_report import render_json
 from advisor.report.summary.entries import describe_gain
 from advisor.sources.recordings.recording import RecordingSource
@@ -44,11 +44,15 @@ def ask_what_if(world, values):
 
 
 def check_fold(shown, leading):
-    """The folded figures show the gain of the forecast, or the page says that they are of another load."""
-    is_other_load = "Another load" in shown.text
-    assert is_other_load == (leading.readiness is not None)
-    if not is_other_load and leading.published.seconds < leading.published.now_seconds / 2:
-        assert next(row[-1] for row in shown.rows if row[0] == "mean queue wait").startswith(("-", "less"))
+    """The folded figures are those of the headline's load, and show the gain of its forecast."""
+    forecast = leading.published
+    rows = {title: figures for title, *figures in shown.rows}
+    if leading.readiness is not None:
+        delays = [format_roughly(forecast.now_seconds), format_forecast(forecast)]
+        assert rows[f"mean operator delay of {leading.name}"] == delays
+        assert "mean queue wait" not in rows
+    elif forecast.seconds < forecast.now_seconds / 2:
+        assert rows["mean queue wait"][-1].startswith(("-", "less"))
 
 
 @pytest.mark.untraced

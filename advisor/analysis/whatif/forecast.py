@@ -141,7 +141,8 @@ def _add_forecast(cell: SettingsCell, scenario: Scenario, request: ForecastReque
     if scenario.leading is None:
         return cell
     settings = replace(scenario.settings, **_get_axes(cell))
-    return msgspec.structs.replace(cell, forecast=scenario.leading.forecast(settings, has_interval=request.draws > 0))
+    delay = scenario.leading.forecast(settings, has_interval=request.draws > 0)
+    return msgspec.structs.replace(cell, forecast=delay, capability=scenario.leading.estimate_capability(settings))
 
 
 def _result(

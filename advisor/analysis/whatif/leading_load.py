@@ -22,7 +22,7 @@ from advisor.model.advice import Capacity, DelayForecast
 from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy, with_finite_values
 from advisor.model.inputs.settings import Settings
-from advisor.model.readiness import Readiness
+from advisor.model.readiness import Capability, Readiness
 from advisor.model.report import Report
 from advisor.model.setting_table import FLAG_SETTINGS, SettingName
 from advisor.model.setting_values import UNLIMITED, SettingValues
@@ -63,16 +63,22 @@ class LeadingLoad(msgspec.Struct, frozen=True, kw_only=True):
             return self.readiness is None
         return self.kept.model.window.overlap(window.start, window.end) > 0.0
 
+    def estimate_capability(self, settings: OperatorSettings) -> Capability | None:
+        """Return what the operator can take with these settings; None unless the day is quiet."""
+        if self.readiness is None:
+            return None
+        costs, count = self.readiness.costs, self.readiness.burst_count
+        values = _get_values(settings).with_values({SettingName.BURST: settings.burst})
+        return estimate_capability(costs, count, values, self.objective, self.policy)
+
     def forecast(self, settings: OperatorSettings, *, has_interval: bool = True) -> DelayForecast | None:
         """Return the mean operator delay with these settings; None if the recommendation's method cannot tell."""
         values = _get_values(settings)
         recommended = _get_values(apply_values(self.present, self.recommended))
         if self.published is not None and values == recommended:
             return self.published
-        if self.readiness is not None:
-            costs, count = self.readiness.costs, self.readiness.burst_count
-            values[SettingName.BURST] = settings.burst
-            capability = estimate_capability(costs, count, values, self.objective, self.policy)
+        capability = self.estimate_capability(settings)
+        if self.readiness is not None and capability is not None:
             return make_burst_forecast(self.readiness, capability)
         if self.kept is None:
             return None

@@ -87,6 +87,7 @@ def read_advised(report: Report, leading: LeadingLoad | None = None) -> Advised:
         summary="" if report.recommendation is None else summarise_recommendation(report.recommendation),
         load="" if leading is None else leading.name,
         forecast=None if leading is None else leading.published,
+        readiness=None if leading is None else leading.readiness,
     )
 
 

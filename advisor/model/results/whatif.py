@@ -5,6 +5,7 @@ from typing import Literal
 import msgspec
 
 from advisor.model.advice import DelayForecast
+from advisor.model.readiness import Capability, Readiness
 
 
 class Interval(msgspec.Struct, frozen=True, kw_only=True):
@@ -40,6 +41,7 @@ class SettingsCell(msgspec.Struct, frozen=True, kw_only=True):
     estimates: tuple[Interval, ...]
     # The operator delay of ``advised.load``, by the recommendation's method; null where that method cannot tell.
     forecast: DelayForecast | None = None
+    capability: Capability | None = None  # what the operator can take with these settings; only on a quiet day
 
     def estimate(self, quantity: str) -> Interval | None:
         """Return one quantity; None if it did not occur."""
@@ -97,6 +99,7 @@ class Advised(msgspec.Struct, frozen=True, kw_only=True):
     load: str = ""  # the name of the load for which the recommendation gives its forecast
     forecast: DelayForecast | None = None  # that forecast
     is_other_load: bool = False  # whether the other figures of the result are of another load than that
+    readiness: Readiness | None = None  # on a quiet day, when that load is the reference burst
 
 
 class WhatIf(msgspec.Struct, frozen=True, kw_only=True):

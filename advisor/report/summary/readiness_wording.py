@@ -9,7 +9,7 @@ from advisor.advice.readiness.burst import round_count
 from advisor.knowledge.defaults import GATEKEEPER_TIMEOUT_SECONDS
 from advisor.model.advice import Recommendation, Risk
 from advisor.model.formatting import format_setting, format_value, mention_setting
-from advisor.model.readiness import Costs, Readiness
+from advisor.model.readiness import Capability, Costs, Readiness
 from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.report.document_model import Block, Code, Paragraph
@@ -38,8 +38,12 @@ def describe_capability(recommendation: Recommendation) -> str:
     if not present.burst_count:
         return f"Even a single {costs.kind} of {pods} is expected to be late. {subject} can take {steady}."
     burst = f"{format_estimate(present.burst_count, costs)} {costs.kind}s of {pods} at the same time"
-    limit = _LIMITS.get(present.limit) or mention_setting(present.limit)
-    return f"{subject} can take {burst}, {steady}. A burst is first held up by {limit}."
+    return f"{subject} can take {burst}, {steady}. A burst is first held up by {name_limit(present)}."
+
+
+def name_limit(capability: Capability) -> str:
+    """Name what holds a burst up first, as a part of a sentence."""
+    return _LIMITS.get(capability.limit) or mention_setting(capability.limit)
 
 
 def describe_burst(recommendation: Recommendation) -> str:

@@ -22,6 +22,7 @@ from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Direction
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, capitalise, describe_quantity, format_value, mention_setting
+from advisor.model.readiness import Capability, Readiness
 from advisor.model.report import Report
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
 from advisor.model.setting_table import FLAG_SETTINGS, SETTINGS, SettingName
@@ -38,7 +39,9 @@ from advisor.report.document_model import (
     Span,
     Table,
 )
+from advisor.report.forecast_wording import format_forecast, make_burst_forecast, name_burst
 from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.report.summary.readiness_wording import format_estimate, name_limit
 
 _QUANTITIES: Final = (
     "queue_wait_seconds_mean",
@@ -83,13 +86,9 @@ def result_sections(
     `link` returns the URL that selects a cell of the map, `selected` is the name of the selected one.
     """
     now, then = _get_cells(answer)
-    if limitations := list(_list_limitations(now, then, around, report)):
+    if limitations := list(_list_limitations(answer, around, report)):
         yield Section("Limitations", [Bullets(limitations)], "guards")
-    figures = Fold("Queue wait, time until ready and use of resources", list(_prediction(answer, now, then)))
-    if other_load := describe_other_load(answer):
-        yield Section("Another load: the last observed", [Paragraph(other_load), figures], "prediction")
-    else:
-        yield Section("Other figures", [figures], "prediction")
+    yield Section("Other figures", [_show_figures(answer, now, then)], "prediction")
     if around is not None:
         yield from _render_alternatives(answer, around, link, selected)
     yield Section("Basis of the model", [Fold("The simulated load and its parameters", list(_basis(answer)))], "basis")
@@ -98,6 +97,35 @@ def result_sections(
 def name_cell(cell: SettingsCell) -> str:
     """Return the name of a cell in URLs."""
     return f"{cell.concurrency}-{format_qps(cell.qps)}".replace(" ", "")
+
+
+def _show_figures(answer: WhatIf, now: SettingsCell, then: SettingsCell) -> Block:
+    """Return further figures for the load of the headline, and never those of another load."""
+    readiness = None if answer.advised is None else answer.advised.readiness
+    if readiness is not None and then.capability is not None:
+        return Fold("What the operator can take", [_compare_capabilities(readiness, then.capability)])
+    if other_load := describe_other_load(answer):
+        return Paragraph(other_load)
+    return Fold("Queue wait, time until ready and use of resources", list(_prediction(answer, now, then)))
+
+
+def _compare_capabilities(readiness: Readiness, new: Capability) -> Table:
+    before, after = (_describe_capability(readiness, capability) for capability in (readiness.present, new))
+    rows = [(title, text, after[title]) for title, text in before.items()]
+    return Table("Current and new settings", ("", "current settings", "new settings"), rows)
+
+
+def _describe_capability(readiness: Readiness, capability: Capability) -> dict[str, str]:
+    costs = readiness.costs
+    delay = make_burst_forecast(readiness, capability)
+    return {
+        f"mean operator delay of {name_burst(readiness)}": format_forecast(delay),
+        "the last of that burst are": "in time" if capability.meets_objective else "late",
+        "a burst is first held up by": name_limit(capability),
+        f"{costs.kind}s that can come at the same time": format_estimate(capability.burst_count, costs),
+        f"{costs.kind}s that can come each minute": format_estimate(capability.per_minute, costs),
+        f"running {costs.polled_kind}s that it can poll": format_estimate(capability.running_count, costs),
+    }
 
 
 def _prediction(answer: WhatIf, now: SettingsCell, then: SettingsCell) -> Iterator[Block]:
@@ -143,10 +171,9 @@ def _includes(interval: Interval, value: float) -> bool:
     return interval.low is not None and interval.high is not None and interval.low <= value <= interval.high
 
 
-def _list_limitations(
-    now: SettingsCell, then: SettingsCell, around: WhatIf | None, report: Report | None
-) -> Iterator[str]:
+def _list_limitations(answer: WhatIf, around: WhatIf | None, report: Report | None) -> Iterator[str]:
     """Yield sentences about limitations and objections."""
+    now, then = _get_cells(answer)
     has_own_range = then.forecast is not None  # the answer says how sure it is
     if then.is_beyond and not has_own_range:
         yield (
@@ -162,7 +189,8 @@ def _list_limitations(
         yield "Some clusters were not ready when the simulation ended: the means leave out the slowest."
     if report is not None and _is_recommended(then, report):
         return
-    yield from _without_gain(then, around)
+    if not describe_other_load(answer):
+        yield from _without_gain(then, around)
     if report is not None:
         yield from _advice(report, now, then)
 
