@@ -1,6 +1,7 @@
 """Overrides on the command line: version and arguments of the operator."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -39,7 +40,8 @@ def test_a_release_newer_than_all_known_is_treated_as_the_newest(
     assert run("analyze", *options, "--version", version) == 0
     text = capsys.readouterr().out
     assert run("analyze", *options, "--version", latest().series) == 0
-    newest = capsys.readouterr().out
+    # The note on the release takes a line, for which the short report leaves out the entry "Needed".
+    newest = re.sub(r"\nNeeded .*", "", capsys.readouterr().out)
     assert text.partition("\nData ")[0] == newest.partition("\nData ")[0] != ""
     assert text.count("treated as") == 1
     assert " ".join(text.split()) == Mentions(f"operator {version} ... treated as {latest().series}")

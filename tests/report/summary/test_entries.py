@@ -19,6 +19,7 @@ from advisor.report.summary import (
     entries,
 )
 from advisor.report.summary.action_wording import ActionText
+from advisor.report.summary.entry_parts import EXTRA_RANK, IMPORTANT_RANK, USEFUL_RANK
 from tests.advice.built_loads import build_advice, build_capacity
 from tests.analysis.rule_tables import table
 from tests.analysis.standing.scenes import make_hard, make_occurrence
@@ -188,8 +189,9 @@ STEPS = (AdvisedInstruction.RAISE_QPS, "kubectl get", "look", "ask")
         ),
         "single change": (advise(), "Needed", []),
         "limit": (advise(next_limit="the server"), "Limit", ["The server."]),
-        "risk": (advise(risk=RISK), "Risk", ["errors", "--qps 5"]),
-        "no way back": (advise(risk=replace(RISK, rollback={})), "Risk", ["!go back"]),
+        "risk": (advise(risk=RISK), "Risk", ["may hurt"]),
+        "way back": (advise(risk=RISK), "Check", ["errors", "--qps 5"]),
+        "no way back": (advise(risk=replace(RISK, rollback={})), "Check", ["errors", "!go back"]),
         "assumed": ({"profile": ProfileUsed(name="", title="", why="", is_assumed=True)}, "Assumed", ["--profile"]),
         "recognised": ({"profile": ProfileUsed(name="", title="", why="")}, "Assumed", []),
         "first patch": (advise(patches=PATCHES), "Patch", ["title 0|text 0", "!1"]),
@@ -214,13 +216,13 @@ def test_change_of_settings_comes_with_its_gain_risk_and_patch(parts, label, fac
     check_facts(read(make_report(**advise() | parts), label), facts)
 
 
-@table("workers, rank", {"step back": (1.0, 1), "step up": (10.0, 3)})
+@table("workers, rank", {"step back": (1.0, IMPORTANT_RANK), "step up": (10.0, EXTRA_RANK)})
 def test_limit_is_important_only_for_a_step_back(workers, rank):
     report = make_report(
         advice=build_advice(concurrency=workers), recommendation=make_recommendation(capacity=build_capacity(1))
     )
     ranks = {entry.title: entry.rank for entry in entries.make_entries(report)}
-    assert (ranks["Limit"], ranks["Patch"], ranks["Then"]) == (rank, 1, 2)
+    assert (ranks["Limit"], ranks["Patch"], ranks["Then"]) == (rank, IMPORTANT_RANK, USEFUL_RANK)
 
 
 def test_flags_of_an_action_are_marked_as_words():

@@ -3,6 +3,7 @@
 from msgspec.structs import replace
 
 from advisor.model.reason import ReasonKind
+from advisor.report.summary.entry_parts import IMPORTANT_RANK, USEFUL_RANK
 from advisor.report.summary.other_problems import make_past_problems, make_simultaneous_problems
 from tests.analysis.rule_tables import table
 from tests.diagnosis.built_phases import CPU, SLOW
@@ -50,7 +51,8 @@ def test_simultaneous_problems_go_on_or_ended_with_the_first(report, facts):
 
 
 def test_only_the_first_other_reason_is_important():
-    assert [entry.rank for entry in make_simultaneous_problems(make_report(reasons=REASONS))][:3] == [1, 2, 2]
+    ranks = [entry.rank for entry in make_simultaneous_problems(make_report(reasons=REASONS))]
+    assert ranks[:3] == [IMPORTANT_RANK, USEFUL_RANK, USEFUL_RANK]
 
 
 def with_periods(*periods, finding=FINDING, **parts):
