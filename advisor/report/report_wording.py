@@ -143,9 +143,14 @@ def format_preparation(readiness: FleetReadiness) -> str:
     parts = []
     for name in SIZING_SETTINGS:
         if name in values:
-            bound = "at least " if name == SettingName.CPU and readiness.is_cpu_minimum else ""
-            parts.append(f"{get_setting_name(name)} {bound}{format_setting(name, values[name])}")
+            value = _format_new_value(name, values[name], is_cpu_minimum=readiness.is_cpu_minimum)
+            parts.append(f"{get_setting_name(name)} {value}")
     return ", ".join(parts)
+
+
+def _format_new_value(name: str, value: float | None, *, is_cpu_minimum: bool) -> str:
+    bound = "at least " if name == SettingName.CPU and is_cpu_minimum else ""
+    return f"{bound}{format_setting(name, value)}"
 
 
 def format_setting_changes(advice: Advice | FleetVerdict) -> str:
@@ -182,11 +187,12 @@ def knob_rows(advice: Advice) -> list[KnobRow]:
     """Return the rows of the advice; none if no advice can be given."""
     if not any(knob.current is not None and knob.direction is not Direction.NO_NUMBER for _, knob in advice.knobs()):
         return []
+    is_cpu_minimum = bool(advice.min_cpu_cores)
     return [
         KnobRow(
             setting=get_setting_name(name),
             now=format_setting(name, knob.current, "not known"),
-            to_set=format_setting(name, knob.value) if knob.should_change else "",
+            to_set=_format_new_value(name, knob.value, is_cpu_minimum=is_cpu_minimum) if knob.should_change else "",
             direction=knob.direction,
             reason=knob.reason,
         )

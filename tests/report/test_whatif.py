@@ -151,8 +151,8 @@ def test_each_burst_and_limit_has_its_own_heat_map() -> None:
     figures = pictures(changed(cells=cells, smallest=None, best=()))
     captions = ["".join(figure.find("figcaption").itertext()) for figure in figures]
     assert captions == [
-        Mentions("burst 50, 1 cores"),
-        Mentions("burst 200, 1 cores"),
+        Mentions("burst 50, 1 core"),
+        Mentions("burst 200, 1 core"),
     ]
     assert [len(figure.findall("svg/rect")) for figure in figures] == [3, 3]
 

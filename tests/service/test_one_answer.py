@@ -6,14 +6,22 @@ import pytest
 import yaml
 
 from advisor.analysis import Options, load_source
+from advisor.analysis.engines.local import LocalEngine
 from advisor.analysis.fleet import summarise_report
+from advisor.analysis.whatif.forecast import ForecastRequest, forecast_settings
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.analysis.whatif.leading_load import apply_values
 from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
-from advisor.analysis.whatif.scenario import analyse_input, encode_snapshot, take_snapshot
+from advisor.analysis.whatif.scenario import analyse_input, encode_snapshot, scenario_from_workload, take_snapshot
+from advisor.model.formatting import format_value
+from advisor.model.results.whatif import Advised
 from advisor.report.forecast_wording import format_forecast, format_roughly
 from advisor.report.rendering.json_report import render_json
 from advisor.report.summary.entries import describe_gain
+from advisor.simulator.forecast import GridAxes
+from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.workload import Arrival, Workload
+from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
 from fakes.paths import ROOT
 from fakes.service.running_service import NOW
@@ -43,16 +51,20 @@ def ask_what_if(world, values):
         world.whatifs.stop(HANG_SECONDS)
 
 
-def check_fold(shown, leading):
+def check_fold(shown, report, leading):
     """The folded figures are those of the headline's load, and show the gain of its forecast."""
     forecast = leading.published
     rows = {title: figures for title, *figures in shown.rows}
     if leading.readiness is not None:
         delays = [format_roughly(forecast.now_seconds), format_forecast(forecast)]
         assert rows[f"mean operator delay of {leading.name}"] == delays
-        assert "mean queue wait" not in rows
+        assert "queue wait" not in shown.text.lower()
     elif forecast.seconds < forecast.now_seconds / 2:
         assert rows["mean queue wait"][-1].startswith(("-", "less"))
+    for predicted in report.predictions:
+        if predicted.simulated and predicted.quantity == "ready_seconds_mean":
+            *_, with_new_settings, _ = rows["mean time until ready"]
+            assert with_new_settings == format_value(predicted.then, predicted.unit)
 
 
 @pytest.mark.untraced
@@ -79,6 +91,9 @@ def test_every_channel_has_the_same_workers_and_forecast(recording, tmp_path, ca
     if workers is not None:
         assert f"reconcileConcurrency: {workers:g}\n" in f"{diagnosis}\n"
         assert f"concurrency {present_workers} \N{RIGHTWARDS ARROW} {workers:g}" in advisory
+    if report.advice.min_cpu_cores:
+        rows = page(world, "/reports/latest/one").rows
+        assert next(row[2] for row in rows if row[0] == "CPU limit").startswith("at least")
     if leading is None or leading.published is None:
         return
 
@@ -96,7 +111,7 @@ def test_every_channel_has_the_same_workers_and_forecast(recording, tmp_path, ca
     printed = " ".join(capsys.readouterr().out.split())
     world.store.set_whatif_snapshot("one", NOW, encode_snapshot(take_snapshot("one", loaded, report, leading)))
     told, shown = ask_what_if(world, values)
-    check_fold(shown, leading)
+    check_fold(shown, report, leading)
     for answer in (printed, told, shown.text):
         forecast, _, recommendation = answer.partition("Recommendation: ")
         assert leading.name in forecast
@@ -116,3 +131,21 @@ def test_unknown_cpu_limit_gets_the_minimum_that_the_forecast_needs():
     assert report.advice.min_cpu_cores == 1.0
     assert format_forecast(at_minimum) == format_forecast(above)
     assert at_default.seconds > 3 * at_minimum.seconds
+
+
+def test_simulated_figures_are_throttled_only_below_the_recommended_minimum():
+    """Without a known limit, a calibration may take most of a reconcile's time for CPU time."""
+    arrivals = tuple(Arrival(0.0, f"team/burst-{number}", workers=1) for number in range(10))
+    costly = WorkloadFile(
+        workload=Workload(arrivals=arrivals),
+        settings=OperatorSettings(10),
+        world=WorldParameters(reconcile_seconds=0.05),
+    )
+    advised = Advised(values={"cpu_cores": 0.5}, step="", has_problem=True)
+    scenario = replace(scenario_from_workload("burst", costly), advised=advised)
+    axes = GridAxes(concurrency=(10,), qps=(100.0,), cpu_limit_cores=(0.25, 0.5))
+    result = forecast_settings(
+        scenario, ForecastRequest(axes, draws=0, seed=1, wait_target_seconds=1.0), LocalEngine(1)
+    )
+    seconds = {cell.cpu_limit_cores: cell.estimate("ready_seconds_mean").value for cell in result.cells}
+    assert seconds[None] == seconds[0.5] < seconds[0.25]

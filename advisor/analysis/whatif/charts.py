@@ -10,8 +10,9 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from advisor.analysis.whatif.wording import format_qps
-from advisor.model.formatting import format_value, format_workers
+from advisor.model.formatting import format_setting, format_value, format_workers
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.report.chart_axes import Scale, value_ticks
 from advisor.report.rendering.markup import Markup, blocks, element, number
@@ -65,7 +66,8 @@ def draw_heat_maps(
     scale = (max(_MIN_SECONDS, min(waits)), max(_MIN_SECONDS, *waits))
     for index, (key, cells) in enumerate(list(slices.items())[:_MAX_MAPS]):
         burst, limit = key
-        parts = ("Mean queue wait by workers and QPS", burst, "" if limit is None else f"{limit:g} cores")
+        cores = "" if limit is None else format_setting(SettingName.CPU, limit)
+        parts = ("Mean queue wait by workers and QPS", burst, cores)
         caption = element("figcaption", element("strong", ", ".join(part for part in parts if part)))
         yield element(
             "figure", blocks([caption, _draw(_HeatMap(result, candidate, link), cells, scale, f"heat-{index}")])

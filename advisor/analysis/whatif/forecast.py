@@ -1,5 +1,6 @@
 """Forecasts of many settings on one load."""
 
+import math
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from random import Random
@@ -24,6 +25,7 @@ from advisor.model.results.whatif import (
     SettingsCell,
     WhatIf,
 )
+from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
 from advisor.simulator.forecast import (
     AXES,
@@ -116,13 +118,13 @@ def forecast_settings(
     progress(f"forecast 1 of {len(tasks)}")
     running = engine.run(
         GridForecaster(),
-        tasks,
+        [_lift_ample_limit(task, scenario) for task in tasks],
         lambda done, of: progress(f"forecast {min(done + 1, of)} of {of}"),
         weigh=forecast_weight,
     )
     try:
-        for place, result in running:
-            finished[place] = result  # one by one, so that an interrupt keeps the finished ones
+        for place, result in running:  # one by one, so that an interrupt keeps the finished ones
+            finished[place] = replace(result, settings=tasks[place].settings)
     except KeyboardInterrupt:
         if not finished:
             raise
@@ -134,6 +136,20 @@ def forecast_settings(
         )
     except KeyboardInterrupt:
         raise WhatIfInterruptedError(whole) from None
+
+
+def _lift_ample_limit(task: ForecastTask, scenario: Scenario) -> ForecastTask:
+    """Return a task without its CPU limit if the recommendation has found that limit to be enough, as it does itself.
+
+    A load that ran without a known limit is calibrated without regard to CPU time. Its model may take any work of a
+    reconcile for CPU time, and would then be throttled where the real operator is not.
+    """
+    if scenario.advised is None or any(point.settings.cpu_limit_cores for point in scenario.points):
+        return task
+    ample_cores = scenario.advised.values.get(SettingName.CPU, math.inf)
+    if (task.settings.cpu_limit_cores or math.inf) < ample_cores:
+        return task
+    return replace(task, settings=replace(task.settings, cpu_limit_cores=None))
 
 
 def _add_forecast(cell: SettingsCell, scenario: Scenario, request: ForecastRequest) -> SettingsCell:

@@ -85,7 +85,7 @@ def describe_recommendation(advised: Advised) -> str:
     if advised.forecast is not None:
         sentences.append(f"The delay of {advised.load} is then {format_forecast(advised.forecast)}.")
     if advised.has_problem and not advised.values:
-        sentences.insert(0, advised.step)
+        sentences.insert(0, f"The report has found a problem. {advised.step}")
     return " ".join(sentences)
 
 
@@ -126,9 +126,15 @@ def has_leading_delays(result: WhatIf) -> bool:
     return any(cell.forecast is not None for cell in result.cells if not cell.is_now)
 
 
+def is_of_other_load(result: WhatIf) -> bool:
+    """Whether the simulated figures are of another load than the delays, which are of the recommendation's load."""
+    has_forecast = any(cell.forecast is not None for cell in result.cells)
+    return has_forecast and result.advised is not None and result.advised.is_other_load
+
+
 def describe_other_load(result: WhatIf) -> str:
     """Say that only the delay is that of the recommendation's load; "" if all figures are of one load."""
-    if result.advised is None or not result.advised.is_other_load or not has_leading_delays(result):
+    if result.advised is None or not is_of_other_load(result):
         return ""
     return (
         f"Only the operator delay is forecast for {result.advised.load}. All other figures are for the load that was "

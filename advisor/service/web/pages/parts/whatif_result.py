@@ -11,17 +11,24 @@ from advisor.analysis.whatif.wording import (
     INTERVAL_NOTE,
     describe_calibration,
     describe_load,
-    describe_other_load,
     describe_settings,
     describe_unfinished,
     format_interval,
     format_qps,
+    is_of_other_load,
     make_parameter_rows,
 )
 from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Direction
 from advisor.model.finding import Severity
-from advisor.model.formatting import UNKNOWN, capitalise, describe_quantity, format_value, mention_setting
+from advisor.model.formatting import (
+    UNKNOWN,
+    capitalise,
+    describe_quantity,
+    format_setting,
+    format_value,
+    mention_setting,
+)
 from advisor.model.readiness import Capability, Readiness
 from advisor.model.report import Report
 from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
@@ -88,7 +95,13 @@ def result_sections(
     now, then = _get_cells(answer)
     if limitations := list(_list_limitations(answer, around, report)):
         yield Section("Limitations", [Bullets(limitations)], "guards")
-    yield Section("Other figures", [_show_figures(answer, now, then)], "prediction")
+    readiness = None if answer.advised is None else answer.advised.readiness
+    if readiness is not None and then.capability is not None:
+        yield Section("What the operator can take", [_compare_capabilities(readiness, then.capability)], "prediction")
+    if is_of_other_load(answer):
+        return  # its figures and charts would contradict the headline
+    figures = Fold("Queue wait, time until ready and use of resources", list(_prediction(answer, now, then)))
+    yield Section("Other figures", [figures], "prediction")
     if around is not None:
         yield from _render_alternatives(answer, around, link, selected)
     yield Section("Basis of the model", [Fold("The simulated load and its parameters", list(_basis(answer)))], "basis")
@@ -97,16 +110,6 @@ def result_sections(
 def name_cell(cell: SettingsCell) -> str:
     """Return the name of a cell in URLs."""
     return f"{cell.concurrency}-{format_qps(cell.qps)}".replace(" ", "")
-
-
-def _show_figures(answer: WhatIf, now: SettingsCell, then: SettingsCell) -> Block:
-    """Return further figures for the load of the headline, and never those of another load."""
-    readiness = None if answer.advised is None else answer.advised.readiness
-    if readiness is not None and then.capability is not None:
-        return Fold("What the operator can take", [_compare_capabilities(readiness, then.capability)])
-    if other_load := describe_other_load(answer):
-        return Paragraph(other_load)
-    return Fold("Queue wait, time until ready and use of resources", list(_prediction(answer, now, then)))
 
 
 def _compare_capabilities(readiness: Readiness, new: Capability) -> Table:
@@ -189,7 +192,7 @@ def _list_limitations(answer: WhatIf, around: WhatIf | None, report: Report | No
         yield "Some clusters were not ready when the simulation ended: the means leave out the slowest."
     if report is not None and _is_recommended(then, report):
         return
-    if not describe_other_load(answer):
+    if not is_of_other_load(answer):
         yield from _without_gain(then, around)
     if report is not None:
         yield from _advice(report, now, then)
@@ -239,23 +242,24 @@ def _get_rate(cell: SettingsCell) -> float:
 
 def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selected: str) -> Iterator[Section]:
     now, then = _get_cells(answer)
-    of_load = ", for the last observed load" if describe_other_load(answer) else ""
     limit = then.cpu_limit_cores
     shown = _with_limit(around, limit)
     unfinished = describe_unfinished(around).replace("Interrupted", "Stopped at the time limit")
     notes = [] if around.is_complete else [Paragraph(unfinished, style="short")]
-    about = "Burst is twice the QPS" + ("." if limit is None else f", the CPU limit {limit:g} cores.")
+    about = "Burst is twice the QPS" + (
+        "." if limit is None else f", the CPU limit {format_setting(SettingName.CPU, limit)}."
+    )
     maps = blocks(draw_heat_maps(shown, None if then.is_now else (then.concurrency, then.qps), link))
     if maps:
         about += " Select a cell to see all its figures."
         content = [*notes, Html(element("div", maps, class_="charts")), Paragraph(about, is_note=True)]
-        yield Section(f"Queue wait by concurrency and QPS{of_load}", content, "map")
+        yield Section("Queue wait by concurrency and QPS", content, "map")
     cell = next((cell for cell in shown.cells if name_cell(cell) == selected), None)
     if cell is not None:
-        yield Section(f"The selected settings{of_load}", list(_prediction(answer, now, cell)), "cell")
+        yield Section("The selected settings", list(_prediction(answer, now, cell)), "cell")
     curves = blocks(_curves(shown, now, then))
     if curves:
-        yield Section(f"By concurrency{of_load}", [*notes, Html(element("div", curves, class_="charts"))], "curves")
+        yield Section("By concurrency", [*notes, Html(element("div", curves, class_="charts"))], "curves")
 
 
 def _with_limit(around: WhatIf, limit: float | None) -> WhatIf:
