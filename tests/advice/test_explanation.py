@@ -187,17 +187,17 @@ def test_only_a_higher_limit_of_throughput_has_a_risk(values):
     ("limit", "values", "has_calls", "dangers"),
     [
         (None, {"concurrency": 8.0}, False, []),
-        (None, {"concurrency": 8.0}, True, ["services"]),
+        (None, {"concurrency": 8.0}, True, ["service"]),
         (0.5, {"qps": 200.0}, True, []),
         (0.5, {"cpu_cores": 2.0}, False, ["node"]),
-        (None, {"cpu_cores": 2.0}, False, ["node", "not known"]),
+        (None, {"cpu_cores": 2.0}, False, ["node"]),
     ],
 )
 def test_risk_names_the_dangers_of_the_raised_settings_and_their_known_old_values(limit, values, has_calls, dangers):
     present = PRESENT | ({"cpu_cores": limit} if limit else {})
     load = build_load(build_queue(waits_for_calls=has_calls))
     risk = explanation.describe_risk(build_advice(present, **values), load)
-    assert [danger for danger in ("services", "node", "not known") if danger in risk.summary] == dangers
+    assert [danger for danger in ("service", "node") if danger in risk.summary] == dangers
     assert risk.rollback == {name: present[name] for name in values if name in present}
 
 

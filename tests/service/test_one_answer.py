@@ -140,6 +140,7 @@ def test_simulated_figures_are_throttled_only_below_the_recommended_minimum():
         workload=Workload(arrivals=arrivals),
         settings=OperatorSettings(10),
         world=WorldParameters(reconcile_seconds=0.05),
+        seed=1,
     )
     advised = Advised(values={"cpu_cores": 0.5}, step="", has_problem=True)
     scenario = replace(scenario_from_workload("burst", costly), advised=advised)
