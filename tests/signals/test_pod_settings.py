@@ -54,6 +54,15 @@ def test_all_settings_change_together_with_the_leader(
     assert observed.signals(window).controllers[0].configured_concurrency.value == workers
 
 
+@pytest.mark.parametrize(
+    ("limits", "cores"), [({"memory_bytes": 2**29}, 0.0), ({"memory_bytes": 2**29, "cpu_cores": 0.5}, 0.5), ({}, None)]
+)
+def test_pod_with_only_a_memory_limit_is_known_to_have_no_cpu_limit(limits, cores):
+    times = range(0, 101, 10)
+    observed = observations([*leading(times, 1, pod="one"), *exported("one", times, **limits)])
+    assert observed.settings(Window(0.0, 100.0)).cpu_limit_cores.value == cores
+
+
 def test_change_of_qps_alone_is_a_rollout_and_the_sidecar_is_no_process_of_the_operator() -> None:
     observed = observations(
         [

@@ -15,7 +15,7 @@ from advisor.model.inputs.source_data import ObjectChange, Series, SeriesStore
 from advisor.model.reason import OPERATOR_KIND, Statement, StatementSource
 from advisor.model.setting_table import RESOURCE_LIMITS, SETTINGS
 from advisor.model.signal import Window
-from advisor.signals.metrics.pod_settings import list_newest
+from advisor.signals.metrics.pod_settings import NO_LIMIT, list_newest
 from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, Gauge, get_usual_pause, merge_times, sum_gauges
 from advisor.signals.samples.instances import get_instance
 from advisor.signals.samples.series_names import CONTAINER_INFO, LAST_EXIT, OOM_KILLED, RESTARTS, SERIES, Scope
@@ -26,7 +26,6 @@ PERIODS: Final = "container_cpu_cfs_periods_total"
 _WORKERS: Final = "controller_runtime_max_concurrent_reconciles"
 _NAMES: Final = tuple(name for name, family in SERIES.items() if family.scope is Scope.CONTAINER)
 _LIMIT_SETTINGS: Final = {SETTINGS[name].resource: name for name in RESOURCE_LIMITS}
-_NO_LIMIT: Final = 0.0
 
 
 class ContainerSeries:
@@ -103,7 +102,7 @@ class ContainerSeries:
         gauges = {}
         for pod in sorted(described.keys() - limited):
             times = merge_times(series.times for series in described[pod])
-            gauges[pod] = Gauge(times, [_NO_LIMIT] * len(times))
+            gauges[pod] = Gauge(times, [NO_LIMIT] * len(times))
         return gauges
 
 

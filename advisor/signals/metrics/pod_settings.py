@@ -11,10 +11,12 @@ from typing import Final, NamedTuple, TypeVar
 from advisor.knowledge.versions import parse_release
 from advisor.model.inputs.change import Rollout, list_value_changes
 from advisor.model.inputs.source_data import Series, SeriesStore
-from advisor.model.setting_table import RESOURCE_LIMITS
+from advisor.model.setting_table import RESOURCE_LIMITS, SettingName
 from advisor.model.signal import Window
 from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_POD_LABEL, OPERATOR_SETTING
 
+NO_LIMIT: Final = 0.0
+"""The CPU limit of a container that is known to have none."""
 _WORKERS: Final = "controller_runtime_max_concurrent_reconciles"
 """A series that only the leader has."""
 _T = TypeVar("_T")
@@ -70,6 +72,8 @@ class PodSettings:
             series.labels.get("setting", ""): series.values[max(0, series.index_at(time))]
             for series in _list_nearest(self._settings, name, time)
         }
+        if SettingName.MEMORY in values:  # the watcher exports all limits that are set
+            values.setdefault(SettingName.CPU, NO_LIMIT)
         version = _get_shared(tags)
         return PodValues(version if parse_release(version or "") is not None else None, values)
 
