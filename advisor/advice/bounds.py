@@ -65,8 +65,7 @@ def search_within(models: Sequence[LoadModel], limits: Limits, standing: Sizing,
     if chosen.concurrency > current.concurrency:
         chosen = complete_first_step(chosen, allowed[SettingName.CONCURRENCY], inputs.policy)
     if is_cpu_sized_last:
-        only_cpu = {**allowed, SettingName.CONCURRENCY: (chosen.concurrency,), SettingName.QPS: (chosen.qps,)}
-        chosen = search_settings(outcomes, only_cpu, inputs.policy)
+        chosen = _size_cpu(chosen, allowed[SettingName.CPU], outcomes, inputs.policy)
     return _drop_needless_limit(chosen, allowed, limits, inputs)
 
 
@@ -75,6 +74,12 @@ def _may_lack_cpu_limit(models: Sequence[LoadModel], inputs: AdviceInputs) -> bo
     if inputs.present.is_known(SettingName.CPU) or inputs.candidates or not models:
         return False
     return all(model.load.rulings.cpu_cores.is_untried for model in models)
+
+
+def _size_cpu(chosen: Sizing, cores: Sequence[float], outcomes: Sequence[Model], policy: Policy) -> Sizing:
+    """Return the chosen settings with one of some CPU limits: the lowest, unless a load gains noticeably from more."""
+    values = {SettingName.CONCURRENCY: (chosen.concurrency,), SettingName.QPS: (chosen.qps,), SettingName.CPU: cores}
+    return search_settings(outcomes, values, policy, kept=[chosen.with_value(SettingName.CPU, cores[0])])
 
 
 def _can_stay(
