@@ -545,7 +545,7 @@ def _rule_on_cpu(diagnosis: Diagnosis) -> Ruling:
         # A limit of 0 means that there is none, and None that it is unknown. An unknown limit that has not
         # throttled few workers may still throttle many.
         if limit_cores is not None:
-            return Ruling(Effect.USELESS, "no CPU limit is known")
+            return Ruling(Effect.USELESS, "the operator has no CPU limit")
         return Ruling(Effect.POSSIBLE, "no CPU limit is known", is_untried=throttled_ratio == 0.0)
     if not causes.is_cpu_bound(diagnosis.case):
         return Ruling(Effect.POSSIBLE, "CPU is not the limit")

@@ -139,7 +139,7 @@ def forecast_settings(
 
 
 def _lift_ample_limit(task: ForecastTask, scenario: Scenario) -> ForecastTask:
-    """Return a task without its CPU limit if the recommendation has found that limit to be enough, as it does itself.
+    """Return a task without its CPU limit if that is at least the recommended minimum, as in a report's forecast.
 
     A load that ran without a known limit is calibrated without regard to CPU time. Its model may take any work of a
     reconcile for CPU time, and would then be throttled where the real operator is not.
