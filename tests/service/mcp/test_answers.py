@@ -73,7 +73,7 @@ def test_partial_evidence_gives_candidates_and_what_to_ask(tmp_path):
 
 @pytest.mark.long
 def test_the_patch_has_the_requested_form(saturated):
-    assert "```\nreconcileConcurrency: 10\n```" in saturated("diagnose", {"patch": None})
+    assert "```\nreconcileConcurrency: 10\nresources:\n" in saturated("diagnose", {"patch": None})
     assert "kind: Deployment" in saturated("diagnose", {"patch": "kustomize"})
 
 
