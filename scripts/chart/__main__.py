@@ -1,7 +1,7 @@
 """Write the generated files of the Helm chart, or check them: ``python -m scripts.chart [--check]``.
 
-Helm reads only files in the chart, so rules and dashboards are copied into it. The schema and the README's table of
-values come from ``values.yaml`` and its comments.
+Helm reads only files in the chart, so rules and dashboards are copied into it. The schema, the defaults of missing
+keys and the README's table of values come from ``values.yaml`` and its comments.
 """
 
 import argparse
@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from scripts.chart.commented import CHART, Value, documented, read_values
-from scripts.chart.schema import schema
+from scripts.chart.schema import find_defaults, schema
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
 from scripts.rules.recording import FORMER_NAMES
 from scripts.rules.rendering import GUIDE, Settings, dump, plain
@@ -42,6 +42,7 @@ def files() -> Iterator[tuple[str, str]]:
     yield "files/rules.yaml", _rules()
     for path in sorted((_ROOT / "dashboards").glob("*.json")):
         yield f"files/dashboards/{path.name}", path.read_text(encoding="utf-8")
+    yield "files/defaults.json", json.dumps(find_defaults(values), indent=1) + "\n"
     yield "values.schema.json", json.dumps(schema(values), indent=1) + "\n"
     yield "README.md", filled((CHART / "README.md").read_text(encoding="utf-8"), values)
 

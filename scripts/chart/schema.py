@@ -19,21 +19,7 @@ ANY_MAP: Final[Shape] = {"type": "object"}
 NOT_IN_VALUES: Final = ("enabled",)
 """Top-level keys that the chart does not use itself: parent charts disable it with ``enabled``."""
 _PARTIAL: Final = frozenset({"config", "resources", "strategy"})
-"""Mappings in which keys are optional."""
-_OPTIONAL: Final = frozenset(
-    {
-        "monitoring.platform",
-        "operator.metricsPortName",
-        "serve.notify.useProxy",
-        "serve.pathPrefix",
-        "watcher.apiServerMetrics",
-        "watcher.webhookConfigurations",
-        "watcher.login",
-        "watcher.login.key",
-        "watcher.rayLogs",
-    }
-)
-"""Keys that the templates do without, since `helm upgrade --reuse-values` of an earlier release lacks them."""
+"""Mappings in which a missing key means "not set", and not "the default"."""
 
 
 def section(**properties: Shape) -> Shape:
@@ -198,11 +184,9 @@ _READ_RULE: Final = section(
 
 
 def schema(values: list[Value]) -> Shape:
-    """Return the whole schema. Descriptions come from the comments; keys are required."""
+    """Return the whole schema, with descriptions from the comments. It requires no key; see `find_defaults`."""
     # A copy, since schemas of values are shared.
     whole: Shape = _ordered(section(**_top()))
-    defaults = {value.path[0]: value.value for value in values if len(value.path) == 1}
-    _require(whole, defaults)
     for value in values:
         if value.comment:
             _at(whole, value.path)["description"] = value.comment
@@ -210,13 +194,28 @@ def schema(values: list[Value]) -> Shape:
     return {**head, **_ordered(whole)}
 
 
-def _require(shape: Shape, defaults: Mapping[str, Any], prefix: str = "") -> None:
-    """Make keys required: Helm removes values that a user sets to null, and the templates need every key."""
-    shape["required"] = [key for key in defaults if prefix + key not in _OPTIONAL]
-    for key, value in defaults.items():
+def find_defaults(values: list[Value]) -> dict[str, Any]:
+    """Return what the templates use in place of missing keys.
+
+    `helm upgrade --reuse-values` replaces ``values.yaml`` with that of the installed release, which lacks each newer
+    key. Helm also removes a key that the user sets to null. Mappings such as ``resources`` are empty here, so that
+    null still removes an entry from them.
+    """
+    top_values = {value.path[0]: value.value for value in values if len(value.path) == 1}
+    return _find_section_defaults(section(**_top()), top_values)
+
+
+def _find_section_defaults(shape: Shape, values: Mapping[str, Any]) -> dict[str, Any]:
+    defaults = {}
+    for key, value in values.items():
         inner = shape["properties"][key]
-        if isinstance(value, dict) and "properties" in inner and key not in _PARTIAL:
-            _require(inner, value, f"{prefix}{key}.")
+        if not isinstance(value, dict):
+            defaults[key] = value
+        elif "properties" in inner and key not in _PARTIAL:
+            defaults[key] = _find_section_defaults(inner, value)
+        else:
+            defaults[key] = {}
+    return defaults
 
 
 def _at(whole: Shape, path: tuple[str, ...]) -> Shape:

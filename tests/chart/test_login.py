@@ -53,7 +53,6 @@ def list_created_secrets(commands: str) -> dict[tuple[str, str, str], str]:
     ("login", "expected"),
     [
         ({"existingSecret": "a", "key": "b"}, [("a", "b")] * 2),
-        # What helm upgrade --reuse-values of an earlier release gives.
         ({"existingSecret": "a", "key": None}, [("a", "token")] * 2),
         (None, []),
         ({}, []),

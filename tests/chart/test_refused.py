@@ -65,8 +65,6 @@ BY_SCHEMA: Final[list[tuple[dict[str, Any], str]]] = [
     ({"operator.namespace": "Ray"}, "at '/operator/namespace': 'Ray' does not match pattern"),
     ({"operator.watchNamespaces": "team-a"}, "at '/operator/watchNamespaces': got string, want array"),
     ({"operator.watchNamespaces": [""]}, "at '/operator/watchNamespaces/0': "),
-    ({"operator.selectorLabels": None}, "at '/operator': missing property 'selectorLabels'"),
-    ({"serve.login": None}, "at '/serve': missing property 'login'"),
     ({"operator.cpuLimit": "100m"}, "at '/operator/cpuLimit': got string, want number"),
     ({"operator.metricsUrl": "kuberay-operator:8080"}, "at '/operator/metricsUrl': "),
     ({"operator.version": "latest"}, "at '/operator/version': 'latest' does not match pattern"),

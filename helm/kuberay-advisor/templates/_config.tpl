@@ -2,9 +2,9 @@
 {{- define "kuberay-advisor.secrets" -}}/var/run/secrets/kuberay-advisor{{- end }}
 {{- define "kuberay-advisor.history" -}}/var/lib/kuberay-advisor{{- end }}
 
-{{/* The token of the watcher's or sidecar's login, as one of the files below in JSON; {} without a login. Earlier releases' values lack it. */}}
+{{/* The token of the watcher's or sidecar's login, as one of the files below in JSON; {} without a login. */}}
 {{- define "kuberay-advisor.watcherLogin" -}}
-{{- $login := .Values.watcher.login | default dict }}
+{{- $login := .Values.watcher.login }}
 {{- $file := dict "name" "watcher-login" "kind" "secret" "from" $login.existingSecret "items" (list (dict "key" ($login.key | default "token") "path" "token")) }}
 {{- toJson (ternary dict $file (empty $login.existingSecret)) }}
 {{- end }}

@@ -95,13 +95,13 @@ annotations:
 {{- end }}
 
 {{- define "kuberay-advisor.operatorMetrics" -}}
-{{- $scheme := ternary "http" "https" (empty (.Values.operator.secureMetrics).enabled) }}
+{{- $scheme := ternary "http" "https" (empty .Values.operator.secureMetrics.enabled) }}
 {{- default (printf "%s://%s.%s.svc:8080/metrics" $scheme .Values.operator.name (include "kuberay-advisor.operatorNamespace" .)) .Values.operator.metricsUrl }}
 {{- end }}
 
-{{/* operator.secureMetrics as JSON, with its defaults, which the values of earlier releases lack; {} unless it is enabled. */}}
+{{/* operator.secureMetrics as JSON, with defaults in place of its empty values; {} unless it is enabled. */}}
 {{- define "kuberay-advisor.secureMetrics" -}}
-{{- if (.Values.operator.secureMetrics).enabled }}
+{{- if .Values.operator.secureMetrics.enabled }}
 {{- $host := (urlParse (include "kuberay-advisor.operatorMetrics" .)).hostname }}
 {{- $ca := dict "existingConfigMap" "openshift-service-ca.crt" "key" "service-ca.crt" }}
 {{- mustMerge (deepCopy .Values.operator.secureMetrics) (dict "serverName" $host "ca" $ca "monitorToken" (dict "key" "token")) | toJson }}

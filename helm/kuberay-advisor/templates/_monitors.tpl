@@ -96,7 +96,7 @@ parts:
 
 {{/* The kind of the chart's monitors. */}}
 {{- define "kuberay-advisor.monitorKind" -}}
-{{- if eq (toString .Values.monitoring.platform) "google" }}PodMonitoring
+{{- if eq .Values.monitoring.platform "google" }}PodMonitoring
 {{- else if .Values.podMonitor.enabled }}PodMonitor
 {{- else }}ServiceMonitor
 {{- end }}

@@ -1,9 +1,11 @@
 {{/*
-Copies aliases, and the defaults that monitoring.kubePrometheusStack and monitoring.platform imply, to their places in .Values. Each
-template includes it first; it is idempotent. Renders nothing.
+Completes .Values: adds missing keys, copies aliases to their places, and sets what monitoring.kubePrometheusStack and monitoring.platform
+imply. Each template includes it first; it is idempotent. Renders nothing.
 */}}
 {{- define "kuberay-advisor.resolve" -}}
 {{- $values := .Values }}
+{{- /* With helm upgrade --reuse-values, the values are those of the installed release, which lack each newer key. */}}
+{{- include "kuberay-advisor.addMissing" (list $values (.Files.Get "files/defaults.json" | mustFromJson)) }}
 {{- /* ingress and persistence at the top, as most charts have them. */}}
 {{- range $name := list "ingress" "persistence" }}
 {{- $_ := mustMergeOverwrite (index $values.serve $name) (deepCopy (index $values $name)) }}
@@ -37,7 +39,7 @@ template includes it first; it is idempotent. Renders nothing.
 {{- end }}
 {{- $stack := $values.monitoring.kubePrometheusStack }}
 {{- $isWanted := not (empty (or $stack $values.monitoring.platform)) }}
-{{- $isGoogle := eq (toString $values.monitoring.platform) "google" }}
+{{- $isGoogle := eq $values.monitoring.platform "google" }}
 {{- /* With other monitors everything would be scraped twice, and only the stack is known to have a Grafana. */}}
 {{- $implied := dict "serviceMonitor" (and $isWanted (not $isGoogle) (not $values.podMonitor.enabled)) "prometheusRule" $isWanted "dashboards" (not (empty $stack)) }}
 {{- range $name := list "serviceMonitor" "podMonitor" "prometheusRule" "dashboards" }}
@@ -64,14 +66,26 @@ template includes it first; it is idempotent. Renders nothing.
 {{- end }}
 {{- end }}
 
+{{/* Takes a list: values, and their defaults. Unlike merge, it keeps a value that is false, 0 or empty. */}}
+{{- define "kuberay-advisor.addMissing" -}}
+{{- $values := index . 0 }}
+{{- range $key, $default := index . 1 }}
+{{- if not (hasKey $values $key) }}
+{{- $_ := set $values $key $default }}
+{{- else if and $default (kindIs "map" $default) }}
+{{- include "kuberay-advisor.addMissing" (list (get $values $key) $default) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* Where readers reach the service, such as https://advisor.example.com; "" where no Ingress, route or notify.service_url says it. */}}
 {{- define "kuberay-advisor.address" -}}
 {{- $serve := .Values.serve }}
 {{- if $serve.enabled }}
 {{- if and $serve.ingress.enabled $serve.ingress.hosts }}
-{{- printf "%s://%s" (ternary "http" "https" (empty $serve.ingress.tls)) (first $serve.ingress.hosts) }}{{ $serve.pathPrefix | default "" }}
+{{- printf "%s://%s" (ternary "http" "https" (empty $serve.ingress.tls)) (first $serve.ingress.hosts) }}{{ $serve.pathPrefix }}
 {{- else if and $serve.httpRoute.enabled $serve.httpRoute.hostnames }}
-{{- printf "https://%s" (first $serve.httpRoute.hostnames) }}{{ $serve.pathPrefix | default "" }}
+{{- printf "https://%s" (first $serve.httpRoute.hostnames) }}{{ $serve.pathPrefix }}
 {{- else }}
 {{- dig "notify" "service_url" "" $serve.config | trimSuffix "/" }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{/* The head of a policy. Takes a list: the root, the component. */}}
 {{- define "kuberay-advisor.policyHead" -}}
 {{- $root := index . 0 -}}

@@ -2,7 +2,7 @@
 {{- $kind := include "kuberay-advisor.monitorKind" . }}
 {{- if and (ne $kind "PodMonitoring") (include "kuberay-advisor.monitorsOperator" .) }}
 {{- $namespace := include "kuberay-advisor.operatorNamespace" . }}
-{{- $port := .Values.operator.metricsPortName | default "http" }}
+{{- $port := .Values.operator.metricsPortName }}
 {{- $own := index .Values (untitle $kind) }}
 {{- /* As KubeRay's own chart makes it. Its series about objects have a label namespace of their own. */}}
 {{- $values := mustMerge (dict "scheme" "http" "honorLabels" true) (pick $own "interval" "scrapeTimeout" "relabelings" "metricRelabelings") }}

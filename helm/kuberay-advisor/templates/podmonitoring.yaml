@@ -5,7 +5,7 @@
 {{- if include "kuberay-advisor.monitorsOperator" . }}
 {{- $name := printf "%s-metrics" (.Values.operator.name | trunc 55 | trimSuffix "-") }}
 {{- $selector := include "kuberay-advisor.operatorLabels" . | fromYaml }}
-{{- $parts = append $parts (dict "name" $name "component" "" "port" (.Values.operator.metricsPortName | default "http") "namespace" (include "kuberay-advisor.operatorNamespace" .) "selector" $selector) }}
+{{- $parts = append $parts (dict "name" $name "component" "" "port" .Values.operator.metricsPortName "namespace" (include "kuberay-advisor.operatorNamespace" .) "selector" $selector) }}
 {{- end }}
 {{- $values := .Values.podMonitor }}
 {{- range $parts }}

@@ -19,7 +19,7 @@
 {{- $_ := set $placeholders "@DELAY@" (include "kuberay-advisor.seconds" (dig "delay" $all.objective.delay $objective)) }}
 {{- $_ := set $placeholders "@PER_POD@" (dig "seconds_per_pod" $all.objective.seconds_per_pod $objective | float64 | toString) }}
 {{- $_ := set $placeholders "@RATIO@" (dig "ratio" $all.objective.ratio $objective | float64 | toString) }}
-{{- if eq (toString $.Values.monitoring.platform) "google" }}
+{{- if eq $.Values.monitoring.platform "google" }}
 apiVersion: monitoring.googleapis.com/v1
 kind: ClusterRules
 metadata:
@@ -63,7 +63,7 @@ spec:
     {{- $_ := set $rule "for" . }}
     {{- end }}
     {{- /* The rules of Google's Managed Prometheus have no such field. */}}
-    {{- if or (not $values.keepFiring) (eq (toString $.Values.monitoring.platform) "google") }}
+    {{- if or (not $values.keepFiring) (eq $.Values.monitoring.platform "google") }}
     {{- $_ := unset $rule "keep_firing_for" }}
     {{- end }}
     {{- $page := $rule.annotations.runbook_url }}

@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{/*
 Read-only rules, with only the verbs that the watcher and the sidecar use (docs/sidecar.md): watchRules in the namespaces of the Ray
 objects, operatorRules in the operator's namespace, and logRules there too if the log is read through the API server.
@@ -96,15 +97,15 @@ subjects:
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" $operatorNamespace "name" (include "kuberay-advisor.foreignName" (list . "operator")) "rules" (include "kuberay-advisor.operatorRules" .)) $base) }}
 {{- end }}
 {{- /* An existing role is not bound here, since that would extend all its rules to the whole cluster. */}}
-{{- if and (or (.Values.watcher.apiServerMetrics).enabled (.Values.operator.secureMetrics).enabled) .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
+{{- if and (or .Values.watcher.apiServerMetrics.enabled .Values.operator.secureMetrics.enabled) .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" "" "name" (include "kuberay-advisor.foreignName" (list . "metrics")) "rules" (include "kuberay-advisor.serverMetricsRule" .)) $base) }}
 {{- end }}
-{{- if and (.Values.watcher.webhookConfigurations).enabled .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
+{{- if and .Values.watcher.webhookConfigurations.enabled .Values.rbac.clusterWide (not .Values.rbac.useExistingRole) }}
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" "" "name" (include "kuberay-advisor.foreignName" (list . "webhooks")) "rules" (include "kuberay-advisor.webhookRules" .)) $base) }}
 {{- end }}
 {{- if include "kuberay-advisor.watches" . }}
 {{- $rules := include "kuberay-advisor.watchRules" . }}
-{{- if (.Values.watcher.rayLogs).enabled }}
+{{- if .Values.watcher.rayLogs.enabled }}
 {{- $rules = printf "%s\n%s" $rules (include "kuberay-advisor.podLogRule" .) }}
 {{- end }}
 {{- with .Values.rbac.extraRules }}

@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{- with .Values.serve.httpRoute }}
 {{- if and $.Values.serve.enabled .enabled }}
 apiVersion: gateway.networking.k8s.io/v1

@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{- with .Values.serve }}
 {{- if and .enabled .podDisruptionBudget.enabled }}
 apiVersion: policy/v1

@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{- with .Values.serve }}
 {{- if .enabled }}
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{- with .Values.sidecar }}
 {{- if .enabled }}
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{- if .Values.watcher.enabled }}
 {{- $watcher := .Values.watcher }}
 {{- $login := include "kuberay-advisor.watcherLogin" . | fromJson }}
@@ -49,16 +50,16 @@ spec:
             {{- range .Values.operator.watchNamespaces }}
             - --namespace={{ . }}
             {{- end }}
-            {{- if ($watcher.rayLogs).enabled }}
+            {{- if $watcher.rayLogs.enabled }}
             - --ray-logs
             {{- end }}
             {{- else }}
             - --no-watch
             {{- end }}
-            {{- if ($watcher.apiServerMetrics).enabled }}
+            {{- if $watcher.apiServerMetrics.enabled }}
             - --api-server-metrics
             {{- end }}
-            {{- if ($watcher.webhookConfigurations).enabled }}
+            {{- if $watcher.webhookConfigurations.enabled }}
             - --webhook-configurations
             {{- end }}
             - --qps={{ $watcher.qps }}

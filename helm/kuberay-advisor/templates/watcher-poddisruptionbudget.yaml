@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{- with .Values.watcher }}
 {{- if and .enabled .podDisruptionBudget.enabled }}
 apiVersion: policy/v1

@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{- with .Values.watcher }}
 {{- if .enabled }}
 apiVersion: v1

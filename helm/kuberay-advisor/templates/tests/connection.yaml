@@ -1,3 +1,4 @@
+{{- include "kuberay-advisor.resolve" . }}
 {{- if and .Values.tests.enabled (or .Values.serve.enabled (include "kuberay-advisor.sidecarUrl" .)) }}
 {{- $urls := list }}
 {{- if .Values.serve.enabled }}
