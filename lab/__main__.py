@@ -30,6 +30,7 @@ from lab.suite import ADVISED, SUITE, closed_loop, read_runs, run_one
 
 _OUT: Final = Path("lab-recordings")
 _DOCUMENT: Final = Path(__file__).with_name("trials.md")
+_ONE_STEP_DOCUMENT: Final = Path(__file__).with_name("one_step") / "README.md"
 _NEEDED_FOR_RUNS: Final = ("gatekeeper", "helm", "kueue", "promtool", "prometheus")
 """Programs that no scenario needs."""
 _QUEUES: Final = {"classic": "1.6.1", "priority": "1.7.0"}
@@ -188,7 +189,7 @@ def _collect_faults(name: str, run: Callable[[], Sequence[str]]) -> list[str]:
 @click.option("--seeds", help="Seeds and first_step, with commas between them.  [default: the published ones]")
 @_out
 def one_step(seeds: str | None, out: Path) -> None:
-    """Follow the advice for up to three rounds; without --seeds, write the results into the manual."""
+    """Follow the advice for up to three rounds; without --seeds, write the results into lab/one_step/README.md."""
     try:
         loads = select_loads(seeds)
     except ValueError as error:
@@ -199,7 +200,7 @@ def one_step(seeds: str | None, out: Path) -> None:
         trials = [trial for load in loads for trial in run_trials(load, out / "one-step", get_lab, _say)]
     click.echo(format_trials(trials), nl=False)
     if seeds is None:
-        rewrite(_DOCUMENT, format_trials(trials), "one step")
+        rewrite(_ONE_STEP_DOCUMENT, format_trials(trials), "one step")
     sys.exit(1 if any(count_misses(trials).values()) else 0)
 
 

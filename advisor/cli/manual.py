@@ -51,6 +51,7 @@ _OLD_NAMES = {
 """Where the pages and folders are now that earlier builds name in messages and charts."""
 _OLD_SECTIONS = {
     "README#validation": "accuracy",
+    "forecast#how-much-more-can-my-operator-take": "tasks/before-the-first-burst",
     "incidents#the-cause": "incidents#phases",
     "incidents#where-the-time-went": "incidents#phases",
     "incidents#which-phases-send-a-notice": "incidents#phases",

@@ -172,7 +172,7 @@
                 finding: priority-starvation
                 unit: none
                 states:
-                  - {value: 0, text: has its turn, colour: green}
+                  - {value: 0, text: gets workers, colour: green}
                   - {value: 1, text: starves, colour: red}
                 no_data: '{needs_sidecar}'
                 targets:

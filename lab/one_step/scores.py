@@ -1,4 +1,4 @@
-"""Scores the advice by what the lab measured; lab/trials.md defines the terms."""
+"""Scores the advice by what the lab measured; the README of this folder defines the terms."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""The trial's tables in lab/trials.md."""
+"""The trial's tables in the README of this folder."""
 
 import statistics
 from collections.abc import Iterator, Sequence

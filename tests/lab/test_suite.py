@@ -240,8 +240,8 @@ class TestReports:
             rewrite(path, text)
             assert path.read_text(encoding="utf-8") == f"{before}{text}{after}"
 
-    @pytest.mark.parametrize("section", ["one step", "older releases"])
-    def test_page_has_each_mark_once_in_order(self, section: str) -> None:
-        text = (ROOT / "lab" / "trials.md").read_text(encoding="utf-8")
+    @pytest.mark.parametrize(("page", "section"), [("one_step/README.md", "one step"), ("trials.md", "older releases")])
+    def test_page_has_each_mark_once_in_order(self, page: str, section: str) -> None:
+        text = (ROOT / "lab" / page).read_text(encoding="utf-8")
         assert text.count(f"<!-- {section}: begin -->\n") == text.count(f"<!-- {section}: end -->\n") == 1
         assert text.index(f"<!-- {section}: begin -->") < text.index(f"<!-- {section}: end -->")

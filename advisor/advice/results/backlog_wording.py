@@ -33,7 +33,7 @@ _RESTART_SECONDS: Final = 30.0
 """How long the operator serves nothing during a restart. The new Pod starts, waits for the old Pod's lease, and fills
 its cache. A restart is called quicker than waiting only if it also saves at least this much time."""
 _STARVATION_WARNING: Final = (
-    "The restart puts the waiting objects behind all new ones, where they get no turn while new ones keep coming."
+    "The restart puts the waiting objects behind all new ones, where they stay while new ones keep coming."
 )
 
 

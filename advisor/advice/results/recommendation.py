@@ -337,7 +337,7 @@ def _find_origin(state: RecommendationState, advice: Advice, inputs: AdviceInput
     if backlog is not None and not backlog.is_late:
         return now, "Lasting work is rising, and has nearly filled the reconcile workers."
     if backlog is not None and backlog.has_starved_objects:
-        return now, "Running objects get no turn, because newer ones fill the reconcile workers."
+        return now, "Running objects are not reconciled, because newer ones fill the reconcile workers."
     if backlog is not None and state is RecommendationState.FIRST_STEP:
         return now, f"A backlog from {format_time(backlog.since)} misses the objective."
 

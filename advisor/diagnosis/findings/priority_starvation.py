@@ -26,11 +26,11 @@ from advisor.model.signals import ControllerSignals, EpisodeKind, PriorityDepth
 _PAGE = Page(
     code=FindingCode.PRIORITY_STARVATION,
     title="Objects at low priority get no reconcile worker",
-    decisions=(Decision("Priority 0 fills the workers, and -100 gets no turn", concurrency="raise"),),
+    decisions=(Decision("Priority 0 fills the workers, and -100 gets none", concurrency="raise"),),
     meaning=(
         "From KubeRay 1.7 on, a restart queues all objects at priority -100, and the polls of running RayJobs and "
         "RayServices stay there. Newer objects have priority 0, and always go first. If their polls or changes fill "
-        "the workers, the older objects get no turn. The operator then does not notice that a job without a submitter "
+        "the workers, the older objects must wait. The operator then does not notice that a job without a submitter "
         "has ended, so its RayCluster stays, or that a service has become unhealthy."
     ),
     condition=(
@@ -41,7 +41,7 @@ _PAGE = Page(
     refuted_by="No key waits at priority 0, so those at -100 are being processed; workers that are mostly idle.",
     what_to_do=(
         "Set the recommended number of workers, which includes the polls of the starved objects. If the report names a "
-        "client that keeps writing to one object, make it write less often. To give one RayJob its turns immediately, "
+        "client that keeps writing to one object, make it write less often. To have one RayJob polled immediately, "
         "change any of its annotations: that raises it to priority 0."
     ),
     what_not_to_do=(

@@ -57,7 +57,7 @@ def _describe_failed_jobs(failed: HarmCount, _incident: Incident) -> HarmText:
 def describe_unnoticed(object_kinds: Iterable[str]) -> str:
     """Say what the operator misses while it does not poll running objects of these kinds."""
     events = ", or ".join(_UNNOTICED.get(kind, "that an object needs it") for kind in object_kinds)
-    return f"Without a turn, the operator does not notice {events}."
+    return f"Without a reconcile, the operator does not notice {events}."
 
 
 def _describe_starved(starved: HarmCount, incident: Incident) -> HarmText:
@@ -72,7 +72,7 @@ def _describe_starved(starved: HarmCount, incident: Incident) -> HarmText:
         objects = f"{starved.count:,} running {' and '.join(f'{kind}s' for kind in starved.object_kinds)}"
         verb = "have had" if is_ongoing else "had"
         duration = f"up to {duration}"
-    impact = f"{objects} {verb} no turn for {duration}"
+    impact = f"{objects} {verb} no reconcile for {duration}"
     unnoticed = describe_unnoticed(starved.object_kinds)
     if not is_named:
         which = "Metrics do not name them: look at those that ran before the operator's last restart."

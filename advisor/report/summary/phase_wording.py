@@ -168,7 +168,7 @@ def _describe_starved(outlook: Outlook) -> str:
     restart_clock = format_clock(format_instant(outlook.starved_since), outlook.time)
     verb = "has" if outlook.starved_count == 1 else "have"
     return (
-        f"{outlook.starved_count:,} of them {verb} had no turn since the "
+        f"{outlook.starved_count:,} of them {verb} had no reconcile since the "
         f"restart at {restart_clock}, which gave all waiting objects the lowest priority. They get one when the "
         "operator serves more than arrives, or when you change an annotation of their RayCluster."
     )

@@ -52,8 +52,8 @@ def test_step_that_is_too_small_is_followed_by_the_next_and_names_those_who_star
         assert starving.kind is NoticeKind.WORSE
         assert outlook.starved_since == pytest.approx(DEFAULT_START + 241.0, abs=30.0)
         world = World(store=platform.watcher.store, now=platform.watcher.clock.now)
-        assert "no turn since the restart" in starving.summary
-        assert "no turn since the restart" in world.client().get(f"/operators/{NAME}").text
+        assert "no reconcile since the restart" in starving.summary
+        assert "no reconcile since the restart" in world.client().get(f"/operators/{NAME}").text
 
         last = set_workers(platform, 10, minutes=7)
         assert platform.report.ongoing_incident is None

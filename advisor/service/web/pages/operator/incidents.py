@@ -235,7 +235,7 @@ def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> I
     longest = ("" if is_exact else "at least ") + format_age(incident.longest_seconds)
     if not incident.has_late_requests:
         yield make_tile("waited", "Late requests", "None", "the objects below are counted apart", "quarter")
-        title = "Time without a turn"
+        title = "Time without a reconcile"
     elif incident.request_count is None:
         yield make_tile("waited", "Waited", "Not counted", "metrics show no single requests", "quarter")
         title = "Operator delay"

@@ -15,7 +15,7 @@ _FAILED_NOTE: Final = (
     "The operator looked at these jobs too late after their submitters had ended, so KubeRay failed them without "
     "asking Ray. They may have succeeded. The last lines of a submitter's log have Ray's result, while its Pod exists."
 )
-_STARVED_HEADS: Final = ("object", "kind", "no turn since", "for")
+_STARVED_HEADS: Final = ("object", "kind", "no reconcile since", "for")
 _STARVED_NOTE: Final = "A restart left these running objects at low priority, and newer ones kept all workers busy."
 
 
