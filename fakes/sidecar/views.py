@@ -127,6 +127,7 @@ def full() -> SidecarView:
     return SidecarView(
         delays={RequestKind.SCALE_UP: delay(), Category.REPAIR: delay()},
         failed_job_count=2,
+        last_job_failed_at=1_700_000_000.0,
         webhooks=(PodWebhook(name="policy", is_mutating=False, timeout_seconds=3.0, is_failing_open=True),),
         operator_pods=(PodSettingsView("kuberay", "operator-0", "1.8.0", _SETTINGS),),
         shadows=(
@@ -208,6 +209,7 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
     return SidecarView(
         delays=dict.fromkeys((*RequestKind, *Category), delay()),
         failed_job_count=2,
+        last_job_failed_at=1_700_000_000.0,
         operator_pods=[PodSettingsView("kuberay", f"operator-{number}", "1.8.0", _SETTINGS) for number in range(2)],
         shadows=tuple(
             ShadowView(

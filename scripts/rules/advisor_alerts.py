@@ -14,25 +14,23 @@ from scripts.rules.recording import CONTROLLER, LIMITS, OPERATOR, select_gone
 _SERVICE: Final = "cluster, namespace, job, operator"
 _KEY: Final = f"{CONTROLLER}, object_namespace, object_name"
 _FAILED_JOBS: Final = "kuberay_advisor_jobs_failed_by_delay_total"
+_LAST_FAILURE: Final = "kuberay_advisor_last_job_failed_by_delay_timestamp_seconds"
 
 _KEYS: Final = (
     Alert(
         name="KubeRayJobsFailedByDelay",
-        # A watcher in the operator's Pod starts with each rollout, and may count jobs before its first scrape.
+        # A count that is new to Prometheus may be of old failures or of new ones, so the time decides.
         expr=(
-            f"sum by ({OPERATOR}) (\n"
-            f"  ({_FAILED_JOBS} unless {_FAILED_JOBS} offset 30m)\n"
-            # After a gap in the scrapes, an old watcher's series looks new too.
-            f"  unless increase({_FAILED_JOBS}[6h] offset 30m)\n"
-            f"  or increase({_FAILED_JOBS}[30m])\n"
-            ") > 0"
+            f"time() - max by ({OPERATOR}) (max_over_time({_LAST_FAILURE}[30m]) > 0) < $seconds(30m)\n"
+            # An older watcher has only the count.
+            f"or sum by ({OPERATOR}) (increase({_FAILED_JOBS}[30m])) > 0"
         ),
         hold="1m",
         severity=Severity.WARNING,
         summary="KubeRay has failed RayJobs that may have succeeded, because the operator was late.",
         description=(
-            f'{WHO}: about {{{{ printf "%.0f" $value }}}} RayJobs were failed in the last half hour. The operator '
-            "looked at them too late after their submitters had ended, and did not ask Ray for their results."
+            f"{WHO}: RayJobs were failed in the last half hour. The operator looked at them too late after their "
+            "submitters had ended, and did not ask Ray for their results."
         ),
         runbook=(
             "The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a "

@@ -135,10 +135,11 @@ _QUEUE: Final = (
     ),
     Alert(
         name="KubeRayLowPriorityStarved",
+        # As soon as no key waits at priority 0, the others get their turns.
         expr=(
             f'sum by ({CONTROLLER}) (workqueue_depth{{$client,priority=~"-.+"}})\n'
             f">= {LIMITS.starved_keys:g}\n"
-            f'and sum by ({CONTROLLER}) (avg_over_time(workqueue_depth{{$client,priority="0"}}[5m]))\n'
+            f'and sum by ({CONTROLLER}) (workqueue_depth{{$client,priority="0"}})\n'
             f">= {LIMITS.starved_keys:g}"
         ),
         hold="5m",

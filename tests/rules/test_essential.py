@@ -117,7 +117,6 @@ _LOOP: Final = {f'kuberay_advisor_loop_steps_per_second{{{_KEY},step="head",driv
 _WRONG_IMAGE: Final = {f'kuberay_advisor_blocked_objects{{{_KIND},reason="image-pull-failed"}}': gauge(ONE)}
 _SERVICE: Final = 'job="kuberay-advisor",operator="one"'
 _OF_TEAM: Final = f'{_SERVICE},object_namespace="team-a",reason="image-pull-failed",owner="workload"'
-_FAILED_JOBS = 'kuberay_advisor_jobs_failed_by_delay_total{job="kuberay-advisor"}'
 _UNKNOWN: Final = {f'kuberay_advisor_operator_state{{{_SERVICE},state="unknown"}}': gauge(ONE)}
 _UNREADY: Final = {'kuberay_cluster_condition_provisioned{name="a",condition="false"}': gauge(ONE)}
 _FOREIGN: Final = {
@@ -219,11 +218,6 @@ CASES: Final[dict[str, tuple[Series, list[str]]]] = {
         ["KubeRayNamespaceObjectsBlocked"],
     ),
     "wrong image without the service": (operator() | _WRONG_IMAGE, ["KubeRayObjectsBlocked"]),
-    "no failed job": (operator() | {_FAILED_JOBS: gauge(NONE)}, []),
-    "jobs fail before a new watcher's first scrape": (
-        operator() | {_FAILED_JOBS: ["_"] * BEGIN + [5] * (MINUTES - BEGIN)},
-        ["KubeRayJobsFailedByDelay"],
-    ),
     "old data": (operator() | _UNKNOWN, ["KubeRayAdvisorBlind"]),
     "failing analyses": (
         operator() | _UNKNOWN | {f"kuberay_advisor_analysis_failures_in_a_row{{{_SERVICE}}}": gauge(constant(5))},

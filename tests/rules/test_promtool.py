@@ -294,6 +294,43 @@ def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path
     )
 
 
+@pytest.mark.parametrize(
+    ("count", "last_failure", "firing_minutes"),
+    [
+        pytest.param("0x120", "0x120", [], id="no failure"),
+        pytest.param("0x59 2x60", "0x59 3600x60", [62, 85], id="failures"),
+        pytest.param("_x60 56x60", "_x60 600x60", [], id="old failures are new to Prometheus"),
+        pytest.param("_x60 5x60", "_x60 3590x60", [62, 85], id="failures before the first scrape"),
+        pytest.param("_x60 5x9 0x50", "_x60 3590x9 0x50", [62, 85], id="and then the watcher restarts"),
+        pytest.param("0x59 2x60", "_x120", [62, 85], id="failures with an older watcher"),
+        pytest.param("_x60 56x60", "_x120", [], id="an older watcher is new to Prometheus"),
+    ],
+)
+@pytest.mark.long_except("old failures are new to Prometheus", "failures before the first scrape")
+def test_failed_jobs_fire_for_half_an_hour_after_they_failed(
+    tool: Tool, tmp_path: Path, count: str, last_failure: str, firing_minutes: list[int]
+) -> None:
+    name = "KubeRayJobsFailedByDelay"
+    columns = {
+        "kuberay_advisor_jobs_failed_by_delay_total": count,
+        "kuberay_advisor_last_job_failed_by_delay_timestamp_seconds": last_failure,
+    }
+    series = [{"series": labelled(metric, "one"), "values": samples} for metric, samples in columns.items()]
+    tests = [expect_alert(name, "one", minute, fires=minute in firing_minutes) for minute in (10, 59, 62, 85, 92)]
+    run(tool, tmp_path, [name], [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
+
+
+def test_short_burst_is_no_starvation_while_low_priority_drains(tool: Tool, tmp_path: Path) -> None:
+    name = "KubeRayLowPriorityStarved"
+    depths = {"0": "0x9 300x1 0x20", "-100": "0x9 1000-50x20"}
+    series = [
+        {"series": labelled(f'workqueue_depth{{priority="{priority}"}}', "one"), "values": samples}
+        for priority, samples in depths.items()
+    ]
+    tests = [expect_alert(name, "one", minute, fires=False) for minute in range(10, 25)]
+    run(tool, tmp_path, [name], [{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
+
+
 def test_two_rollouts_are_no_flapping_leader(tool: Tool, tmp_path: Path) -> None:
     name, leader = "KubeRayLeaderFlapping", labelled("leader_election_master_status", "one")
     series = [{"series": leader, "values": "1+0x9 0 1+0x9 0 1+0x9"}]

@@ -21,10 +21,12 @@ from tests.delay.changes import pod
 INPUTS = ROOT / "tests" / "data" / "job-endings"
 FAILED_BY_DELAY = {"retry-0": True, "deadline-0": False}
 """With whether each runs again."""
+FAILED_JOBS = "kuberay_advisor_jobs_failed_by_delay_total"
+LAST_FAILURE = "kuberay_advisor_last_job_failed_by_delay_timestamp_seconds"
 
 
-def count_failed_jobs(watcher):
-    (sample,) = (one for one in watcher.list_samples() if one.name == "kuberay_advisor_jobs_failed_by_delay_total")
+def read_value(watcher, name):
+    (sample,) = (one for one in watcher.list_samples() if one.name == name)
     return sample.value
 
 
@@ -42,13 +44,14 @@ def test_watcher_counts_and_serves_the_jobs_that_the_outage_has_failed(start_sec
     times = [scrape.time for scrape in read_scrapes(INPUTS)]
     start = None if start_seconds is None else times[0] + start_seconds
     with closing(ReplayedSidecar(INPUTS, start=start, has_log=has_log)) as watcher:
-        assert count_failed_jobs(watcher) == 0
+        assert read_value(watcher, FAILED_JOBS) == 0
         for now in range(int(start or times[0]), int(times[-1])):
             watcher.advance(now)
         served = read_requests(parse_sidecar_url(watcher.url), ScrapeAccess()).harms
         assert {harm.name: harm.is_retried for harm in served} == expected
         assert watcher.held.measurements().harms == served
-        assert count_failed_jobs(watcher) == len(expected)
+        assert read_value(watcher, FAILED_JOBS) == len(expected)
+        assert read_value(watcher, LAST_FAILURE) == max((harm.until for harm in served), default=0)
 
 
 def test_anonymised_recording_keeps_a_sidecars_end_without_the_name_of_its_pod():

@@ -153,9 +153,9 @@ def test_default_limit_drops_nothing_of_the_worst_case() -> None:
     assert len(busy) == 20 + len(KUBERAY)
 
 
-def test_worst_case_keeps_every_family_and_most_keys_in_576_series() -> None:
-    found, whole = collect_series(worst_case(), 576), collect_series(worst_case(), 10_000)
-    assert len(found) <= 576
+def test_worst_case_keeps_every_family_and_most_keys_in_577_series() -> None:
+    found, whole = collect_series(worst_case(), 577), collect_series(worst_case(), 10_000)
+    assert len(found) <= 577
     assert {key.partition("{")[0] for key in found} == {key.partition("{")[0] for key in whole}
     assert len([key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]) >= 18 + len(KUBERAY)
     assert list_histograms_with_buckets(found) == DELAY_HISTOGRAMS

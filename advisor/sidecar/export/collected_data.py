@@ -235,6 +235,7 @@ class CollectedData:
         return SidecarView(
             delays=self.requests.view(now),
             failed_job_count=self.requests.failed_job_count,
+            last_job_failed_at=self.requests.last_job_failed_at,
             operator_pods=self.pods.view(),
             webhooks=self._list_webhooks(),
             shadows=observed.shadows,

@@ -49,6 +49,12 @@ JOBS_FAILED_BY_DELAY = Family(
     "Attempts of RayJobs that KubeRay has failed without asking Ray, because the operator looked at them too late.",
     (),
 )
+LAST_JOB_FAILED_BY_DELAY = Family(
+    "kuberay_advisor_last_job_failed_by_delay_timestamp_seconds",
+    "gauge",
+    "Unix time at which KubeRay last failed a RayJob because the operator looked at it too late.",
+    (),
+)
 OPEN_REQUESTS = Family(
     "kuberay_advisor_open_requests", "gauge", "Requests that wait, by who is responsible.", (*_CATEGORY, "blame")
 )
@@ -376,6 +382,7 @@ EXPOSED = (
         "1",
         "Starts at 0. A failure counts only with evidence that the operator was late.",
     ),
+    Exposed(Section.DELAY, LAST_JOB_FAILED_BY_DELAY, _EXACT, _WATCHES, "1", "0 until the watcher has counted one."),
     Exposed(
         Section.DELAY,
         OPERATOR_DELAY,

@@ -69,6 +69,7 @@ class SidecarView:
 
     delays: Mapping[Group, DelayView] = field(default_factory=dict)
     failed_job_count: int | None = None
+    last_job_failed_at: float = 0.0
     operator_pods: Sequence[PodSettingsView] = ()
     webhooks: Sequence[PodWebhook] | None = None  # None if they are not read
     shadows: Sequence[ShadowView] = ()
@@ -182,6 +183,7 @@ def _add_webhooks(families: Families, webhooks: Sequence[PodWebhook]) -> None:
 def _add_delays(families: Families, view: SidecarView) -> None:
     if view.failed_job_count is not None:
         families.add(sidecar.JOBS_FAILED_BY_DELAY, (), view.failed_job_count)
+        families.add(sidecar.LAST_JOB_FAILED_BY_DELAY, (), view.last_job_failed_at)
     for group, delay in view.delays.items():
         add = _add_category if isinstance(group, Category) else _add_kind
         add(families, (group.value,), delay)

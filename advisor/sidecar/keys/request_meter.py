@@ -75,6 +75,7 @@ class RequestMeter:
         self._late: Counter[Group] = Counter()
         self.failed_job_count = 0
         """The attempts of RayJobs that KubeRay has failed because the operator was late, since the watcher's start."""
+        self.last_job_failed_at = 0.0
         self._lock = threading.Lock()
         self._clear()
 
@@ -226,6 +227,7 @@ class RequestMeter:
         for harm in self._ledger.take_harms():
             if harm.kind == FAILED_JOB:
                 self.failed_job_count += 1
+                self.last_job_failed_at = max(self.last_job_failed_at, harm.until)
             self._harms.append((max(time, self._answered_at), harm))
         self._shrink(time)
 

@@ -462,7 +462,7 @@ groups:
         expr: |-
           sum by (cluster, namespace, job, controller) (workqueue_depth{job=~"@OPERATOR_JOB@",priority=~"-.+"} unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
           >= 1
-          and sum by (cluster, namespace, job, controller) (avg_over_time(workqueue_depth{job=~"@OPERATOR_JOB@",priority="0"}[5m]) unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
+          and sum by (cluster, namespace, job, controller) (workqueue_depth{job=~"@OPERATOR_JOB@",priority="0"} unless on (cluster, controller) instance:kuberay_advisor_embedded_controller:info)
           >= 1
         for: 5m
         keep_firing_for: 15m
@@ -759,17 +759,14 @@ groups:
     rules:
       - alert: KubeRayJobsFailedByDelay
         expr: |-
-          sum by (cluster, namespace, job) (
-            (kuberay_advisor_jobs_failed_by_delay_total unless kuberay_advisor_jobs_failed_by_delay_total offset 30m)
-            unless increase(kuberay_advisor_jobs_failed_by_delay_total[6h] offset 30m)
-            or increase(kuberay_advisor_jobs_failed_by_delay_total[30m])
-          ) > 0
+          time() - max by (cluster, namespace, job) (max_over_time(kuberay_advisor_last_job_failed_by_delay_timestamp_seconds[30m]) > 0) < 1800
+          or sum by (cluster, namespace, job) (increase(kuberay_advisor_jobs_failed_by_delay_total[30m])) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
           summary: KubeRay has failed RayJobs that may have succeeded, because the operator was late.
-          description: '{{ $labels.job }} in {{ $labels.namespace }}: about {{ printf "%.0f" $value }} RayJobs were failed in the last half hour. The operator looked at them too late after their submitters had ended, and did not ask Ray for their results.'
+          description: '{{ $labels.job }} in {{ $labels.namespace }}: RayJobs were failed in the last half hour. The operator looked at them too late after their submitters had ended, and did not ask Ray for their results.'
           runbook: The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a job runs again, `kubectl kuberay-advisor why rayjob/NAME` shows its true result.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayjobsfailedbydelay'
       - alert: KubeRayHotKey
