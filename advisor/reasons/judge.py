@@ -74,6 +74,7 @@ def _get_usual_seconds(hold: Hold) -> float:
 class _RayObject:
     """The state of a Ray object that is needed to judge its holds and those of its Pods."""
 
+    is_observed: bool = False  # False if only its Pods or its RayCluster have named it
     owner: ObjectId | None = None
     state: str | None = None
     generation: int | None = None
@@ -107,6 +108,7 @@ class Judge:
         self._holds: dict[ObjectId, tuple[ObjectId, tuple[Hold, ...]]] = {}  # with the object that they hold up
         self._failures: dict[tuple[str, str, str], _Failure] = {}
         self._deleted: dict[ObjectId, float] = {}  # Ray objects that are gone, and since when
+        self._listed_at: dict[str, float] = {}  # the time of the latest complete list of each Ray kind
         self._logged: dict[tuple[ObjectId, ReasonKind], Hold] = {}
         self.loops = Loops()
         self._retries = Retries()
@@ -140,6 +142,22 @@ class Judge:
             del self._objects[subject]
             self._deleted[subject] = change.t
 
+    def add_complete_lists(self, kinds: Iterable[str], time: float) -> None:
+        """Note that the changes include all objects of these kinds that existed at a time.
+
+        The log reaches further back than a watch, and no line of it says that an object was deleted. So an object that
+        was logged before its kind's list, and that the list lacks, is gone.
+        """
+        self._listed_at |= dict.fromkeys(kinds, time)
+
+    def _is_gone(self, hold: Hold) -> bool:
+        """Whether the Ray object of a logged hold has been deleted."""
+        if hold.subject in self._deleted:
+            return True
+        listed_at = self._listed_at.get(hold.subject.kind, -math.inf)
+        is_logged_before_list = (hold.statement.at or math.inf) <= listed_at + SKEW_SECONDS
+        return is_logged_before_list and not self._objects.get(hold.subject, _RayObject()).is_observed
+
     def _follow(self, subject: ObjectId, change: ObjectChange) -> ObjectId | None:
         """Note the progress that a change shows; return the object that its statements hold up, if there is one."""
         owner = get_owner_id(change)
@@ -152,6 +170,7 @@ class Judge:
             self._note_readiness(subject, known, change)
             known.is_serving = bool(change.ready and change.details and change.details.work_state == "RUNNING")
             known.owner, known.state, known.generation = owner, change.state, change.generation
+            known.is_observed = True
             self._note_creation(owner, change)
             return subject
         if change.kind == "Pod" and change.cluster:
@@ -317,7 +336,8 @@ class Judge:
                     yield held, judged, now < hold.expires and not is_finished
         for hold in self.loops.list_holds(now):
             owner = self._objects.get(self.get_top(hold.subject), _RayObject())
-            yield hold.subject, hold, now < hold.expires and owner.state not in FINISHED_STATES
+            is_over = now >= hold.expires or owner.state in FINISHED_STATES or self._is_gone(hold)
+            yield hold.subject, hold, not is_over
         for failure in self._failures.values():
             yield failure.hold.subject, failure.hold, self._still_fails(failure, now)
         for hold in self._logged.values():
@@ -340,7 +360,7 @@ class Judge:
         hold = failure.hold
         silent_seconds = now - hold.get_last(now)
         has_succeeded = bool(failure.next_id) and now - failure.next_seen > _RECONCILE_SECONDS
-        if has_succeeded or silent_seconds > RETRY_SECONDS or hold.subject in self._deleted:
+        if has_succeeded or silent_seconds > RETRY_SECONDS or self._is_gone(hold):
             return False
         # A first failure is retried within milliseconds, so one that lasts is logged again.
         is_single = hold.statement.count == 1 and silent_seconds > _RECONCILE_SECONDS
@@ -436,9 +456,9 @@ class Judge:
             if failure.hold.get_last(time) >= oldest and failure.hold.subject not in self._deleted
         }
         self._deleted = {subject: deleted for subject, deleted in self._deleted.items() if deleted >= time}
-        # An entry without a generation was made for a Pod whose RayCluster is gone, or is not watched.
+        # The other entries were made for a Pod whose RayCluster is gone, or is not watched.
         self._objects = {
-            key: known for key, known in self._objects.items() if known.generation or known.progress >= time
+            key: known for key, known in self._objects.items() if known.is_observed or known.progress >= time
         }
 
 

@@ -285,6 +285,11 @@ def test_refused_watch_keeps_the_list(cluster):
     assert report["source"]["object_changes"] == 1
 
 
+def test_kind_that_only_some_namespaces_show_is_not_recorded_as_listed(cluster):
+    cluster.api.refuse = forbid("/apis/ray.io/v1/rayjobs")
+    assert cluster.record().setup().listed_kinds == ("RayCluster", "RayService")
+
+
 def test_objects_are_reported_without_access_to_pods(cluster):
     cluster.api.put(raw("RayCluster", "one"))
     cluster.api.refuse = forbid("/pods")

@@ -17,6 +17,7 @@ from advisor.sidecar.export.object_ring import ObjectRing
 from advisor.sidecar.history_rings import RecordRing
 from advisor.sidecar.keys.blocked_objects import BlockedObjects
 from advisor.sidecar.log import operator_log
+from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.settings import LogPod, Settings
 from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.simulator.queueing.informer import Change, ChangeType
@@ -123,6 +124,17 @@ def test_recording_reaches_present_while_scrapes_fail(now, times, start):
     held = data.held(lambda: 5.0, get_outage_time=lambda: now)
     assert [seconds for series in held.series() for seconds in series.times] == times
     assert (held.setup().start, held.setup().end) == (start, now)
+
+
+@pytest.mark.parametrize(("synced_kinds", "is_ongoing"), [(["RayCluster"], False), ([], True)])
+def test_error_of_an_object_that_was_deleted_before_the_watchers_start_is_past(synced_kinds, is_ongoing):
+    data = CollectedData(ObserverSettings(), lambda: synced_kinds, since=95.0)
+    errors = [record(seconds, Subject.ERROR, "gone", f"id-{seconds}") for seconds in (10.0, 90.0)]
+    data.add_log_batch(LogBatch([structs.replace(error, detail="forbidden: exceeded quota: cpu") for error in errors]))
+    for seconds in (100.0, 105.0):
+        data.add_scrape(seconds, Exposition([Sample("workqueue_depth", (), 1.0)], {}, 0, ended=True))
+    (reason,) = data.held(lambda: 5.0).measurements().reasons
+    assert reason.is_ongoing == is_ongoing
 
 
 def test_large_count_is_reused_for_seconds():

@@ -12,7 +12,7 @@ from advisor.delay.reconcile_log import ReconcileLog
 from advisor.delay.recorded import RecordedRequests
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, SeriesStore, Setup
 from advisor.model.measurements import Measurements
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND
 from advisor.model.signal import Window
 from advisor.reasons.chains.marking import ChainCollector
 from advisor.reasons.judge import Judge
@@ -31,12 +31,15 @@ class Replay:
     def __init__(self, store: SeriesStore, setup: Setup, measured: Measurements | None) -> None:
         self._measured = measured
         self._unwatched = setup.unwatched
+        self._listed_kinds = setup.listed_kinds
         self._reconciles = ReconcileLog()
         self._requests = RecordedRequests(OperatorActivity(find_fault, self._reconciles), store, setup)
         self._meter = WorkMeter(partial(may_have_backlog, store))
         self._work = None if measured is None else measured.work
         self.digest = LogDigest(self._work or self._meter)
         self.judge = Judge(setup.container)
+        if setup.listed_kinds and setup.start is not None:
+            self.judge.add_complete_lists(setup.listed_kinds, setup.start)
         self.chains = ChainCollector(setup)
         self.timeline = ObjectTimeline(0.0 if measured is None else measured.objects_since)
         self.traces = TraceBuilder()
@@ -57,6 +60,9 @@ class Replay:
             if self._work is None:
                 self._meter.purposes.add_change(change)
             self.judge.add_change(change)
+            if self._listed_kinds is None and change.event == "EXISTING" and change.kind in RAY_KINDS:
+                # Recordings of earlier releases do not say what was listed, and list all Ray kinds together.
+                self.judge.add_complete_lists(RAY_KINDS, change.t)
             self.chains.add(change)
             if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator
                 self.timeline.add(change)

@@ -64,6 +64,7 @@ class CollectedData:
         objective: Objective | None = None,
     ) -> None:
         self._since = since
+        self._synced_kinds = synced_kinds
         self._bounds = bounds = RingBounds()
         self._operator_pod: ObservedObject | None = None
         self.pods = OperatorPods()
@@ -96,6 +97,8 @@ class CollectedData:
         self._peaks.take(time, exposition)
         self.observer.add_scrape(time, exposition)
         self._pass_setup(time)
+        if not self.blind_times.is_blind:
+            self._blocked.add_complete_lists(self._synced_kinds(), time)
         self.requests.add_scrape(time, exposition.samples, is_standby=is_standby(exposition.samples))
 
     def set_webhooks(self, configurations: WebhookConfigurations) -> None:

@@ -35,6 +35,11 @@ class BlockedObjects:
             self._tracker.add_change(change)
             self._forget(change.t)
 
+    def add_complete_lists(self, kinds: Iterable[str], time: float) -> None:
+        """Note that all objects of these kinds that exist at a Unix time have been added."""
+        with self._lock:
+            self._tracker.add_complete_lists(kinds, time)
+
     def add_records(self, records: Iterable[LogRecord]) -> None:
         """Add records of the operator's log."""
         with self._lock:

@@ -153,6 +153,7 @@ class LiveRecording:
             command_length=setup.command_length,
             has_sidecar=setup.has_sidecar,
             switches=setup.switches,
+            listed_kinds=self._objects.list_complete_kinds(),
         )
 
     def run(self, take: _Take) -> ScrapeSummary:

@@ -31,6 +31,7 @@ _OPTIONAL_KEYS = (
     "command_length",
     "has_sidecar",
     "switches",
+    "listed_kinds",
 )
 
 
@@ -54,11 +55,14 @@ class RecordingDetails:
     has_sidecar: bool | None = None
     switches: dict[str, bool] | None = None
     manager: Manager | None = None
+    listed_kinds: tuple[str, ...] | None = None
 
     def fill(self, others: Self) -> Self:
         """Return these details, with empty fields taken from ``others``."""
         if self.args:  # they are not the container's
             others = replace(others, command_length=None)
+        if self.objects:  # they are not those that were listed
+            others = replace(others, listed_kinds=None)
         return replace(others, **{field.name: value for field in fields(self) if (value := getattr(self, field.name))})
 
 

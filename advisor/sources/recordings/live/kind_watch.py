@@ -61,6 +61,11 @@ class KindWatch:
         self._start_in(namespaces if 0 < len(namespaces) <= _MAX_SEPARATE_NAMESPACES else (_ALL_NAMESPACES,))
 
     @property
+    def kind(self) -> Kind:
+        """The watched kind, in its preferred version."""
+        return self._target.versions[0]
+
+    @property
     def is_settled(self) -> bool:
         """Whether each first list has arrived or failed."""
         return all(scope.is_settled for scope in tuple(self._scopes.values()))
@@ -72,7 +77,7 @@ class KindWatch:
 
     def make_note(self) -> ReadNote | None:
         """Return what is missing so far and why, None if nothing is."""
-        target, kind, scopes = self._target, self._target.versions[0], dict(self._scopes)
+        target, kind, scopes = self._target, self.kind, dict(self._scopes)
         if target.namespaces and len(scopes) > 1:
             scopes.pop(_ALL_NAMESPACES, None)
         listed = {name: scope.reflector for name, scope in scopes.items() if scope.reflector is not None}

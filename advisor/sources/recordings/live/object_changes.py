@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from advisor.model.inputs.source_data import ReadNote
-from advisor.model.reason import Statement
+from advisor.model.reason import RAY_KINDS, Statement
 from advisor.simulator.queueing.informer import Change, ChangeType, InformerCache
 from advisor.simulator.queueing.object_store import WatchEvent
 from advisor.sources.kubernetes.api.client import KubeClient
@@ -124,6 +124,11 @@ class ObjectChanges:
     def list_ray_namespaces(self) -> set[str]:
         """Return the namespaces that have a RayCluster now."""
         return {obj.namespace for obj in self._list_objects() if obj.kind == "RayCluster"}
+
+    def list_complete_kinds(self) -> tuple[str, ...]:
+        """Return the Ray kinds of which no object is missing."""
+        complete = {watch.kind.name for watch in self._object_watches if watch.has_listed and not watch.make_note()}
+        return tuple(sorted(complete & RAY_KINDS))
 
     def list_notes(self) -> list[ReadNote]:
         """Return what is missing so far."""
