@@ -171,6 +171,8 @@ _RELEASE: Final = re.compile(
 _ANY_PATCH: Final = 9999
 NEWEST_TAGS: Final = frozenset({"nightly", "latest", "master", "main"})
 """Image tags of the newest sources or the newest release."""
+_MAX_PLAUSIBLE_SERIES: Final = (VERSIONS[-1].first_release[0] + 1, 2)
+"""KubeRay may begin a new major version before this list learns of it, but does not get far into that version."""
 
 # If the first series is missing while the second is present, the release is older than the first series.
 _AGE_SERIES: Final = (
@@ -204,6 +206,16 @@ def lookup_or_oldest(text: str | None) -> KubeRayVersion | None:
     """Return the record of a version as `lookup` does, and the oldest one for a release before all known ones."""
     release = None if text is None else parse_release(text)
     return VERSIONS[0] if release is not None and release < VERSIONS[0].first_release else lookup(text)
+
+
+def is_plausible_tag(tag: str | None) -> bool:
+    """Whether an image's tag has no number, or one that a release of KubeRay can have.
+
+    >>> [is_plausible_tag(tag) for tag in ("v1.9.0", "nightly", "2025.03.1", "rhoai-2.25")]
+    [True, True, False, False]
+    """
+    release = parse_release(tag or "")
+    return release is None or release[:2] <= _MAX_PLAUSIBLE_SERIES
 
 
 def find_qps_upgrade(text: str | None) -> KubeRayVersion | None:

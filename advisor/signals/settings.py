@@ -17,6 +17,7 @@ from advisor.knowledge.versions import (
     KubeRayVersion,
     common_version,
     is_other_release,
+    is_plausible_tag,
     lookup,
     parse_release,
     treated_as,
@@ -191,6 +192,8 @@ def apply_arguments(stated: Settings, setup: Setup, profile: Profile) -> Setting
 
 def get_pod_values(setup: Setup, limits: Mapping[str, float]) -> dict[str, float]:
     """Return the settings that a Pod of KubeRay shows, by the names that advice has for them."""
+    if not is_plausible_tag(setup.version):
+        setup = msgspec.structs.replace(setup, version=None)
     settings = resolve_settings(setup, workers=None, cpu_limit=limits.get("cpu"), memory_limit=limits.get("memory"))
     values, flag = settings.values, SETTINGS[SettingName.CONCURRENCY].flag.removeprefix("--")
     is_set_elsewhere = get_argument(setup.args, "config") is not None or _may_hide_flag(setup.args, flag)

@@ -1,5 +1,6 @@
 """Loads a source as an observation, which has episodes and signals."""
 
+import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
@@ -25,6 +26,7 @@ from advisor.model.signal import Window
 from advisor.model.start import ClusterStart
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.laws import Contradiction
+from advisor.signals.metrics.image_tags import is_misleading_tag
 from advisor.signals.samples.curves import LONGEST_PAUSE
 from advisor.signals.samples.series_names import OPERATOR_INFO, SELECTION
 from advisor.signals.settings import list_conflicts, select_gap_fillers
@@ -145,6 +147,9 @@ def load_source(
     progress("reading metrics")
     store = source.series(selection)
     setup, stated = source.setup(), overrides or Setup()
+    ignored_tag = setup.version if is_misleading_tag(setup.version, store, Window(0.0, math.inf)) else None
+    if ignored_tag:
+        setup = msgspec.structs.replace(setup, version=None)
     setup = _apply_overrides(setup, select_gap_fillers(setup, stated) if store.get(OPERATOR_INFO) else stated)
     measured = source.measurements() if isinstance(source, MeasuringSource) else None
     if measured is not None:
@@ -178,6 +183,8 @@ def load_source(
     observed.harms = measured.harms
     observed.unfinished_requests = frozenset(measured.unfinished)
     conflicts = list_conflicts(stated, observed.pod_settings.get(whole))
+    if ignored_tag and not stated.version and observed.choice.profile.is_kuberay:
+        conflicts.append(_note_ignored_tag(ignored_tag))
     omissions = (*_list_omissions(observed, store.origin), *_list_losses(measured, whole))
     info = SourceInfo(
         kind=source.kind,
@@ -225,6 +232,11 @@ def _apply_overrides(setup: Setup, overrides: Setup) -> Setup:
     version, args = overrides.version or setup.version, overrides.args or setup.args
     command_length = setup.command_length if args == setup.args else None
     return msgspec.structs.replace(setup, version=version, args=args, command_length=command_length)
+
+
+def _note_ignored_tag(tag: str) -> ReadNote:
+    message = f"its tag {tag} is not this operator's release of KubeRay. State the release, as in --version 1.7.0"
+    return ReadNote(where="the operator's image", message=message)
 
 
 def _make_placement(setup: Setup) -> Placement:

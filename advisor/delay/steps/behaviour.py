@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from advisor.knowledge.command_line import flag_values, without_program
 from advisor.knowledge.deadlines import SUBMITTER_DEADLINE, keeps_polling_after_errors
-from advisor.knowledge.versions import parse_release
+from advisor.knowledge.versions import is_plausible_tag, parse_release
 from advisor.model.inputs.source_data import Setup
 
 _RANDOM_DELETE: Final = "ENABLE_RANDOM_POD_DELETE"
@@ -97,7 +97,8 @@ class Behaviour:
 
         A field is None if the release, or the environment variable that decides the field, is not known.
         """
-        traits = _find_release_traits(setup.version or "")
+        version = setup.version if is_plausible_tag(setup.version) else None
+        traits = _find_release_traits(version or "")
         switches = setup.switches or {}
         return cls(
             namespaces=_find_namespaces(setup),
@@ -108,8 +109,8 @@ class Behaviour:
             deletes_surplus=switches.get(_RANDOM_DELETE),
             deletes_finished_jobs=switches.get(_JOB_DELETE),
             cleans_up_redis=switches.get(_REDIS_CLEANUP),
-            has_submitter_deadline=SUBMITTER_DEADLINE.applies_to(setup.version),
-            keeps_polling_after_errors=keeps_polling_after_errors(setup.version),
+            has_submitter_deadline=SUBMITTER_DEADLINE.applies_to(version),
+            keeps_polling_after_errors=keeps_polling_after_errors(version),
         )
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from advisor.errors import SettingsError
 from advisor.knowledge.charts import list_chart_versions
 from advisor.knowledge.command_line import is_started_indirectly, without_program
-from advisor.knowledge.versions import KubeRayVersion, find_qps_upgrade, lookup_or_oldest
+from advisor.knowledge.versions import KubeRayVersion, find_qps_upgrade, is_plausible_tag, lookup_or_oldest
 from advisor.model.inputs.placement import Placement
 from advisor.model.setting_table import LIMITER_SETTINGS, SETTINGS
 
@@ -55,7 +55,7 @@ def choose_oldest(pins: Sequence[Pin | None]) -> Pin | None:
 def make_image_pin(image: object, where: object) -> Pin | None:
     """Return the pin of an image's tag; None unless that is a release."""
     pin = Pin(str(image).partition("@")[0].rpartition(":")[2], str(where))
-    return pin if pin.version else None
+    return pin if pin.version and is_plausible_tag(pin.text) else None
 
 
 def reject_indirect_start(command_line: tuple[str, ...], where: str) -> None:

@@ -15,9 +15,10 @@ from advisor.model.inputs.source_data import ObjectChange, Series, SeriesStore
 from advisor.model.reason import OPERATOR_KIND, Statement, StatementSource
 from advisor.model.setting_table import RESOURCE_LIMITS, SETTINGS
 from advisor.model.signal import Window
-from advisor.signals.metrics.pod_settings import NO_LIMIT, list_newest
+from advisor.signals.metrics.pod_settings import NO_LIMIT
 from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, Gauge, get_usual_pause, merge_times, sum_gauges
 from advisor.signals.samples.instances import get_instance
+from advisor.signals.samples.newest import list_newest
 from advisor.signals.samples.series_names import CONTAINER_INFO, LAST_EXIT, OOM_KILLED, RESTARTS, SERIES, Scope
 
 OPERATOR_CONTAINERS: Final = ("kuberay-operator", "manager", "operator")

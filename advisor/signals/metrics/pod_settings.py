@@ -4,15 +4,16 @@ The sidecar and the operator are scraped at different times, and two Pods exist 
 chosen by the name of the Pod that reconciles, not by their time: all of them then change together with its workers.
 """
 
-import math
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple, TypeVar
 
-from advisor.knowledge.versions import parse_release
+from advisor.knowledge.versions import lookup, parse_release
 from advisor.model.inputs.change import Rollout, list_value_changes
 from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.setting_table import RESOURCE_LIMITS, SettingName
 from advisor.model.signal import Window
+from advisor.signals.metrics.image_tags import is_misleading_tag
+from advisor.signals.samples.newest import list_newest
 from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_POD_LABEL, OPERATOR_SETTING
 
 NO_LIMIT: Final = 0.0
@@ -33,6 +34,7 @@ class PodSettings:
     """The settings of the operator's Pods over time."""
 
     def __init__(self, store: SeriesStore) -> None:
+        self._store = store
         self._infos = store.get(OPERATOR_INFO)
         self._settings = store.get(OPERATOR_SETTING)
         self._workers = store.get(_WORKERS)
@@ -44,7 +46,10 @@ class PodSettings:
             return PodValues(None, {})
         shared = {name: _get_shared(pod.values.get(name) for pod in pods) for name in pods[0].values}
         known = {name: value for name, value in shared.items() if value is not None}
-        return PodValues(_get_shared(pod.version for pod in pods), known)
+        tag = _get_shared(pod.version for pod in pods)
+        if is_misleading_tag(tag, self._store, window):
+            return PodValues(None, _drop_defaults(known, tag))
+        return PodValues(tag if parse_release(tag or "") is not None else None, known)
 
     def list_limit_changes(self) -> Iterator[Rollout]:
         """Yield each change of a limit within one Pod, with the time of the first sample that shows it."""
@@ -66,7 +71,7 @@ class PodSettings:
         return {_get_pod(series) for series in list_newest(self._infos, window)}
 
     def read_pod(self, name: str, time: float) -> PodValues:
-        """Return what one Pod ran with at a time."""
+        """Return what one Pod ran with at a time. Its version is the tag of its image, whatever that is."""
         tags = [series.labels.get("version") for series in _list_nearest(self._infos, name, time)]
         values = {
             series.labels.get("setting", ""): series.values[max(0, series.index_at(time))]
@@ -74,25 +79,20 @@ class PodSettings:
         }
         if SettingName.MEMORY in values:  # the watcher exports all limits that are set
             values.setdefault(SettingName.CPU, NO_LIMIT)
-        version = _get_shared(tags)
-        return PodValues(version if parse_release(version or "") is not None else None, values)
+        return PodValues(_get_shared(tags), values)
+
+
+def _drop_defaults(values: dict[str, float], tag: str | None) -> dict[str, float]:
+    """Return the values without those that the watcher may only have concluded from the image's tag."""
+    release = lookup(tag)
+    if release is None:
+        return values
+    defaults: dict[str, float] = {SettingName.QPS: release.default_qps, SettingName.BURST: release.default_burst}
+    return {name: value for name, value in values.items() if value != defaults.get(name)}
 
 
 def _get_pod(series: Series) -> str:
     return series.labels.get(OPERATOR_POD_LABEL, "")
-
-
-def _get_last_time(series: Series, time: float) -> float:
-    """Return the time of the last sample up to a time; minus infinity without one."""
-    index = series.index_at(time)
-    return series.times[index] if index >= 0 else -math.inf
-
-
-def list_newest(members: Iterable[Series], window: Window) -> list[Series]:
-    """Return the series that have the last sample of a window."""
-    timed = [(_get_last_time(series, window.end), series) for series in members]
-    newest = max((time for time, _ in timed), default=-math.inf)
-    return [series for time, series in timed if time == newest >= window.start]
 
 
 def _list_nearest(members: Iterable[Series], pod: str, time: float) -> list[Series]:
