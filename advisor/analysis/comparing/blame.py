@@ -102,19 +102,15 @@ def find_caused(
     the change is known. Any problem must be more severe than the operator's state before the change.
     """
     possible = _list_possible(change, ran_well=ran_well)
-    if has_added_workers(change.settings) and not _has_failed_writes(report):
-        possible.discard(Code.API_SERVER_SLOW)  # a queue does no harm, and a slow minute looks like one
+    if has_added_workers(change.settings):
+        # Only the step back takes workers from a slow API server. Undoing the change would usually take far too many.
+        possible.discard(Code.API_SERVER_SLOW)
     for finding in list_own_problems(report):
         is_new = finding.severity.rank < change.severity_before.rank
         is_cleared_by_delay = has_delay_risen is False and finding.code not in _CRASHES
         if finding.code in possible and is_new and not is_cleared_by_delay:
             return finding
     return None
-
-
-def _has_failed_writes(report: Report) -> bool:
-    ratios = (report.figures.get(f"client.{name}") for name in ("too_many_requests_ratio", "server_error_ratio"))
-    return bool(report.unchecked_calls) or any(ratio is not None and ratio.value > 0.0 for ratio in ratios)
 
 
 def find_phase_cause(report: Report, change: CausingChange) -> Finding | None:

@@ -59,7 +59,11 @@ def can_show_change(concurrency: float | None, finding: FindingCode) -> bool:
 
 
 def find_harm(report: Report, history: ChangeHistory, rollout: float | None) -> tuple[Report, HarmfulChange | None]:
-    """Return the last change if it did harm, and the report, which that leads if its problem began with it."""
+    """Return the last change if it did harm, and the report, which that leads if its problem began with it.
+
+    A longer delay alone is no reason to undo added workers. A webhook that hangs gives one too, and fewer workers would
+    make it longer still. If the workers overload the API server, the step back lowers them (`advice/capacity_step.py`).
+    """
     change = _find_last_change(report, history, rollout)
     if change is not None and change.before is not None and history.last is not None:
         known = add_earlier_loads(report, history.last.load_delays, change.since, history.rules)
@@ -67,8 +71,8 @@ def find_harm(report: Report, history: ChangeHistory, rollout: float | None) -> 
         report = _blame(report, change, history, has_risen=latest.has_risen)
         # The outcome is that of the first similar load. A later one may have been in time.
         is_still_late = latest.deciding is not None and latest.has_risen and latest.deciding.after.is_late
-        is_up_to_server = has_added_workers(change.settings) and report.findings[0].code is FindingCode.API_SERVER_SLOW
-        if report.change is None and change.outcome is Outcome.WORSE and is_still_late and not is_up_to_server:
+        has_done_worse = change.outcome is Outcome.WORSE and is_still_late
+        if report.change is None and has_done_worse and not has_added_workers(change.settings):
             return report, HarmfulChange(change.since, change.settings, is_blamed=False)
     if report.change is None:
         return report, None

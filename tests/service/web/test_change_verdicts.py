@@ -156,7 +156,8 @@ OK, BUSY = FindingCode.HEALTHY, FindingCode.WORKERS_SATURATED
         ("concurrency", 8.0, 1.0, BUSY, True),
         ("concurrency", 1.0, 8.0, BUSY, False),
         ("concurrency", 8.0, 4.0, FindingCode.API_SERVER_SLOW, False),
-        ("concurrency", 8.0, 64.0, FindingCode.API_SERVER_SLOW, False),  # no write has failed
+        ("concurrency", 8.0, 64.0, FindingCode.API_SERVER_SLOW, False),
+        ("concurrency", 8.0, 64.0, FindingCode.MEMORY_LIMITED, True),
         ("concurrency", 8.0, 64.0, FindingCode.CONTENTION, True),
         ("concurrency", 8.0, 64.0, FindingCode.NOT_LEADER, True),
         ("concurrency", 8.0, 1.0, FindingCode.BOTTLENECK_ELSEWHERE, False),
@@ -176,6 +177,23 @@ def test_change_leads_only_a_problem_that_it_can_cause(
     assert (report.change is not None) == is_cause
     moves = {name: knob.value for name, knob in report.advice.knobs() if knob.moves}
     assert moves == ({setting: old} if is_cause else {})
+
+
+def test_added_workers_are_not_undone_for_a_slow_api_server_whose_writes_fail() -> None:
+    slow = running(FindingCode.API_SERVER_SLOW, concurrency=10.0)
+    failing = replace(next(iter(slow.figures.values())), value=0.3)
+    operator = Operator()
+    operator.then(running(OK, concurrency=1.0))
+    report = operator.then(replace(slow, figures=slow.figures | {"client.server_error_ratio": failing}))
+    assert (report.change, report.advice.changes_settings) == (None, False)
+
+
+def test_added_workers_are_not_undone_for_the_longer_delay_of_a_webhook_that_hangs() -> None:
+    operator = Operator()
+    operator.then(running(OK, concurrency=1.0))
+    reports = [operator.then(running(FindingCode.ERROR_RETRIES, concurrency=10.0)) for _ in range(3)]
+    assert operator.verdicts == [Outcome.WORSE]
+    assert not any(report.advice.changes_settings for report in reports)
 
 
 def test_problem_from_before_a_change_did_not_begin_with_it() -> None:
