@@ -15,6 +15,7 @@ from advisor.analysis.pipeline import make_report
 from advisor.delay.measure import LateWait
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.model.formatting import format_instant
+from advisor.model.inputs.change import ChangedSetting
 from advisor.model.inputs.source_data import Setup
 from advisor.model.phase import IncidentPhase
 from advisor.model.reason import ReasonKind
@@ -30,6 +31,7 @@ from tests.signals.builders import observations, series
 from tests.signals.scraped_queues import TIMES, drop, during, failed_scrapes, queue, writes
 
 LAST = len(TIMES) - 1
+MAX_WORKERS = "controller_runtime_max_concurrent_reconciles"
 BACKLOG = queue("raycluster", depth=during(5, LAST, 60))
 
 
@@ -241,6 +243,25 @@ def test_restart_after_a_resize_is_no_rollout():
     history = SettingsHistory({"cpu_cores": 0.015}, changed_at=TIMES[20])
     recent = start_at_last_rollout(load((*BACKLOG, *resize(0.015), starts)), history, min_scrapes=5)
     assert not recent.observed.rollouts
+
+
+@pytest.mark.parametrize("is_recorded", [True, False])
+@pytest.mark.parametrize("rollout_index", [0, 15], ids=["the data begins with the rollout", "it shows the rollout"])
+def test_crash_soon_after_a_change_is_no_rollout(rollout_index, is_recorded):
+    rolled_out_at, crashed_at = TIMES[rollout_index] - 1.0, TIMES[20] - 1.0
+    starts = {time: max(start for start in (-9999.0, rolled_out_at, crashed_at) if start < time) for time in TIMES}
+    workers = {time: 10.0 if time > rolled_out_at else 1.0 for time in TIMES}
+    samples = (
+        *(one for one in BACKLOG if one.name != MAX_WORKERS),
+        series(MAX_WORKERS, {"controller": "raycluster"}, workers),
+        series("process_start_time_seconds", {}, starts),
+    )
+    history = SettingsHistory({"concurrency": 1.0})
+    if is_recorded:
+        history = SettingsHistory({"concurrency": 10.0}, TIMES[21], changed=[ChangedSetting("concurrency", 1.0, 10.0)])
+    recent = start_at_last_rollout(load(samples, until=22), history, min_scrapes=5)
+    assert set(recent.observed.all_rollouts) - {rolled_out_at} == set()
+    assert recent.info.window.start == TIMES[rollout_index]
 
 
 # The tests below have samples from second 1,000 to second 4,000, and the figures of busy workers at any time.

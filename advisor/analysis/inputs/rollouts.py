@@ -3,7 +3,7 @@
 What happened under earlier settings says nothing about the present ones, and its advice may have been applied.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final, NamedTuple
@@ -16,11 +16,12 @@ from advisor.analysis.inputs.loading import LoadedInput
 from advisor.analysis.options import ComparisonRules
 from advisor.knowledge.versions import is_other_release
 from advisor.model.finding import Severity
-from advisor.model.inputs.change import CausingChange, Rollout, list_changed_values
+from advisor.model.inputs.change import RELEASE, CausingChange, ChangedSetting, Rollout, list_changed_values
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.samples.curves import LONGEST_PAUSE
+from advisor.signals.settings import get_measured_values
 
 _MAX_DISTANCE_SECONDS: Final = 900.0
 """How far a process start may lie from the report that shows its settings: users update arguments separately."""
@@ -32,6 +33,7 @@ class SettingsHistory(NamedTuple):
     values: Mapping[str, float]
     changed_at: float | None = None
     version: str | None = None
+    changed: Sequence[ChangedSetting] = ()  # the settings of that last change
 
 
 NO_HISTORY: Final = SettingsHistory({})
@@ -116,15 +118,13 @@ def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scr
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
     settings = observed.settings(whole)
-    has_changed = bool(list_changed_values(history.values, settings.values))
-    has_changed |= bool(history.version and settings.version and is_other_release(history.version, settings.version))
+    changed = list_changed_values(history.values, settings.values)
+    if history.version and settings.version and is_other_release(history.version, settings.version):
+        changed = (ChangedSetting(RELEASE, history.version, settings.version), *changed)
     rollouts = set(observed.rollouts)
-    for seen in filter(None, (history.changed_at, whole.end if has_changed else None)):
-        # A Pod that was resized has got its new limit without a start, so a crash after that is no rollout.
-        distances = {time: abs(time - seen) for time in (*observed.starts, *(size.time for size in observed.resizes))}
-        nearest = min(distances, key=distances.__getitem__, default=None)
-        if nearest in observed.starts and distances[nearest] <= _MAX_DISTANCE_SECONDS:
-            rollouts.add(nearest)
+    for change, seen_at in ((history.changed, history.changed_at), (changed, whole.end if changed else None)):
+        if seen_at is not None and (start := _find_start_of_change(observed, change, seen_at)) is not None:
+            rollouts.add(start)
     if not rollouts:
         return loaded
     recent = observed
@@ -132,3 +132,30 @@ def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scr
         recent = recent.since_rollout(start, min_scrapes)
     info = msgspec.structs.replace(loaded.info, window=recent.whole() or whole)
     return replace(loaded, observed=recent, info=info, starts=recent.slowest_starts())
+
+
+def _find_start_of_change(observed: Observations, changed: Sequence[ChangedSetting], seen_at: float) -> float | None:
+    """Return the process start that brought a change, which a report showed at a Unix time; None if no start did.
+
+    That is the nearest start, unless the samples show the new values before it. Such a start follows a crash, as when
+    more workers run out of memory a minute after their rollout. A Pod that was resized has got its new limit without
+    any start.
+    """
+    starts = [start for start in observed.starts if abs(start - seen_at) <= _MAX_DISTANCE_SECONDS]
+    starts = [start for start in starts if not _has_run_with(observed, changed, before=start)]
+    resizes = [resize.time for resize in observed.resizes]
+    nearest = min((*starts, *resizes), key=lambda time: abs(time - seen_at), default=None)
+    return nearest if nearest in starts else None
+
+
+def _has_run_with(observed: Observations, changed: Sequence[ChangedSetting], *, before: float) -> bool:
+    """Whether the last scrape before a Unix time shows one of the new values. A stated value has no time."""
+    scrapes = [time for time in observed.answered_scrapes if time < before]
+    if not scrapes:
+        return False
+    window = Window(scrapes[0], scrapes[-1])
+    settings = observed.settings(window)
+    shown: dict[str, float | str | None] = {**get_measured_values(settings)}
+    if observed.pod_settings.get(window).version:
+        shown[RELEASE] = settings.version
+    return any(shown.get(setting.setting) == setting.after for setting in changed)

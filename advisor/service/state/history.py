@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.analysis.fleet import summarise_report
 from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
+from advisor.model.inputs.change import ChangedSetting
 from advisor.model.inputs.source_data import (
     PROGRAM_SERIES,
     LogRecord,
@@ -23,6 +24,7 @@ from advisor.model.inputs.source_data import (
 )
 from advisor.model.report import Report
 from advisor.model.results.fleet import FleetFailure, FleetVerdict
+from advisor.model.setting_table import SETTINGS
 from advisor.model.signal import Window
 from advisor.report.rendering.json_report import render_json
 from advisor.report.rendering.markup import printable
@@ -106,14 +108,19 @@ class SampleHistory:
     def get_settings(self, operator: str) -> SettingsHistory:
         """Return what earlier reports show of an operator's settings; nothing if they cannot be read."""
         try:
-            last, changes = find_last_with_settings(self._store, operator), self._store.changes(operator, limit=1)
+            last = find_last_with_settings(self._store, operator)
+            rows = self._store.changes(operator, limit=len(SETTINGS) + 1)  # a row for each setting, and for the release
         except StoreReadError:
             return NO_HISTORY
         knobs = () if last is None else last.verdict.knobs()
         values = {name: knob.current for name, knob in knobs if knob.current is not None}
-        return SettingsHistory(
-            values, changes[0].time if changes else None, None if last is None else last.verdict.version
-        )
+        changed_at = rows[0].time if rows else None
+        changed = [
+            ChangedSetting(row.setting, row.before, row.after)
+            for row in rows
+            if row.time == changed_at and row.before is not None and row.after is not None
+        ]
+        return SettingsHistory(values, changed_at, None if last is None else last.verdict.version, changed)
 
 
 class StoreSink:
