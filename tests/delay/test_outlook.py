@@ -2,6 +2,7 @@
 
 import dataclasses
 
+import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -43,6 +44,12 @@ def test_backlog_clears_at_the_difference_of_its_rates():
     assert describe_outlook(outlook) == (
         "310 requests wait; 45 a minute are served and 16 arrive, so it clears in about 11 minutes."
     )
+
+
+def test_outlook_from_metrics_gives_its_rate_but_promises_no_end():
+    outlook = make_outlook(serve([0.0] * 455 + pace(16), pace(45), 300.0), [begin()])
+    text = describe_outlook(msgspec.structs.replace(outlook, counts_requests=False))
+    assert text == "310 objects wait; that is 29 fewer each minute, so the backlog shrinks."
 
 
 def measure_error_ratio(backlog, served, arriving, now):

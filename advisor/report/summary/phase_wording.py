@@ -8,7 +8,7 @@ The outlook says how the backlog of an ongoing incident develops. It counts requ
 watcher measures them. Metrics show no requests, so an outlook from metrics counts the objects in the operator's queue:
 
     120 requests wait; 40 a minute are served and 10 arrive, so it clears in about 4 minutes.
-    120 objects wait; that is 30 fewer each minute, so it clears in about 4 minutes.
+    120 objects wait; that is 30 fewer each minute, so the backlog shrinks.
 """
 
 from collections.abc import Iterable
@@ -192,9 +192,13 @@ def _describe_trend(outlook: Outlook) -> str:
     """Return "it clears in about 4 minutes", "the backlog grows", or else "no end is in sight yet".
 
     The time is rounded to whole minutes, and is never less than one minute. Beyond two hours it is in hours or days.
+    An outlook from metrics says only "the backlog shrinks". They do not show how much work each waiting object needs,
+    so their estimate of the end is too often wrong.
     """
     if outlook.clears_at is None:
         return "the backlog grows" if outlook.trend is BacklogTrend.GROWS else "no end is in sight yet"
+    if not outlook.counts_requests:
+        return "the backlog shrinks"
     seconds = outlook.clears_at - outlook.time
     minutes = round(seconds / _MINUTE_SECONDS)
     if minutes <= 1:
