@@ -16,6 +16,8 @@ from dataclasses import replace
 from itertools import product
 
 from advisor.advice.decision import advise
+from advisor.advice.limit_finding import find_limits
+from advisor.advice.limits import Limits, Purpose
 from advisor.advice.loads.simulated_predictions import rate_run
 from advisor.advice.planning import make_planned_inputs
 from advisor.advice.search import Outcome, get_highest, is_noticed_gain
@@ -60,14 +62,14 @@ def choose_cell(
     present_cell = grid.now
     if present_cell is None:
         return None
-    cells = _index_cells(grid, present_cell, rate_cell, policy)
+    settings = Settings.from_values(_get_values(present_cell), SettingSource.STATED)
+    inputs = make_planned_inputs(settings, objective, policy)
+    cells = _index_cells(_list_allowed_cells(grid, find_limits(inputs)), present_cell, rate_cell, policy)
     current = _get_values(present_cell).sizing
     candidates = _list_candidates(cells, current, policy, is_late=rate_cell(present_cell).strain > 1.0)
 
     chosen = current
     if candidates:
-        settings = Settings.from_values(_get_values(present_cell), SettingSource.STATED)
-        inputs = make_planned_inputs(settings, objective, policy)
         inputs = replace(inputs, planned=lambda sizing: rate_cell(cells[sizing]), candidates=candidates)
         chosen = advise(inputs).advice.sizing
     meets_target = get_share_of_target(cells[chosen]) <= 1.0
@@ -81,8 +83,13 @@ def _get_values(cell: Cell) -> SettingValues:
     return values
 
 
+def _list_allowed_cells(grid: Grid, limits: Limits) -> list[Cell]:
+    """Return the cells that raise no setting beyond its ceiling, from the smallest settings to the largest."""
+    return [cell for cell in grid.cells if limits.cap(_get_values(cell), Purpose.STEP) == _get_values(cell)]
+
+
 def _index_cells(
-    grid: Grid, present_cell: Cell, rate_cell: Callable[[Cell], Outcome], policy: Policy
+    allowed_cells: Sequence[Cell], present_cell: Cell, rate_cell: Callable[[Cell], Outcome], policy: Policy
 ) -> dict[Sizing, Cell]:
     """Return one cell for each combination of concurrency, QPS and CPU limit.
 
@@ -90,7 +97,7 @@ def _index_cells(
     present cell or else the one with the smallest burst is taken, unless another burst gains noticeably.
     """
     cells = {_get_values(present_cell).sizing: present_cell}
-    for cell in grid.cells:  # from the smallest settings to the largest
+    for cell in allowed_cells:
         sizing = _get_values(cell).sizing
         best_cell = cells.setdefault(sizing, cell)
         if is_noticed_gain(rate_cell(best_cell), rate_cell(cell), policy):
@@ -107,13 +114,12 @@ def _list_candidates(
     no values, so a present value is returned only if another cell has it too. If the table has no value of a setting in
     that range, all of its values are returned. Every combination of the returned values has a finished cell, because a
     concurrency that lacks one of its cells is left out. The result is empty if no concurrency has been simulated with
-    every QPS and CPU limit. A rise beyond a hard limit is never returned.
+    every QPS and CPU limit.
     """
     other_sizings = [sizing for sizing in cells if sizing != current]
     candidates: dict[SettingName, Sequence[float]] = {}
     for name in SIZING_SETTINGS:
-        maximum = max(current.get(name), policy.hard_maxima.get(name, math.inf))
-        simulated_values = sorted({sizing.get(name) for sizing in other_sizings if sizing.get(name) <= maximum})
+        simulated_values = sorted({sizing.get(name) for sizing in other_sizings})
         highest = get_highest(name, current.get(name), policy, is_late=is_late)
         allowed_values = [value for value in simulated_values if current.get(name) <= value <= highest]
         candidates[name] = allowed_values or simulated_values
