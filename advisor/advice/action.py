@@ -210,7 +210,8 @@ def _do_other_values_fit_first_finding(report: Report) -> bool:
     figures are about, and is not of a kind that leaves the choice of settings to a bottleneck in another episode.
     Values for a stated burst answer no problem.
     """
-    if report.preparation is not None:
+    readiness = None if report.recommendation is None else report.recommendation.readiness
+    if report.preparation is not None and readiness is not None and readiness.is_stated:
         return not is_cause(report.findings[0])
     findings = (finding for episode in report.episodes for finding in episode.findings)
     has_bottleneck = any(is_cause(finding) and rule_for(finding.code).is_bottleneck for finding in findings)

@@ -53,7 +53,7 @@ class AdviceInputs:
     # measured yet is left out, and so is one that is older than `ChangeRules.memory_seconds`.
     changes: Sequence[MeasuredChange] = ()
     # The last change of the settings, if the ongoing problem began with it, or if it was measured to do worse and the
-    # latest comparison still shows a longer delay and a late load. Otherwise None.
+    # latest comparison still shows a longer delay and a late load. The latter does not hold for added workers.
     harmful: HarmfulChange | None = None
     # Lowered settings that had served. It is passed on to the next analysis; `harmful` says when to undo it.
     cut: Cut | None = None
@@ -104,9 +104,9 @@ class AdviceInputs:
 
     @property
     def bounding_webhooks(self) -> list[MeasuredWebhook]:
-        """The webhooks that fail open, without those that the user has exempted."""
-        failing_open = (known for known in self.webhooks or self.inferred_webhooks if known.webhook.is_failing_open)
-        return [known for known in failing_open if known.webhook.name not in self.policy.exempt_webhooks]
+        """The webhooks that were read, or else the inferred ones that fail open; without those that are exempt."""
+        webhooks = self.webhooks or [known for known in self.inferred_webhooks if known.webhook.is_failing_open]
+        return [known for known in webhooks if known.webhook.name not in self.policy.exempt_webhooks]
 
     @property
     def unanswered_kill(self) -> MemoryKill | None:

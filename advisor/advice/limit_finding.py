@@ -6,6 +6,8 @@ Too few workers always make users wait, so little holds workers back:
   Then these two values are bounds. OOM kills and contention count too (`loads/rulings.py`).
 - The API server's capacity: Pods have failed with more workers, or the last step has gained little (`server`).
 - A webhook that fails open (`webhook_rates.py`). No step back undoes a skipped call, so that limit is never tried.
+- The timeout of a webhook that refuses Pods. KubeRay retries those, so this limit holds only above
+  `MAX_UNPROVEN_WORKERS`.
 - An earlier change that did worse (`changes.py`).
 - The user's word, with `policy.hard_limits`.
 """
@@ -15,7 +17,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.limits import Bound, Limits, Source
+from advisor.advice.limits import MAX_UNPROVEN_WORKERS, Bound, Limits, Source
 from advisor.advice.load_model import LoadModel
 from advisor.advice.loads.kept import KeptLoad
 from advisor.advice.loads.load import Load
@@ -123,13 +125,19 @@ def _bound_by_webhook(webhook: PodWebhook, pods_per_second: float, inputs: Advic
     timeout = f"{webhook.timeout_seconds:g} s"
     if inputs.webhooks is None:
         timeout = f"an assumed {timeout}"
+    workers = count_safe_workers(webhook, pods_per_second)
+    if webhook.is_failing_open:
+        source, harm, failure = Source.WEBHOOK, "let Pods skip", "fails open"
+    else:
+        source, harm, failure = Source.REFUSING_WEBHOOK, "make Pods time out at", "refuses a Pod"
+        workers = max(workers, MAX_UNPROVEN_WORKERS)
     return Bound(
         setting=SettingName.CONCURRENCY,
-        value=_ignore_small_rise(count_safe_workers(webhook, pods_per_second), inputs),
-        source=Source.WEBHOOK,
-        reason=f"more reconcile workers could let Pods skip the webhook {webhook.name}",
+        value=_ignore_small_rise(workers, inputs),
+        source=source,
+        reason=f"more reconcile workers could {harm} the webhook {webhook.name}",
         webhook=webhook.name,
-        evidence=f"It is known to judge {rate} Pods a minute, and fails open after {timeout}.",
+        evidence=f"It is known to judge {rate} Pods a minute, and {failure} after {timeout}.",
     )
 
 
@@ -156,7 +164,7 @@ def _list_precautions(pod_seconds: float, inputs: AdviceInputs) -> Iterator[Boun
         safe_workers = count_safe_workers(_USUAL_WEBHOOK, 1.0 / pod_seconds)
         yield _take_precaution(max(safe_workers, policy.first_step_workers), reason)
     for known in inputs.bounding_webhooks:
-        if known.load is None:
+        if known.load is None and known.webhook.is_failing_open:
             yield _bound_by_webhook(known.webhook, 1.0 / pod_seconds, inputs)._replace(source=Source.PRECAUTION)
 
 

@@ -24,6 +24,10 @@ from advisor.model.inputs.change import get_old_values
 from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues
 
+MAX_UNPROVEN_WORKERS: Final = 16.0
+"""This many workers may be tried without evidence that the API server bears them, unless a webhook fails open. A quiet
+operator shows too little of a webhook's rate, so a lower number would cost most platforms a further restart."""
+
 
 class Source(enum.Enum):
     """Where a bound comes from."""
@@ -34,6 +38,7 @@ class Source(enum.Enum):
     CAPACITY = enum.auto()  # more workers are expected only to queue there
     SKIPPED_CALLS = enum.auto()  # Pods have skipped a webhook, which has answered this many workers in time
     WEBHOOK = enum.auto()  # a webhook that fails open is known to bear this many workers
+    REFUSING_WEBHOOK = enum.auto()  # the same for a webhook whose timeout refuses the Pod
     WORSE_CHANGE = enum.auto()  # a change from this value did worse
     USER = enum.auto()  # a maximum that the user has stated, with `policy.hard_limits`
     PRECAUTION = enum.auto()  # nobody watches the first burst, so what was not measured is assumed
@@ -65,6 +70,7 @@ APPLIES: Final[Mapping[Source, Mapping[Purpose, Force]]] = {
         Source.CAPACITY: (Force.CAP, Force.NONE, Force.CAP),
         Source.SKIPPED_CALLS: (Force.CAP, Force.CAP, Force.CAP),
         Source.WEBHOOK: (Force.CAP, Force.CAP, Force.CAP),
+        Source.REFUSING_WEBHOOK: (Force.CAP, Force.NONE, Force.CAP),
         Source.WORSE_CHANGE: (Force.CAP, Force.NONE, Force.VETO),
         Source.USER: (Force.CAP, Force.CAP, Force.CAP),
         Source.PRECAUTION: (Force.NONE, Force.NONE, Force.CAP),
@@ -86,7 +92,7 @@ class Bound(NamedTuple):
     @property
     def is_permanent(self) -> bool:
         """Whether the bound exists on quiet days too. Nobody waits for its end, and it is named only where it binds."""
-        return self.source in (Source.WEBHOOK, Source.USER)
+        return self.source in (Source.WEBHOOK, Source.REFUSING_WEBHOOK, Source.USER)
 
 
 @dataclass(frozen=True, slots=True)

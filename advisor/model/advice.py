@@ -214,7 +214,7 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
     # The value of `cpu_cores` where the present limit is not known: a limit that is higher already can stay.
     min_cpu_cores: float | None = None
     arithmetic: str = ""  # a sentence with the calculation behind the value
-    limiting_webhook: str = ""  # the webhook that fails open, if it holds back workers that the work needs
+    limiting_webhook: str = ""  # the webhook whose timeout holds back workers that the work needs
     # The user's hard limit, such as "policy.max_workers", if it leaves requests late. `next_limit` says what it costs.
     limiting_maximum: str = ""
     beyond_maximum: str = ""  # a sentence if a raised value exceeds a maximum that the user has stated

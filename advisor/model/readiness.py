@@ -50,7 +50,7 @@ class Readiness(msgspec.Struct, frozen=True, kw_only=True):
     bound: str = ""  # a sentence on what keeps the prepared workers from being more
     values: dict[str, float] = {}  # of the preparation; they stay once it is applied, or while other advice goes first
     is_final: bool = False  # whether those values hold, since the costs were measured or the values applied
-    limiting_webhook: str = ""  # the webhook that fails open, if that is the bound
+    limiting_webhook: str = ""  # the webhook whose timeout is the bound, if any
 
     @property
     def is_assumed(self) -> bool:

@@ -116,4 +116,6 @@ def test_there_is_no_calculation_without_its_figures(chosen, queues):
 
 
 def test_step_back_divides_the_parallel_writes_by_their_slowdown():
-    assert list_figures(explain_step_back(build_capacity(3.0)))[-3:] == [12, 4, 3]
+    capacity = build_capacity(3.0)
+    assert list_figures(explain_step_back(capacity, capacity.workers))[-3:] == [12, 4, 3]
+    assert list_figures(explain_step_back(capacity, workers=20))[-4:] == [12, 4, 3, 20]

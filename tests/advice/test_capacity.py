@@ -73,7 +73,7 @@ def hanging(workers):
         pytest.param(ONE, replace(TIMING_OUT, is_distorted=True), 3, 5, id="own limits explain no failure"),
         pytest.param(ONE, make_pods(10, 2.0, failed_count=600), 2, 5, id="a timeout that allows no queue"),
         pytest.param(ONE, make_pods(10, 4.5, failed_count=1000), 4, 5, id="a priority level rejects immediately"),
-        pytest.param(ONE, make_pods(2, 1.0, failed_count=60), 1, 1, id="even two workers time out"),
+        pytest.param(ONE, make_pods(2, 1.0, failed_count=60), 1, None, id="two workers stay although they time out"),
         pytest.param(ONE, make_pods(10, 9.5, failed_count=90), None, 24, id="failures without a queue"),
         pytest.param(make_pods(1, 1.0, 60), make_pods(10, 10.0, 600), None, 24, id="failures as before"),
     ],
@@ -259,13 +259,13 @@ def unseen(workers, seconds):
 @pytest.mark.parametrize(
     ("history", "advised"),
     [
-        pytest.param([calm(0.6, workers=1), unseen(15, 3.0)], 3, id="Pods slow down to 3 s with the workers"),
+        pytest.param([calm(0.6, workers=1), unseen(15, 3.0)], 5, id="Pods slow down to 3 s with the workers"),
         pytest.param([calm(0.6, workers=1), unseen(10, 2.0)], 24, id="they stay well below that"),
         pytest.param([calm(0.6, workers=1), SLOWED], 24, id="the API server shows that no call was skipped"),
         pytest.param([unseen(1, 2.8), unseen(10, 3.0)], 24, id="Pods have always been that slow"),
         pytest.param([calm(0.6), unseen(10, 3.0)], None, id="without a step, it may be a slow minute"),
         pytest.param([ONE, ROOMY, unseen(10, 3.0)], 24, id="these workers have got more through"),
-        pytest.param([ONE, unseen(16, 3.0), unseen(5, 3.0)], 2, id="fewer workers are as slow"),
+        pytest.param([ONE, unseen(16, 3.0), unseen(5, 3.0)], None, id="five are as slow, and stay"),
         pytest.param([ONE, unseen(10, 3.0), unseen(2, 3.0)], 10, id="even two are, so the webhook has become slower"),
     ],
 )
@@ -280,12 +280,12 @@ REJECTED = make_pods(16, 2.0, failed_count=900)
     ("history", "advised"),
     [
         pytest.param([ONE, REJECTED], 8, id="at most half"),
-        pytest.param([ONE, REJECTED, make_pods(8, 2.0, failed_count=300)], 4, id="and half again"),
+        pytest.param([ONE, REJECTED, make_pods(8, 2.0, failed_count=300)], 5, id="and again, but only to five"),
         pytest.param([ONE, ROOMY, REJECTED], 10, id="not below workers that have served"),
         pytest.param([ONE, ROOMY, REJECTED, TIMING_OUT], 5, id="unless those now fail too"),
         pytest.param([ONE, REJECTED, make_pods(2, 2.0)], 6, id="up again once the failures have ended"),
         pytest.param([ONE, REJECTED, make_pods(8, 4.0)], None, id="but not if Pods queue already"),
-        pytest.param([ONE, REJECTED, make_pods(4, 4.0), make_pods(8, 3.0, 300)], 4, id="back to what has served"),
+        pytest.param([ONE, REJECTED, make_pods(6, 6.0), make_pods(9, 5.0, 300)], 6, id="back to what has served"),
         pytest.param(
             [ONE, make_pods(32, 2.0, 1040, unchecked_count=1040), make_pods(2, 2.0)],
             4,

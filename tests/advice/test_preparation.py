@@ -165,7 +165,7 @@ def test_stated_burst_is_an_offer_without_a_revision_until_it_is_applied():
 
 def test_offer_for_a_small_burst_does_not_lower_the_prepared_values():
     in_time = keep(occur(1, delay_seconds=8.0))
-    alone = decide(SLOW, loads=in_time, cores=None)
+    alone = decide(None, loads=in_time, cores=None)
     assert (alone.state, alone.preparation) == (State.OFFERED, None)
     prepared = decide(SLOW, cores=None)
     joined = decide(SLOW, last=prepared, loads=in_time, cores=None)
@@ -178,6 +178,29 @@ def test_offer_of_few_workers_does_not_displace_the_first_preparation():
     assert decide(None, loads=measured).advice.concurrency.value == 4
     joined = decide(loads=measured)
     assert (joined.state, joined.advice, list_prepared(joined)) == (State.OFFERED, joined.preparation, FIRST_STEP)
+
+
+def test_offer_of_a_whole_step_keeps_the_cpu_limit_and_the_check_of_the_preparation():
+    given = {"loads": keep(occur(1, delay_seconds=8.0)), "cores": None, "webhooks": None}
+    assert decide(None, **given).advice.new_values == {"concurrency": 10}
+    joined = decide(**given)
+    assert (joined.state, joined.advice, list_prepared(joined)) == (State.OFFERED, joined.preparation, FIRST_STEP)
+    assert "kubectl get" in readiness_wording.describe_check(joined)
+
+
+@pytest.mark.parametrize(("pod_seconds", "workers"), [(0.14, 16), (0.6, 10)])
+def test_without_configurations_only_quick_pods_get_more_than_a_first_step(pod_seconds, workers):
+    costs = replace(QUICK, pod_seconds=pod_seconds, pod_count=20)
+    assert list_prepared(decide(costs, webhooks=None))["concurrency"] == workers
+
+
+def test_webhook_that_refuses_pods_holds_back_only_a_burst_above_the_reference():
+    refusing = make_webhooks(is_failing_open=False)
+    assert not describe_limiting_webhook(decide(SLOW, webhooks=refusing))
+    large = {"costs": SLOW, "policy": Policy(planned_burst=500)}
+    assert list_prepared(decide(**large))["concurrency"] > 16
+    held = decide(**large, webhooks=refusing)
+    assert (list_prepared(held)["concurrency"], held.readiness.limiting_webhook) == (16, "policy")
 
 
 @pytest.mark.parametrize("name", ["max_workers", "max_qps", "max_cpu_cores"])

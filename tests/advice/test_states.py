@@ -132,7 +132,7 @@ def test_outage_does_not_settle_the_doubt_about_a_step():
 def test_unseen_cpu_limit_that_was_applied_stays_needed_during_a_step_back():
     loads = keep(occur(1, 0.4), occur(8, 1.2, 1, delay_seconds=22.0, failed_count=20))
     back = decide(loads, 8, make_previous(concurrency=8.0, cpu_cores=0.5).recommendation)
-    assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 4, "cpu_cores": 0.5}, {"concurrency": 4})
+    assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 5, "cpu_cores": 0.5}, {"concurrency": 5})
     assert summarise(decide(loads, 8, back)) == summarise(back)
 
 
@@ -216,15 +216,15 @@ def test_nothing_is_ruled_out_while_the_data_leaves_the_cause_of_a_late_load_ope
 
 
 def test_overload_leads_back_to_the_capacity_and_more_capacity_to_another_step():
-    loads = keep(occur(1, 0.4), occur(8, 1.2, 1, delay_seconds=22.0, failed_count=20))
-    back = decide(loads, 8)
-    assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 4}, {"concurrency": 4})
-    loads = keep(occur(4, 0.6, 2, delay_seconds=26.0), kept=loads)
-    full = decide(loads, 4, back)
-    assert (*summarise(full), full.status) == (State.AT_CAPACITY, {"concurrency": 4}, {}, Status.NEAREST)
-    again = decide(keep(occur(4, 0.4, 3, delay_seconds=15.0), kept=loads), 4, full)
+    loads = keep(occur(1, 0.4), occur(10, 1.5, 1, delay_seconds=22.0, failed_count=20))
+    back = decide(loads, 10)
+    assert summarise(back) == (State.STEPPING_BACK, {"concurrency": 5}, {"concurrency": 5})
+    loads = keep(occur(5, 0.75, 2, delay_seconds=26.0), kept=loads)
+    full = decide(loads, 5, back)
+    assert (*summarise(full), full.status) == (State.AT_CAPACITY, {"concurrency": 5}, {}, Status.NEAREST)
+    again = decide(keep(occur(5, 0.4, 3, delay_seconds=15.0), kept=loads), 5, full)
     assert again.state is State.ADVISED
-    assert again.needed["concurrency"] > 4
+    assert again.needed["concurrency"] > 5
 
 
 FULL = {"capacity": keep(occur(1, 0.25), occur(32, 2.0, 1, **SKIPPED))[0].load.capacity}

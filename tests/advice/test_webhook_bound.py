@@ -1,4 +1,4 @@
-"""No step up goes beyond what a webhook that fails open is known to answer in time."""
+"""No step up goes beyond what a webhook is known to answer in time. One that refuses Pods always allows 16 workers."""
 
 from itertools import accumulate
 from typing import NamedTuple
@@ -15,6 +15,7 @@ from advisor.analysis.inputs.source_opening import open_source
 from advisor.analysis.pipeline import Past, follow_operator
 from advisor.model.advice import PodSpan, RecommendationState, Writes
 from advisor.model.inputs.change import ChangedSetting
+from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
@@ -27,6 +28,7 @@ from advisor.sources.recordings.pseudonyms import Pseudonyms
 from advisor.sources.specs import FileSpec, SourceSpec
 from fakes.reports import UNSIMULATED
 from tests.advice.backlogs import list_advised, make_backlog, recommend
+from tests.advice.server_rows import learn, make_pods
 from tests.advice.trials import SKIPPED, keep, occur
 from tests.signals.builders import every, series, store
 from tests.support import SHARED
@@ -185,6 +187,84 @@ def test_quick_refusing_and_exempt_webhooks_change_nothing():
     assert recommend_for_backlog(1, allow(2), policy=policy).advice == usual
 
 
+def refuse_beyond(workers):
+    """Return a webhook that answers some workers in time, and refuses the Pods of more."""
+    return measure(Minute(1, 2.4 / workers), webhook=replace(POLICY, is_failing_open=False))
+
+
+@pytest.mark.parametrize(
+    ("workers", "answered", "advised"),
+    [
+        pytest.param(10, 2, 16, id="up to 16 in any case"),
+        pytest.param(16, 2, None, id="no further"),
+        pytest.param(16, 19, None, id="a small rise is not worth its restart"),
+        pytest.param(16, 24, 24, id="as far as it answers in time"),
+        pytest.param(32, 24, None, id="the bound lowers nothing"),
+    ],
+)
+def test_timeout_that_refuses_pods_bounds_a_step_above_16_workers(workers, answered, advised):
+    assert recommend_for_backlog(workers).advice.concurrency.value > (advised or workers)
+    recommendation = recommend_for_backlog(workers, refuse_beyond(answered))
+    assert list_advised(recommendation).get("concurrency") == advised
+    assert recommendation.advice.limiting_webhook == POLICY.name
+    assert "skip" not in recommendation.advice.next_limit
+
+
+def test_timeout_that_refuses_pods_bounds_nothing_if_it_is_exempt_or_only_assumed():
+    backlog = make_backlog(16, arriving=30.0)
+    exempt = recommend(16, backlog, webhooks=(refuse_beyond(2),), policy=Policy(exempt_webhooks=(POLICY.name,)))
+    assumed = recommend(16, backlog, inferred_webhooks=(refuse_beyond(2),))
+    assert list_advised(exempt) == list_advised(assumed) == list_advised(recommend(16, backlog))
+
+
+def test_hard_limit_below_16_workers_outranks_a_timeout_that_refuses_pods():
+    policy = Policy(max_workers=12, hard_limits=True)
+    assert list_advised(recommend_for_backlog(4, refuse_beyond(2), policy=policy))["concurrency"] == 12
+
+
+def test_workers_that_have_served_come_back_beyond_a_timeout_that_refuses_pods():
+    cut = HarmfulChange(0.0, [ChangedSetting("concurrency", 32.0, 1.0)], is_blamed=True)
+    assert list_advised(recommend_for_backlog(1, refuse_beyond(2), harmful=cut))["concurrency"] == 32
+
+
+TIMEOUTS = make_pods(6, 1.0, failed_count=240)
+"""Six workers at a webhook that judges one Pod at a time."""
+
+
+def step_back(pods=TIMEOUTS, **given):
+    capacity = learn(make_pods(1, 1.0), pods)
+    return recommend(pods.parallel, capacity=capacity, **given).advice
+
+
+@pytest.mark.parametrize(
+    ("given", "workers"),
+    [
+        pytest.param({}, 5, id="Pods are refused"),
+        pytest.param({"webhooks": (refuse_beyond(2),)}, 5, id="by a measured webhook"),
+        pytest.param({"pods": replace(TIMEOUTS, unchecked_count=240)}, 2, id="Pods skip a webhook"),
+        pytest.param({"webhooks": (allow(4),)}, 4, id="a webhook that fails open allows fewer"),
+        pytest.param({"webhooks": (allow(8),)}, 5, id="it allows more"),
+        pytest.param({"webhooks": (allow(4),), "policy": Policy(exempt_webhooks=(POLICY.name,))}, 5, id="it is exempt"),
+        pytest.param({"policy": Policy(max_write_seconds=1.0)}, 3, id="the user limits the time of a write"),
+        pytest.param({"policy": Policy(cautious=True)}, 3, id="so does a cautious policy"),
+    ],
+)
+def test_step_back_stops_at_five_workers_unless_a_policy_is_at_stake(given, workers):
+    assert step_back(**given).concurrency.value == workers
+
+
+@pytest.mark.parametrize("workers", [2, 4, 5])
+def test_five_workers_or_fewer_stay_although_pods_are_refused(workers):
+    advice = step_back(replace(TIMEOUTS, parallel=workers))
+    assert not advice.changes_settings
+
+
+def test_risk_of_a_step_back_says_which_webhooks_were_not_checked():
+    assert "failurePolicy" in step_back(webhooks=None).risk.summary
+    assert POLICY.name in step_back(webhooks=(MeasuredWebhook(webhook=POLICY),)).risk.summary
+    assert step_back(webhooks=()).risk is None
+
+
 def test_idle_operator_hears_nothing_of_the_bound():
     assert recommend(4, webhooks=(allow(2),)).advice == recommend(4, webhooks=()).advice
 
@@ -208,7 +288,7 @@ def test_step_up_to_the_capacity_ends_at_the_bound_and_a_step_down_stays():
     loads = keep(occur(1, 0.25), occur(32, 2.0, day=1.0, **SKIPPED))
     assert list_advised(recommend(2, loads=loads))["concurrency"] > 3
     assert list_advised(recommend(2, loads=loads, webhooks=(allow(3),)))["concurrency"] == 3
-    assert recommend(32, loads=loads, webhooks=(allow(3),)).advice == recommend(32, loads=loads).advice
+    assert recommend(32, loads=loads, webhooks=(allow(3),)).advice == recommend(32, loads=loads, webhooks=()).advice
 
 
 @pytest.mark.parametrize(("bound", "advised"), [(3, 3), (1, None)])

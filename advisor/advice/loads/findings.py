@@ -64,8 +64,6 @@ class Findings:
     allows_offer: bool = True
     # Whether an incident is going on, and a late request that counts towards an incident is still waiting.
     is_behind: bool = False
-    # Whether the first finding is at least a warning, and goes on.
-    has_present_problem: bool = False
 
     @classmethod
     def for_planned_load(cls, settings: Settings) -> "Findings":
@@ -107,7 +105,6 @@ def read_findings(
         actions=unique_instructions[:_MAX_INSTRUCTIONS],
         is_killed_for_memory=present.overrules and is_oom_killed,
         allows_offer=allows_offer(decisive, present),
-        has_present_problem=any(first.until is None and first.severity is not Severity.INFO for first in findings[:1]),
     )
 
 

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.limits import Limits, Purpose
+from advisor.advice.limits import MAX_UNPROVEN_WORKERS, Limits, Purpose, Source
 from advisor.advice.patches import add_patches
 from advisor.advice.readiness.burst import estimate_capability, forecast_burst
 from advisor.advice.readiness.kept_costs import MIN_MEASURED_PODS
@@ -43,8 +43,6 @@ from advisor.model.setting_values import SettingValues, Sizing
 
 _WORKERS: Final = (1.0, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0, 10.0, 12.0, 16.0, 24.0, 32.0, 48.0, 64.0, 96.0, 128.0)
 """A bound is rounded down to one of these, so that it seldom falls by chance."""
-_MAX_WORKERS: Final = 16.0
-"""No load has shown how the API server takes parallel writes. Only a stated burst above the reference gets more."""
 
 
 class Prepared(NamedTuple):
@@ -75,16 +73,14 @@ def prepare(
     readiness = replace(readiness, values=values, is_final=readiness.is_final or (is_measured and bool(values)))
     raised = _select_raised(limits.cap(values, Purpose.PREPARATION), inputs)
     workers = raised.get(SettingName.CONCURRENCY, inputs.present.workers)
-    if _needs_preparation(readiness, inputs) and workers >= _round_down(ceiling.value):
+    # A webhook that refuses Pods allows all the workers that the reference burst can get.
+    can_bind = ceiling.source is not Source.REFUSING_WEBHOOK or readiness.burst_count > REFERENCE_BURST
+    if can_bind and _needs_preparation(readiness, inputs) and workers >= _round_down(ceiling.value):
         readiness = replace(readiness, bound=f"{capitalise(ceiling.reason)}.", limiting_webhook=ceiling.webhook)
     if not raised or limits.for_values(raised).has_veto(inputs.present.with_values(raised), Purpose.PREPARATION):
         return Prepared(readiness)
 
-    offer = get_values(list_moves(advice))
-    adds_to_offer = any(value > offer.get(name, 0.0) for name, value in raised.items())
-    if not adds_to_offer and not readiness.is_stated:  # the offer has the forecast of a real load
-        return Prepared(readiness)
-    for name, offered in offer.items():
+    for name, offered in get_values(list_moves(advice)).items():
         raised[name] = max(offered, raised.get(name, offered))
     preparation = _make_advice(raised, readiness, inputs)
     settings = inputs.present.with_values(get_values(list_moves(preparation)))
@@ -116,9 +112,7 @@ def _hold_values(readiness: Readiness, earlier: Readiness, inputs: AdviceInputs)
 def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, inputs: AdviceInputs) -> bool:
     """Whether no advice for real loads goes first. Only a stated burst may follow the values for a late load.
 
-    An offer is joined by a stated burst, and by values that hold already: it must not replace them by lower ones. Nor
-    may an offer of half a first step or less displace them, since it would spend the restart on too few workers.
-    But an offer that answers a present warning stays, with the forecast for its own load.
+    An offer of higher values does not go first. It joins the preparation, in which each setting gets the higher value.
     """
     if inputs.backlog is not None or advice.upgrade is not None or advice.memory_bytes.should_change:
         return False
@@ -127,9 +121,7 @@ def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, 
     if inputs.applied and not readiness.is_stated:
         return False
     if state is RecommendationState.OFFERED:
-        is_small = FAR_FACTOR * advice.sizing.concurrency <= inputs.policy.first_step_workers
-        can_yield = is_small and not inputs.findings.has_present_problem
-        return (readiness.is_stated or readiness.is_final or can_yield) and not lowers_workers(advice)
+        return not lowers_workers(advice)
     asks_for_change = any(knob.should_change for _, knob in advice.knobs())
     return state is RecommendationState.STEADY and not asks_for_change
 
@@ -194,8 +186,8 @@ def list_candidates(burst_count: int, limits: Limits, inputs: AdviceInputs) -> d
         highest[name] = min(highest[name], limits.get_ceiling(name, Purpose.PREPARATION).value)
     safe_workers = limits.get_ceiling(SettingName.CONCURRENCY, Purpose.PREPARATION).value
     most_workers = min(highest[SettingName.CONCURRENCY], _round_down(safe_workers))
-    if burst_count <= REFERENCE_BURST:
-        most_workers = min(most_workers, _MAX_WORKERS)
+    if burst_count <= REFERENCE_BURST:  # no load has shown how the API server takes parallel writes
+        most_workers = min(most_workers, MAX_UNPROVEN_WORKERS)
     least_workers = min(policy.first_step_workers, most_workers)
     steps = sorted({least_workers, *(value for value in _WORKERS if least_workers < value <= most_workers)})
     workers = [value for value in steps if value >= CLEAR_FACTOR * current.concurrency]

@@ -164,8 +164,16 @@ def _explain_need_of_one_worker(queue: Queue, name: SettingName, chosen: Sizing)
     return f"A busy reconcile worker needs {need}, so {_describe_setting(name, chosen)} can serve {served_workers:.2g}."
 
 
-def explain_step_back(capacity: Capacity) -> str:
-    """Return the calculation behind a recommendation of fewer workers, after the API server has reached its capacity.
+def explain_step_back(capacity: Capacity, workers: float) -> str:
+    """Return the calculation behind a step back to some workers, and why it stops above the measured capacity."""
+    calculation = _calculate_capacity(capacity)
+    if workers <= capacity.workers:
+        return calculation
+    return f"{calculation} The step stops at {workers:g}, since too few reconcile workers make all users wait."
+
+
+def _calculate_capacity(capacity: Capacity) -> str:
+    """Say how many writes the API server serves at a time.
 
     Usually the writes were compared with those of a time that had fewer in parallel. If 12 parallel writes were 4 times
     slower, the text says that 12 / 4 = 3 are served at a time, and that the others only queue. If only timeouts showed

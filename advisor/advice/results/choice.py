@@ -376,7 +376,7 @@ def _explain_values(advice: Advice, predictions: Sequence[Prediction], leading: 
     of the leading load.
     """
     if inputs.capacity is not None and lowers_workers(advice):
-        return explain_step_back(inputs.capacity)
+        return explain_step_back(inputs.capacity, advice.sizing.concurrency)
     delay = next((prediction for prediction in predictions if prediction.quantity == DELAY), None)
     return explain_value(leading, inputs.present.sizing, advice.sizing, delay)
 

@@ -1,14 +1,15 @@
-"""Says that a webhook which fails open holds workers back, or that nobody has checked whether there is one."""
+"""Says that a webhook's timeout holds workers back, or that nobody has checked whether a webhook fails open."""
 
 from typing import Final
 
 from msgspec.structs import replace
 
 from advisor.advice.inputs import AdviceInputs
-from advisor.advice.limits import Bound, Source
+from advisor.advice.limits import Bound
 from advisor.advice.load_model import LoadModel
+from advisor.advice.values import lowers_workers
 from advisor.advice.webhook_rates import count_safe_workers, estimate_rate
-from advisor.model.advice import Advice, Direction, Recommendation, keep_setting
+from advisor.model.advice import Advice, Direction, Recommendation, Risk, keep_setting
 from advisor.model.formatting import format_value
 from advisor.model.setting_table import SettingName
 from advisor.model.signal import Unit
@@ -25,7 +26,7 @@ def add_webhook_limit(advice: Advice, ceiling: Bound, inputs: AdviceInputs) -> A
     """Name a webhook as the limit, if the advice ends at its bound although the work needs more workers."""
     workers = max(ceiling.value, inputs.present.workers)
     is_waiting = inputs.is_measuring_rollout and not advice.concurrency.moves
-    if ceiling.source is not Source.WEBHOOK or advice.sizing.concurrency != workers or is_waiting:
+    if not ceiling.webhook or advice.sizing.concurrency != workers or is_waiting:
         return advice
     if not _needs_more_than(workers, inputs):
         return advice
@@ -54,7 +55,7 @@ def describe_limiting_webhook(recommendation: Recommendation | None) -> str:
         work = "A burst"
     else:
         return ""
-    return f"{work} needs more reconcile workers than the webhook {name} is known to bear before it fails open. {_FIX}"
+    return f"{work} needs more reconcile workers than the webhook {name} is known to answer before its timeout. {_FIX}"
 
 
 def _needs_more_than(workers: float, inputs: AdviceInputs) -> bool:
@@ -75,17 +76,27 @@ def _needs_more_than(workers: float, inputs: AdviceInputs) -> bool:
 
 
 def add_webhook_risk(advice: Advice, inputs: AdviceInputs) -> Advice:
-    """Add to the risk of more workers what the bound could not check."""
-    if advice.risk is None or advice.concurrency.direction is not Direction.RAISE:
+    """Add to the risk of more workers, or of a step back, what the bound could not check."""
+    warning = _describe_unchecked_webhooks(advice, inputs)
+    if not warning:
         return advice
-    unmeasured = [known.webhook.name for known in inputs.bounding_webhooks if known.load is None]
-    if unmeasured:
-        warning = f"The webhook {unmeasured[0]} lets Pods pass after a timeout, and no answers of it were measured."
-    elif inputs.webhooks is None and inputs.target.profile.is_kuberay:
-        warning = _ask_to_look_up(advice, inputs)
-    else:
-        return advice
-    return replace(advice, risk=replace(advice.risk, summary=f"{advice.risk.summary} {warning}"))
+    if advice.risk is not None and advice.concurrency.direction is Direction.RAISE:
+        return replace(advice, risk=replace(advice.risk, summary=f"{advice.risk.summary} {warning}"))
+    if inputs.capacity is not None and lowers_workers(advice):
+        summary = f"Even {advice.sizing.concurrency:g} reconcile workers may be too many for a webhook. {warning}"
+        return replace(advice, risk=Risk(summary=summary, watch="webhook timeouts and skipped calls", rollback={}))
+    return advice
+
+
+def _describe_unchecked_webhooks(advice: Advice, inputs: AdviceInputs) -> str:
+    """Say that a webhook which fails open was not measured, or that no webhook was read; otherwise ""."""
+    for known in inputs.bounding_webhooks:
+        if known.webhook.is_failing_open and known.load is None:
+            name = known.webhook.name
+            return f"The webhook {name} lets Pods pass after a timeout, and no answers of it were measured."
+    if inputs.webhooks is None and inputs.target.profile.is_kuberay:
+        return _ask_to_look_up(advice, inputs)
+    return ""
 
 
 def add_webhook_check(preparation: Advice, inputs: AdviceInputs) -> Advice:

@@ -187,6 +187,8 @@ def _describe_risk(recommendation: Recommendation) -> tuple[str, str]:
             "The costs are assumed",
             "Slow Pods may allow fewer workers. Let a few clusters start before you apply this.",
         )
+    if advice.concurrency.direction is Direction.LOWER:
+        return "The webhooks were not checked", advice.risk.summary
     note = "Delays may grow if it or an admission webhook is nearly full."
     if advice.concurrency.direction is Direction.RAISE and recommendation.webhooks != ():
         note += " If a webhook with failurePolicy Ignore times out, Pods skip it."
