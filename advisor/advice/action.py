@@ -48,7 +48,7 @@ from advisor.diagnosis.leading import (
     has_own_figures,
 )
 from advisor.knowledge.known_bugs import BUGS, RELEASES
-from advisor.model.action import Action, ActionKind, OtherSettings, Situation
+from advisor.model.action import Action, ActionKind, Holding, OtherSettings, Situation
 from advisor.model.advice import Knob, Occurrence, Recommendation, RecommendationState, Status
 from advisor.model.finding import Question, Severity
 from advisor.model.handover import USUAL_HANDOVER_SECONDS
@@ -397,6 +397,9 @@ def decide_action(report: Report) -> Action:
         return action
 
     action = replace(action, holding=find_holding(report))
+    if action.holding is Holding.FAULT:
+        instruction, command = find_own_instruction(report)
+        action = replace(action, instruction=instruction, command=command)
     if action.other_settings is OtherSettings.PRESENT_BACKLOG:
         # The action now also asks for new settings. It must not say as well that no setting helps, or why one stays.
         action = replace(action, is_beyond_settings=False, explains_setting=False)

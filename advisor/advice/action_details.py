@@ -221,16 +221,34 @@ def classify_other_settings(action: Action, report: Report) -> OtherSettings | N
 
 
 def find_holding(report: Report) -> Holding | None:
+    """Return what occupies the reconcile workers now, if the reader should look at that before changing a setting.
+
+    A `FAULT` is the slow head of a RayCluster that many RayJobs share, or calls that time out. More workers are only a
+    relief then. If the calls of a few objects time out, these objects say better where to look.
+
+    The result is None if the problem is over or recovering, or if it began with a change of settings.
+    """
+    first_finding = report.findings[0]
+    incident = get_lasting_incident(report)
+    is_recovering = incident is not None and incident.is_recovering
+    if first_finding.until is not None or is_recovering or report.change is not None:
+        return None
+    has_holders = incident is not None and bool(incident.holders)
+    is_fault = first_finding.hotspot is not None or (first_finding.has_timeouts and not has_holders)
+    if is_fault and is_cause(first_finding):
+        return Holding.FAULT
+    if incident is None or not has_holders:
+        return None
+    return _classify_holders(incident, report)
+
+
+def _classify_holders(incident: Incident, report: Report) -> Holding:
     """Return the way in which a few objects occupy the reconcile workers during an incident, while all others wait.
 
     The first of these objects decides. If the operator created more Pods for that object than it ran reconciles of it,
     that is one `LARGE_SCALE_UP`, or `REPEATED_SCALE_UPS` if it took `_MIN_REPEATED_RECONCILES` reconciles or more.
-    Anything else is `SLOW_RECONCILES`. The result is None if the first finding causes no incident that lasts, if the
-    incident names no such objects, or if the problem began with a change of settings.
+    Anything else is `SLOW_RECONCILES`.
     """
-    incident = get_lasting_incident(report)
-    if incident is None or incident.is_recovering or not incident.holders or report.change is not None:
-        return None
     _kind, _, full_name = incident.holders[0].partition(" ")  # as in "RayCluster namespace/name"
     keys_of_holder = (key for key in report.keys if key.full_name == full_name)
     scaling_key = next((key for key in keys_of_holder if is_scaling_up(key)), None)

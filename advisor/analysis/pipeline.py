@@ -183,7 +183,7 @@ def _add_inferred_webhooks(
 def _add_usual_work(
     inputs: AdviceInputs, observed: "Observations", diagnosed: Diagnosed, report: Report
 ) -> AdviceInputs:
-    """Add the recent delay, and the costs of the usual object. A time with failing writes shows no usual costs."""
+    """Add the recent delay, and the costs of the usual object. A time with a fault shows no usual costs."""
     from advisor.signals.costs import measure_costs  # facts load faster without
     from advisor.signals.delay_timeline import find_recent_peak
 
@@ -193,7 +193,12 @@ def _add_usual_work(
         return inputs
     whole = diagnosed.decisive.case.whole
     has_failures = any(whole.window.overlap(failing.start, failing.end) for failing in whole.failing_writes)
-    costs = Costs() if has_failures else measure_costs(whole, observed.requests, observed.unfinished_requests)
+    has_timeouts = any(finding.has_timeouts for diagnosis in diagnosed.diagnoses for finding in diagnosis.findings)
+    costs = (
+        Costs()
+        if has_failures or has_timeouts
+        else measure_costs(whole, observed.requests, observed.unfinished_requests)
+    )
     return dataclasses.replace(inputs, costs=costs)
 
 
@@ -387,7 +392,10 @@ def _conclude(report: Report, decision: Decision, loaded: LoadedInput, diagnosed
     )
     report = replace(report, known_bugs=find_report_bugs(report, loaded.signs, loaded.args))
     if not isinstance(loaded.observed, FactsObservation):
-        report = mark_recovery(report, diagnosed.measure, loaded.observed.unwatched)
+        do_calls_time_out = loaded.observed.do_calls_still_time_out()
+        report = mark_recovery(
+            report, diagnosed.measure, loaded.observed.unwatched, do_calls_time_out=do_calls_time_out
+        )
     return add_phase_actions(replace(report, verdict=make_headline(report)))
 
 

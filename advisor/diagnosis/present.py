@@ -567,9 +567,12 @@ def _can_precede_reason(finding: Finding, reason: Reason, verdict: Diagnosis, la
 
     The number of objects that the finding holds up is the peak backlog of the last episode: the most keys of one
     controller that waited for a worker at the same time. A delay whose cause is undecided counts as a problem too.
-    False if the failure is one of the operator itself.
+    False if the failure is one of the operator itself. A problem of calls that time out always precedes the objects
+    whose dashboard is unreachable: it is the same fault, and the finding also says what that costs the others.
     """
     if reason.is_operator or finding.until is not None:
         return False
+    if finding.has_timeouts and reason.kind is ReasonKind.DASHBOARD_UNREACHABLE and is_cause(finding):
+        return True
     is_problem = is_cause(finding) or verdict.is_undecided
     return is_problem and last.case.waiting_peak > reason.object_count

@@ -50,6 +50,11 @@ LEASE_WRITES_PER_SECOND: Final = 0.5
 # Scale expectations: kuberay, ray-operator/controllers/ray/expectations/scale_expectations.go.
 EXPECTATION_CREATE_TIMEOUT_SECONDS: Final = 30.0
 
+# Calls to Ray's dashboard: kuberay, ray-operator/controllers/ray/utils/util.go.
+DASHBOARD_TIMEOUT_SECONDS: Final = 2.0
+PROXIED_DASHBOARD_TIMEOUT_SECONDS: Final = 10.0
+"""With --use-kubernetes-proxy."""
+
 # Chart and container: kuberay, helm-chart/kuberay-operator/values.yaml and templates/deployment.yaml.
 CONTAINER_NAME: Final = "kuberay-operator"
 OPERATOR_IMAGE: Final = re.compile(r"(?:.*/)?(?:kuberay/operator|kuberay-operator)(?:[:@].*)?")

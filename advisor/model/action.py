@@ -46,11 +46,12 @@ class Situation(enum.Enum):
 
 
 class Holding(enum.Enum):
-    """How a few objects occupy the reconcile workers."""
+    """What occupies the reconcile workers, so that the reader should look at it before changing a setting."""
 
     SLOW_RECONCILES = enum.auto()
     LARGE_SCALE_UP = enum.auto()
     REPEATED_SCALE_UPS = enum.auto()  # as when a script scales a RayCluster up and down
+    FAULT = enum.auto()  # something has broken, and the first finding's instruction says where to look
 
 
 class OtherSettings(enum.Enum):
@@ -75,7 +76,7 @@ class Action(msgspec.Struct, frozen=True, kw_only=True):
     upgrade_to: str = ""  # a release that fixes a known bug; the settings are for the time until then
     explains_setting: bool = False  # whether to add why ``setting`` gets no other value
     is_beyond_settings: bool = False  # whether no setting of the operator helps
-    holding: Holding | None = None  # the objects are the holders of the leading incident
+    holding: Holding | None = None  # unless it is a fault, the objects are the holders of the leading incident
     other_settings: OtherSettings | None = None
 
     @property

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 
 import msgspec
 
+from advisor.model.hotspot import Hotspot
 from advisor.model.reason import Owner
 from advisor.model.signal import Quality
 
@@ -115,6 +116,8 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     owner: Owner | None = None  # null in reports of earlier releases
     incident_since: float | None = None  # identifies the incident that it causes, or follows from
     measured: str = ""  # a sentence for the headline, if the mean queue wait does not describe the problem
+    hotspot: Hotspot | None = None  # the RayClusters whose slow heads take most of the time, if a few stand out
+    has_timeouts: bool = False  # the calls to Ray's dashboards mostly time out, which is a fault and no load
 
 
 class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):

@@ -10,6 +10,7 @@ import msgspec
 
 from advisor.model.finding import FindingCode
 from advisor.model.harm import FAILED_JOB, HarmCount
+from advisor.model.hotspot import Hotspot
 from advisor.model.inputs.policy import Positive
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind, find_costliest
 from advisor.model.signal import Window
@@ -268,6 +269,18 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         """The phase whose cause is named: the leading one, but during a recovery the last one that has a cause."""
         explained = [phase for phase in self.phases if phase.cause is not None]
         return explained[-1] if self.is_recovering and explained else self.leading_phase
+
+    @property
+    def hotspot(self) -> Hotspot | None:
+        """The RayClusters whose slow heads are the named cause, if a few stand out."""
+        finding = self.named_phase.finding
+        return None if finding is None else finding.hotspot
+
+    @property
+    def has_timeouts(self) -> bool:
+        """Whether the named cause is that the calls to Ray's dashboards time out."""
+        finding = self.named_phase.finding
+        return finding is not None and finding.has_timeouts
 
     @property
     def has_resumed(self) -> bool:

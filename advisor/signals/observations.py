@@ -34,6 +34,7 @@ from advisor.signals.episodes import CutRules, cut_episodes, set_apart
 from advisor.signals.facts.stated_figures import fill_signals
 from advisor.signals.metrics.activity import ActivitySeries
 from advisor.signals.metrics.api_server import ApiServerSeries
+from advisor.signals.metrics.call_timeouts import has_timed_out_reconciles
 from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
 from advisor.signals.metrics.identity import list_compatible_releases, observe_operator
@@ -70,10 +71,13 @@ from advisor.signals.samples.server_targets import drop_counters, find_mixed_tar
 from advisor.signals.samples.signal_factory import SignalFactory
 from advisor.signals.settings import apply_pod_values, fill_cpu_limit, get_flag_concurrency, resolve_settings
 from advisor.signals.work.history import KeyTotals, namespace_loads, sum_totals
+from advisor.signals.work.hotspots import find_hotspot
 
 _MAX_STARTS = 20
 _MAX_KEYS = 20
 _LOOP_SHARE_SECONDS = 300.0
+_RECENT_CALLS_SECONDS = 30.0
+"""Even a single reconcile worker ends a few calls that time out within this time."""
 _STEADY_CPU_SECONDS = 300.0
 """For how long the operator is assumed to need about as much CPU as it did in the same time before."""
 
@@ -414,6 +418,8 @@ class Observations:
             lacking_workers=self._objects.find_lacking_workers(window.end),
             failing_writes=self.failing_writes,
             starved=self._list_starved(window),
+            hotspot=find_hotspot(totals, self._objects.job_clusters),
+            has_timed_out_reconciles=self._has_timed_out_reconciles(window),
             lost_leases=self._lost_leases,
             throttled_time_share=self._process.measure_throttled_share(window),
             cpu_resize=self._find_cpu_resize(window),
@@ -421,6 +427,15 @@ class Observations:
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_signals(measured, self.stated)
+
+    def do_calls_still_time_out(self) -> bool:
+        """Whether the last scrapes still show reconciles that mostly end at KubeRay's timeout for a dashboard."""
+        end = self.scrapes[-1]
+        return self._has_timed_out_reconciles(self._widen_to_scrapes(Window(end - _RECENT_CALLS_SECONDS, end)))
+
+    def _has_timed_out_reconciles(self, window: Window) -> bool:
+        callers = [controller for controller in self.controllers if controller.name in self._profile.external_callers]
+        return self._profile.is_kuberay and has_timed_out_reconciles(callers, self._setup.args, window)
 
     def _list_starved(self, window: Window) -> tuple[Harm, ...]:
         starved = (harm for harm in self.list_harms() if harm.kind == STARVED)

@@ -6,6 +6,7 @@ from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.handover import Handover
 from advisor.model.harm import Harm
+from advisor.model.hotspot import Hotspot
 from advisor.model.inputs.work import Purpose
 from advisor.model.signal import Window
 from advisor.model.signals import (
@@ -83,6 +84,9 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     lost_leases: tuple[Window, ...] = ()  # likewise, in which the operator lost its lease or could not get it
     handovers: tuple[Handover, ...] = ()  # those that overlap the window; only samples show them
     starved: tuple[Harm, ...] = ()  # the running objects that got no polls at some time of the window
+    hotspot: Hotspot | None = None  # needs the log and the objects
+    # Whether reconciles that ended just after KubeRay's timeout for a dashboard took most of their controllers' time.
+    has_timed_out_reconciles: bool = False
 
     def controller(self, name: str) -> ControllerSignals | None:
         """Return the controller with this label, or None."""

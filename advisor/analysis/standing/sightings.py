@@ -16,6 +16,10 @@ Suppose that the samples reach from 09:00 to 10:00. A burst at 09:10 was served 
 09:30 to 09:36. That gives three sightings: the burst, the late run, and a window of ordinary work. The next analysis
 has most of these samples again. `Seen` tells it up to when each sort of load has been taken, so that none is counted
 twice.
+
+Calls to Ray's dashboards that time out are a fault, and no load. Workers for that fault would be useless once the head
+answers again. So such a time is never kept. It counts for the present recommendation as long as the calls time out,
+because more workers are a relief until then.
 """
 
 import dataclasses
@@ -103,6 +107,7 @@ class Sighting:
     # For a burst, the writes in the `_AROUND_BURST_SECONDS` before it and in those after it. A side with too few
     # successful creations is left out.
     around: tuple[Writes, ...] = ()
+    has_timeouts: bool = False  # whether its cause is that calls to Ray's dashboards time out
 
     @property
     def is_ongoing(self) -> bool:
@@ -172,6 +177,7 @@ class LoadFinder:
         late_sightings = [self._make_late_sighting(run) for run in runs]
         sightings = [sighting for sighting in late_sightings if sighting is not None]
         sightings += [self._make_sighting(load) for load in other_loads if load is not None]
+        sightings = [sighting for sighting in sightings if not sighting.has_timeouts]
         next_seen = Seen(
             incidents=max((seen.incidents, *(run.last_late for run in runs))),
             bursts=max((seen.bursts, *(burst.end for burst in bursts))),
@@ -185,15 +191,33 @@ class LoadFinder:
 
         Unlike `list_sightings`, this includes a run that has only just begun, as far as it has come. A run that reaches
         less than `CALM_SECONDS` beyond the last late request that was taken usually counts as taken (see `_was_taken`).
+        Calls that time out are included as long as they do, and only then.
         """
-        sightings = (self._make_late_sighting(run) for run in self._runs if not self._was_taken(run, seen))
-        return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings if sighting is not None]
+        found = (self._make_late_sighting(run) for run in self._runs if not self._was_taken(run, seen))
+        sightings = [sighting for sighting in found if sighting is not None and not sighting.has_timeouts]
+        if (timeouts := self._find_present_timeouts()) is not None:
+            sightings.append(timeouts)
+        return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings]
+
+    def _find_present_timeouts(self) -> Sighting | None:
+        """Return the load of the calls that still time out: by the last late requests, or else by the last queue."""
+        if not self._observed.do_calls_still_time_out():
+            return None
+        late = self._make_late_sighting(self._runs[-1]) if self._runs else None
+        if late is not None and late.has_timeouts:
+            return late
+        last = self._diagnosed.diagnoses[-1]
+        if not last.primary.has_timeouts or not has_queued(last):
+            return None
+        load = self._reader.describe(last.case.episode.window)
+        return None if load is None else self._make_sighting(load)
 
     def _make_sighting(self, load: HardLoad) -> Sighting:
         """Return the sighting of a load. For a burst, it also has the writes within `_AROUND_BURST_SECONDS` of it."""
-        if not load.is_burst:
-            return Sighting(load, self._reader)
         occurrence = load.worst
+        if not load.is_burst:
+            diagnosis = self._reader.diagnose(Window(occurrence.since, occurrence.until))
+            return Sighting(load, self._reader, has_timeouts=diagnosis.primary.has_timeouts)
         before = Window(occurrence.since - _AROUND_BURST_SECONDS, occurrence.since)
         after = Window(occurrence.until, occurrence.until + _AROUND_BURST_SECONDS)
         measured = (self._reader.measure_writes(side) for side in (before, after))
@@ -398,6 +422,7 @@ class LoadFinder:
         (explained,), _ = explain_incidents((run,), (diagnosis,), self._loaded.reasons)
         cause = explained.incident.cause
         load = replace(load, cause=cause)
+        has_timeouts = explained.finding.has_timeouts
 
         has_stated_failure = explained.reason is not None
         has_stuck_objects = cause is not None and rule_for(cause).is_about_stuck_objects
@@ -408,13 +433,15 @@ class LoadFinder:
         if not load.is_burst:
             if is_stuck or not _depends_on_settings(model):
                 return None
-            return Sighting(replace(load, kind=_classify_lasting_load(explained.incident)), self._reader)
+            load = replace(load, kind=_classify_lasting_load(explained.incident))
+            return Sighting(load, self._reader, has_timeouts=has_timeouts)
 
         # The figures of a short burst may be too few for a finding that calls for a setting. So a burst counts whenever
         # more workers may help it, or its objects queued while the API server was not refusing API requests with 429.
         has_backlog = diagnosis.case.backlogged and not causes.server_sheds_load(diagnosis.case)
         may_settings_help = _depends_on_settings(model) or model.rulings.concurrency.may_help or has_backlog
-        return dataclasses.replace(self._make_sighting(load), has_failed=is_stuck or not may_settings_help)
+        has_failed = is_stuck or not may_settings_help
+        return dataclasses.replace(self._make_sighting(load), has_failed=has_failed, has_timeouts=has_timeouts)
 
 
 def _depends_on_settings(model: Load) -> bool:

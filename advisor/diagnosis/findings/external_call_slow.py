@@ -10,10 +10,16 @@ enough for the finding, provided that the controllers which make such calls keep
 workers busy on average. Whatever these figures are, the finding is also made if such reconciles never end, or if their
 calls mostly time out (`causes.is_external_bound`).
 
-More workers do help here, because a worker that waits for a dashboard puts no load on the API server.
+More workers do help here, because a worker that waits for a dashboard puts no load on the API server. But they are only
+relief if the slow calls go to one shared RayCluster (`Hotspot`), or if the calls time out. The finding then says where
+to look first.
 
 A reconcile that hangs gets this finding in any controller, with a title of its own. No metric says what it waits for.
 """
+
+import shlex
+
+from msgspec.structs import replace
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import (
@@ -28,8 +34,10 @@ from advisor.diagnosis.candidates import (
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, Titles, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
-from advisor.model.formatting import format_age
+from advisor.model.formatting import format_age, format_value
+from advisor.model.hotspot import Hotspot
 from advisor.model.setting_table import SettingName
+from advisor.model.signal import Unit
 from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
@@ -51,8 +59,10 @@ _PAGE = Page(
         "binds without showing its wait."
     ),
     what_to_do=(
-        "Find the heads that answer slowly (the log names the job or service). Until they are fixed, more workers do "
-        "help here: workers only wait, at little cost to the API server. If a reconcile hangs, save the log and "
+        "Find the heads that answer slowly (the log names the job or service). If many RayJobs share one RayCluster, "
+        "the report names it. Until the heads are fixed, more workers are a relief: workers only wait, at little cost "
+        "to the API server. Calls that time out are a fault, so the advice for more workers ends with them. "
+        "If a reconcile hangs, save the log and "
         "restart the operator. If you end it with SIGQUIT, it logs the stack of each goroutine, which shows the call."
     ),
     what_not_to_do="Do not tune QPS or Burst: these calls do not pass the limiter.",
@@ -65,9 +75,12 @@ _PAGE = Page(
 )
 
 _HANG = Titles("A reconcile hangs", "a reconcile hung")
+_TIMEOUTS = Titles("Calls to Ray's dashboard time out", "calls to Ray's dashboard timed out")
+_CHECK_NETWORK = "check the network path to the head services, or the Kubernetes proxy if it is used"
+_FIND_SILENT_HEADS = "find out which heads do not answer: the operator's log names them (Failed to get job info)"
 _KUBERAY_INSTRUCTIONS = (
     "look for time-outs and slow answers of the dashboards in the log (Failed to get job info)",
-    "check the network path to the head services, or the Kubernetes proxy if it is used",
+    _CHECK_NETWORK,
 )
 _OTHER_OPERATOR_INSTRUCTIONS = (
     "look for time-outs and slow answers of what the operator calls in its log",
@@ -91,7 +104,7 @@ def _examine(case: Case) -> Finding | None:
     is_share_known = signals.budget.external.known
     is_kuberay = signals.profile.is_kuberay
     example = ", such as Ray dashboards" if is_kuberay else ""
-    return finding(
+    slow_calls = finding(
         case,
         _PAGE,
         severity=_rate_severity(case),
@@ -120,6 +133,44 @@ def _examine(case: Case) -> Finding | None:
         subject=busiest.controller,
         lost_seconds=_estimate_external_share(case) * case.worker_bound_seconds,
     )
+    return _add_hotspot(_add_timeouts(slow_calls, case), case)
+
+
+def _add_timeouts(slow_calls: Finding, case: Case) -> Finding:
+    """Return the finding about slow calls, as one about timeouts if most of the time went into calls that timed out."""
+    if not case.signals.has_timed_out_reconciles:
+        return slow_calls
+    return replace(
+        slow_calls,
+        title=_TIMEOUTS.present,
+        summary=f"Reconciles of {slow_calls.subject} wait until KubeRay's timeout ends the call.",
+        next_steps=(_FIND_SILENT_HEADS, _CHECK_NETWORK),
+        has_timeouts=True,
+    )
+
+
+def _add_hotspot(slow_calls: Finding, case: Case) -> Finding:
+    """Return the finding with the RayClusters whose RayJobs take most of the time, if their polls are slow.
+
+    Quick polls can fill the workers too, but there is nothing wrong with the head then.
+    """
+    hotspot = case.signals.hotspot
+    if hotspot is None or slow_calls.subject != "rayjob" or hotspot.poll_seconds < case.thresholds.slow_write_seconds:
+        return slow_calls
+    heads = "head" if len(hotspot.clusters) == 1 else "heads"
+    if slow_calls.has_timeouts:
+        symptom = "the operator gets no answer there"
+    else:
+        symptom = f"a poll takes {format_value(hotspot.poll_seconds, Unit.SECONDS)} there"
+    instruction = f"look at the {heads} of {hotspot.subject}: {symptom}"
+    return replace(slow_calls, hotspot=hotspot, next_steps=(instruction, _format_head_command(hotspot), _CHECK_NETWORK))
+
+
+def _format_head_command(hotspot: Hotspot) -> str:
+    """Return the command that describes the head Pod of a hotspot's busiest RayCluster."""
+    namespace, _, name = hotspot.clusters[0].partition("/")
+    selector = f"--selector=ray.io/node-type=head,ray.io/cluster={name}"
+    return shlex.join(("kubectl", "describe", "pod", selector, f"--namespace={namespace}"))
 
 
 def describe_hang(case: Case, controller: ControllerSignals) -> Finding:
@@ -211,7 +262,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="reconciles waited for slow external calls",
-    special_titles=(_HANG,),
+    special_titles=(_HANG, _TIMEOUTS),
     suspect=_suspect,
     causal_order=130,
     fixed_by=SettingName.CONCURRENCY,

@@ -3,7 +3,7 @@
 `advisor.advice.action` decides the action. This module only chooses the sentences, and joins them in this order:
 
 1. an upgrade that fixes a known bug, if the other sentences are only for the time until then;
-2. what to find out about a few objects that occupy the reconcile workers, if there are such objects;
+2. where to look first, if a fault or a few objects occupy the reconcile workers;
 3. the main sentence, which depends on the `Situation`;
 4. why a setting is not changed, or that no setting helps;
 5. what the recommended settings are for, if applying them is not the main action.
@@ -11,10 +11,13 @@
 Most actions have only the main sentence, such as "Set --reconcile-concurrency from 1 to 10." An action that only says
 why the settings stay has none.
 
-Part 2 has two special cases (`_add_holders`). If the action also changes settings, one sentence replaces parts 3 to 5:
-"Find out why the reconciles of RayJob a/b take so long. To protect the others, set --reconcile-concurrency from 1 to
-4." And if the workers are occupied by one large scale-up, there is no part 2. An action that changes settings then ends
-with the warning that these do not speed up the scale-up.
+After a fault, new settings are only a relief (`_put_fault_first`): "Look at the head of RayCluster a/b: the operator
+gets no answer there. As a relief, set --reconcile-concurrency from 1 to 24."
+
+For a few objects, part 2 has two special cases (`_add_holders`). If the action also changes settings, one sentence
+replaces parts 3 to 5: "Find out why the reconciles of RayJob a/b take so long. To protect the others, set
+--reconcile-concurrency from 1 to 4." And if the workers are occupied by one large scale-up, there is no part 2. An
+action that changes settings then ends with the warning that these do not speed up the scale-up.
 """
 
 import shlex
@@ -83,7 +86,9 @@ def describe_action(report: Report) -> ActionText:
     worded = ActionText(" ".join(filter(None, sentences)), action.command, action.changes_settings)
     if action.question is not None and action.question.is_scrape:
         worded = worded._replace(command=action.question.how)
-    if action.holding is not None and report.ongoing_incident is not None:
+    if action.holding is Holding.FAULT:
+        worded = _put_fault_first(worded, action, report)
+    elif action.holding is not None and report.ongoing_incident is not None:
         worded = _add_holders(worded, action.holding, report.ongoing_incident, report)
     if action.changes_settings and report.advice.beyond_maximum:
         worded = worded._replace(text=f"{worded.text} {report.advice.beyond_maximum}")
@@ -262,6 +267,16 @@ def _describe_other_settings(action: Action, report: Report) -> str:
     if action.other_settings is OtherSettings.EARLIER_TIME:
         return "The recommended settings follow from an earlier time, not from the present cause."
     return ""
+
+
+def _put_fault_first(worded: ActionText, action: Action, report: Report) -> ActionText:
+    """Begin an action with the instruction to look at what has broken. New settings follow as a relief."""
+    if action.situation is Situation.FINDING_HAS_INSTRUCTION and not action.changes_settings:
+        return worded  # it already begins with that instruction
+    rest = worded.text
+    if action.changes_settings:
+        rest = f"As a relief, {describe_changes(report)}. {report.advice.timing}"
+    return worded._replace(text=f"{make_sentence(action.instruction)} {rest}".rstrip(), command=action.command)
 
 
 def _add_holders(worded: ActionText, holding: Holding, incident: Incident, report: Report) -> ActionText:

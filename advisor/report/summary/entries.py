@@ -23,7 +23,7 @@ from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.findings.error_retries import ERROR_LABEL
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, get_measured_period, has_own_figures
 from advisor.diagnosis.time_wording import describe_room
-from advisor.model.action import Situation
+from advisor.model.action import Holding, Situation
 from advisor.model.advice import Patch, Prediction
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import capitalise, describe_quantity, format_value
@@ -46,6 +46,7 @@ from advisor.report.summary.action_wording import (
 )
 from advisor.report.summary.entry_parts import (
     CAVEAT_RANK,
+    ESSENTIAL_RANK,
     EXTRA_RANK,
     IMPORTANT_RANK,
     MAX_LISTED,
@@ -131,13 +132,14 @@ def _make_problem(report: Report) -> Iterator[Block]:
     incident = get_leading_incident(report)
     if incident is not None:
         yield from make_harm_entries(incident)
-    yield Entry("Affected", [Paragraph(line) for line in affected])
-    yield Entry("Outlook", [Paragraph("" if incident is None else describe_outlook(incident.outlook))])
+    yield Entry("Affected", [Paragraph(line) for line in affected], rank=IMPORTANT_RANK)
+    outlook = "" if incident is None else describe_outlook(incident.outlook)
+    yield Entry("Outlook", [Paragraph(outlook)], rank=IMPORTANT_RANK)
     if reason is None:
         yield _make_cause(report)
     else:
         yield Entry("Cause", quote_reason(reason))
-    yield Entry("Evidence", [Paragraph(_describe_evidence(report) if reason is None else "")])
+    yield Entry("Evidence", [Paragraph(_describe_evidence(report) if reason is None else "")], rank=IMPORTANT_RANK)
     error = find_unexplained_error(report)
     if error is not None:
         yield Entry("Error", [quote_message(error)])
@@ -154,7 +156,7 @@ def make_harm_entries(incident: Incident) -> Iterator[Entry]:
 def make_risk_entries(incident: Incident) -> Iterator[Entry]:
     """Yield the entry "Jobs" if KubeRay may have failed jobs in an incident, and no watcher has counted them."""
     if risk := describe_incident_risk(incident):
-        yield Entry("Jobs", [Paragraph(risk), Code(LIST_FAILED_JOBS, "sh")], rank=IMPORTANT_RANK)
+        yield Entry("Jobs", [Paragraph(risk), Code(LIST_FAILED_JOBS, "sh")], rank=ESSENTIAL_RANK)
 
 
 def _is_named_in_headline(objects: str, reason: Reason | None) -> bool:
@@ -286,7 +288,7 @@ def _make_change(report: Report) -> Iterator[Block]:
     """Yield the entries on the recommended settings: why these values, what they gain and risk, and the patch."""
     advice = report.advice
     yield Entry("Why", [Paragraph(advice.arithmetic)], rank=USEFUL_RANK)
-    yield Entry("Expect", [Paragraph(describe_gain(report))])
+    yield Entry("Expect", [Paragraph(describe_gain(report))], rank=IMPORTANT_RANK)
     yield Entry("Needed", [Paragraph(_describe_contributions(report))], rank=EXTRA_RANK)
     # When the workers are lowered because the API server is at its capacity, the limit is the reason for the change.
     limit_rank = IMPORTANT_RANK if is_step_back(report) or advice.limiting_webhook else EXTRA_RANK
@@ -296,7 +298,7 @@ def _make_change(report: Report) -> Iterator[Block]:
         yield Entry("Risk", [Paragraph(risk)])  # never left out, since "Do" asks for the change
     if report.profile is not None and report.profile.is_assumed:
         yield Entry("Assumed", [Paragraph(_ASSUMED_OPERATOR)])
-    yield Entry("Patch", _make_patch_blocks(advice.patches), rank=IMPORTANT_RANK)
+    yield Entry("Patch", _make_patch_blocks(advice.patches), rank=ESSENTIAL_RANK)
     if advice.upgrade is not None:
         # When an upgrade of KubeRay is recommended, the last of `advice.actions` says what that upgrade requires.
         yield Entry("Note", [Paragraph(make_sentence(text)) for text in advice.actions[-1:]], rank=IMPORTANT_RANK)
@@ -337,15 +339,21 @@ def _make_readiness(report: Report) -> Iterator[Block]:
     yield Entry("Expect", [Paragraph(" ".join(filter(None, effects)))], rank=IMPORTANT_RANK)
     yield Entry("Assumed", [Paragraph(readiness_wording.describe_assumptions(recommendation))], rank=IMPORTANT_RANK)
     if preparation is not None:
-        yield Entry("Risk", readiness_wording.list_check_blocks(recommendation), rank=IMPORTANT_RANK)
-        yield Entry("Patch", _make_patch_blocks(preparation.patches), rank=IMPORTANT_RANK)
+        yield Entry("Risk", readiness_wording.list_check_blocks(recommendation), rank=ESSENTIAL_RANK)
+        yield Entry("Patch", _make_patch_blocks(preparation.patches), rank=ESSENTIAL_RANK)
 
 
 def describe_gain(report: Report) -> str:
     """Say what the recommended settings will gain; "" if nothing is predicted.
 
     That is the forecast of the recommendation. Facts and the reports of earlier releases have only single predictions.
+
+    A forecast is about the waits of requests. It says nothing about jobs that fail or starve, or about a fault, and
+    would read as if it did. So there is none while the report leads with these.
     """
+    incident = get_leading_incident(report)
+    if report.findings[0].has_timeouts or (incident is not None and incident.harms):
+        return ""
     prediction, recommendation = _choose_prediction(report), report.recommendation
     if recommendation is not None:
         expects_gain = any((prediction, recommendation.pod_forecast, recommendation.restored_load))
@@ -445,11 +453,11 @@ def make_patch_code(patch: Patch) -> Code:
 def _make_further_instruction(report: Report) -> list[Block]:
     """Return a paragraph with the first thing that the first finding says to do besides changing the settings.
 
-    A command that follows that instruction comes with it. The list is empty if no instruction remains, or if the
-    finding follows from a failure that Kubernetes or the operator has stated.
+    A command that follows that instruction comes with it. The list is empty if no instruction remains, if the
+    finding follows from a failure that Kubernetes or the operator has stated, or if "Do" begins with the instruction.
     """
     finding = report.findings[0]
-    if finding.is_stated:
+    if finding.is_stated or decide_action(report).holding is Holding.FAULT:
         return []
     for instruction, following in pairwise([*list_instructions(finding.next_steps), ""]):
         if not is_command(instruction):

@@ -20,9 +20,12 @@ from advisor.report.summary.headline import describe_past
 # takes each further entry that still fits, in the order of these ranks. With --verbose, in Markdown and on web pages,
 # no entry is left out for its rank.
 CAVEAT_RANK: Final = 1  # what puts the whole report in doubt, such as a file that was cut off
-IMPORTANT_RANK: Final = 2
-USEFUL_RANK: Final = 3
-EXTRA_RANK: Final = 4
+ESSENTIAL_RANK: Final = (
+    2  # failed jobs, and the patch with what to check first; forecasts and assumptions yield to them
+)
+IMPORTANT_RANK: Final = 3
+USEFUL_RANK: Final = 4
+EXTRA_RANK: Final = 5
 
 MAX_LISTED: Final = 3
 """The short report shows at most this many items of each of three lists: the possible causes, the ongoing stated

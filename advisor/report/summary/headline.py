@@ -32,7 +32,7 @@ from advisor.model.formatting import (
 )
 from advisor.model.incident import Incident
 from advisor.model.inputs.change import CausingChange
-from advisor.model.reason import ObjectId, Reason, State
+from advisor.model.reason import ObjectId, Reason, ReasonKind, State
 from advisor.model.report import Report
 from advisor.model.signal import Unit
 from advisor.model.signals import KeyLoad
@@ -40,7 +40,7 @@ from advisor.model.start import UnreadyClusters, UnreadyGroup
 from advisor.reasons.grouping import UNNAMED
 from advisor.reasons.kinds import OUTAGES
 from advisor.report.reason_wording import name_objects
-from advisor.report.summary.incident_wording import describe_incident, name_late_requests
+from advisor.report.summary.incident_wording import describe_hotspot, describe_incident, name_late_requests
 
 _MIN_NOTICEABLE_WAIT_SECONDS: Final = 0.5
 """The headline mentions the mean wait in a controller's queue only if that wait is at least this long.
@@ -132,10 +132,18 @@ def _describe_problem(report: Report) -> str:
         # The reason comes from text that a user has pasted, and has its time in words instead of an exact time.
         return capitalise(f"{reason.summary} ({reason.when}).")
     else:
-        text = f"{reason.summary}."
+        text = f"{reason.summary}. {_describe_unreachable_hotspot(report, reason)}".rstrip()
     if report.state is None or not is_cause(first_finding):
         return capitalise(text)
     return f"{_describe_time(report.state, report.data_until)}, {uncapitalise(text)}"
+
+
+def _describe_unreachable_hotspot(report: Report, reason: Reason) -> str:
+    """Name the RayCluster behind the objects whose dashboard is unreachable, also if enough workers hide its cost."""
+    if reason.kind is not ReasonKind.DASHBOARD_UNREACHABLE or not reason.is_ongoing or not report.episodes:
+        return ""
+    timeouts = (finding for finding in report.episodes[-1].findings if finding.has_timeouts)
+    return next((describe_hotspot(finding.hotspot, is_over=False) for finding in timeouts), "")
 
 
 def _describe_leading_incident(report: Report, incident: Incident) -> str:
@@ -145,7 +153,8 @@ def _describe_leading_incident(report: Report, incident: Incident) -> str:
     is added either if the report's figures were measured during another problem, or while the operator is down.
     """
     text = describe_incident(incident, report.data_until)
-    if incident.holders or incident.reason or incident.is_operator_down or not has_own_figures(report):
+    names_its_load = bool(incident.holders) or incident.hotspot is not None
+    if names_its_load or incident.reason or incident.is_operator_down or not has_own_figures(report):
         return text
     return text + _describe_standout(report, is_over=incident.until is not None or incident.is_recovering)
 
@@ -208,8 +217,8 @@ def _describe_finding(report: Report, finding: Finding) -> str:
     In the remaining cases the effect is the wait in the operator's queue (`describe_wait`). The wait is left out for a
     finding whose waits depend on neither workers nor QPS, such as failing reconciles or a hot object
     (`Rule.has_unrelated_waits`). Without a wait, a report with possible causes may give the length of the queue
-    (`_describe_queue`). With or without an effect, a further sentence may name the object or namespace that causes most
-    of the load.
+    (`_describe_queue`). With or without an effect, a further sentence may name the hotspot, object or namespace that
+    causes most of the load.
     """
     rule = rule_for(finding.code)
     cause = describe_cause(finding)
@@ -222,14 +231,17 @@ def _describe_finding(report: Report, finding: Finding) -> str:
 
     if finding.measured:
         return f"{cause}. {finding.measured}"
+    is_over = finding.until is not None
+    hotspot = describe_hotspot(finding.hotspot, is_over=is_over)
     may_be_problem = is_cause(finding) or bool(report.candidates)
     if not (has_own_figures(report) and may_be_problem):
-        return f"{cause}."
-    is_over = finding.until is not None
+        return f"{cause}. {hotspot}".rstrip()
     effect = "" if rule.has_unrelated_waits else describe_wait(report, is_over=is_over)
     if not effect and report.candidates:
         effect = _describe_queue(report)
     sentence = f"{effect}: {cause}." if effect else f"{cause}."
+    if hotspot:
+        return f"{sentence} {hotspot}"
     return sentence + _describe_standout(report, is_over=is_over)
 
 

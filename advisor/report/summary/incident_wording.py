@@ -15,6 +15,7 @@ incident was found in metrics, nothing can be counted or named, and the delay is
 from typing import Final
 
 from advisor.model.formatting import format_age, format_clock, format_instant, format_value
+from advisor.model.hotspot import Hotspot
 from advisor.model.incident import (
     Category,
     CategoryShare,
@@ -58,7 +59,10 @@ def describe_incident(incident: Incident, now: float) -> str:
     """
     clock = format_clock(format_instant(incident.since), now)
     if incident.is_recovering:
-        return f"{RECOVERING}. From {clock}, {describe_impact(incident)}: {describe_cause(incident)}."
+        hotspot = describe_hotspot(incident.hotspot, is_over=True)
+        return (
+            f"{RECOVERING}. From {clock}, {describe_impact(incident)}: {describe_cause(incident)}. {hotspot}".rstrip()
+        )
     if incident.until is None:
         when = f"Since {clock} ({format_age(max(now, incident.last_late) - incident.since)}, ongoing)"
     else:
@@ -271,14 +275,28 @@ def name_holders(incident: Incident) -> str:
     return f"{kind}s {', '.join(names[:-1])} and {names[-1]}"
 
 
+def describe_hotspot(hotspot: Hotspot | None, *, is_over: bool) -> str:
+    """Return a sentence such as "24 RayJobs on RayCluster a/b cause 98% of the load."; "" without a hotspot."""
+    if hotspot is None:
+        return ""
+    verb = "caused" if is_over else "cause"
+    return f"{hotspot.job_count:,} RayJobs on {hotspot.subject} {verb} {hotspot.busy_share:.0%} of the load."
+
+
 def describe_account(incident: Incident) -> str:
     """Say where the time of an incident went, and which objects occupy the workers; "" if neither is known.
 
     If a few objects hold up all others, the text begins with them: "RayJob a/b occupies the reconcile workers."
+
+    A hotspot takes the place of both. Its RayCluster says more than its RayJobs do, and than the workers that their
+    polls would need.
     """
+    is_over = incident.until is not None or incident.is_recovering
+    if incident.hotspot is not None:
+        return describe_hotspot(incident.hotspot, is_over=is_over)
     if not incident.holders:
         return incident.account
-    if incident.until is not None or incident.is_recovering:
+    if is_over:
         verb = "occupied"
     elif len(incident.holders) > 1:
         verb = "occupy"

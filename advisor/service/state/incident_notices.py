@@ -163,6 +163,8 @@ def summarise_missed(missed: Sequence[RecordedIncident], time: float) -> Notice:
 def _make_title(incident: Incident) -> str:
     if harms := describe_harms(incident):
         return capitalise(harms[0].impact)
+    if incident.hotspot is not None:
+        return f"{capitalise(describe_cause(incident))}: {incident.hotspot.subject}"
     is_over = incident.until is not None
     if incident.cause is None:
         return _PAST_OPEN_TITLE if is_over else _OPEN_TITLE

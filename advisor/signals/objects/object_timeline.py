@@ -21,6 +21,7 @@ from advisor.signals.objects.unready_clusters import ClusterWaits, make_start
 from advisor.signals.objects.writers import find_main_writer
 from advisor.signals.operator_signals import LackingWorkers
 from advisor.signals.samples.interval_index import IntervalIndex
+from advisor.signals.work.hotspots import JobClusters
 
 _USUAL_START_QUANTILE = 0.95
 
@@ -58,6 +59,7 @@ class ObjectTimeline:
         self.changes = 0
         self._has_ray_objects = False
         self._has_submitters = False
+        self.job_clusters = JobClusters()
 
     @property
     def may_have_submitters(self) -> bool:
@@ -68,6 +70,7 @@ class ObjectTimeline:
         """Add one change; changes must be in order of time."""
         self.changes += 1
         self._index = None
+        self.job_clusters.add(change)
         name = (change.namespace, change.name)
         if change.event == "MODIFIED" and change.details and change.details.written_by:
             self._writes.setdefault((change.kind.lower(), *name), Counter())[change.details.written_by] += 1

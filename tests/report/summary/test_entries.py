@@ -19,7 +19,7 @@ from advisor.report.summary import (
     entries,
 )
 from advisor.report.summary.action_wording import ActionText
-from advisor.report.summary.entry_parts import EXTRA_RANK, IMPORTANT_RANK, USEFUL_RANK
+from advisor.report.summary.entry_parts import ESSENTIAL_RANK, EXTRA_RANK, IMPORTANT_RANK, USEFUL_RANK
 from tests.advice.built_loads import build_advice, build_capacity
 from tests.analysis.rule_tables import table
 from tests.analysis.standing.scenes import make_hard, make_occurrence
@@ -222,7 +222,7 @@ def test_limit_is_important_only_for_a_step_back(workers, rank):
         advice=build_advice(concurrency=workers), recommendation=make_recommendation(capacity=build_capacity(1))
     )
     ranks = {entry.title: entry.rank for entry in entries.make_entries(report)}
-    assert (ranks["Limit"], ranks["Patch"], ranks["Then"]) == (rank, IMPORTANT_RANK, USEFUL_RANK)
+    assert (ranks["Limit"], ranks["Patch"], ranks["Then"]) == (rank, ESSENTIAL_RANK, USEFUL_RANK)
 
 
 def test_flags_of_an_action_are_marked_as_words():
