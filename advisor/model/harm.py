@@ -1,4 +1,4 @@
-"""What a late operator has done to an object, beyond making a request wait.
+"""What a late operator has done to an object, beyond making a request wait; or that the operator itself is killed.
 
 The objective allows a share of the requests to be late, but it allows no harm. So one harmed object makes an incident,
 or joins the open one. Harmed objects are counted apart from requests. All times are Unix seconds.
@@ -18,7 +18,10 @@ FAILED_JOB: Final = "failed-job"
 STARVED: Final = "starved"
 """A running RayJob or RayService gets no polls, because newer objects overtake it. While that lasts, the harm is
 reported again and again, with a later end."""
-HARM_KINDS: Final = (FAILED_JOB, STARVED)
+KILLED: Final = "killed-operator"
+"""The operator is killed again and again (`model.kill_loop`). It is reported like `STARVED` while it lasts. The object
+is the operator's Pod, and the count is that of the kills."""
+HARM_KINDS: Final = (FAILED_JOB, KILLED, STARVED)
 """The worst comes first. The kinds are no enum, so that a reader can skip a kind that a later release adds."""
 MAX_HARMS: Final = 10_000
 """The watcher, and an incident of the service, keep at most this many harms: the latest."""
@@ -35,7 +38,8 @@ class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     is_retried: bool = False  # the failed job runs again, and KubeRay has deleted its submitter
     submitter_pod: str = ""  # the head Pod, if the failed job's submitter was a sidecar in it
     count: int = 1  # of objects without a name: how many they were at least
-    is_ongoing: bool = False  # the object still starved when this was reported
+    is_ongoing: bool = False  # it still lasted when this was reported
+    cause: str = ""  # of kills: "metrics-timeout", "probe", "signal" or "memory"; "" if it is unknown
 
     @property
     def identity(self) -> tuple[str, str, float]:

@@ -141,6 +141,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     reporter: str = ""  # the component that wrote an Event
     is_normal: bool = False  # an Event that is no Warning
     subject: str = ""  # Kind/name of the submitter, deleted Pod or PodGroup that an Event is about
+    started_at: float | None = None  # of a container of the operator's Pod: when the run that ended last had begun
 
     @property
     def text(self) -> str:

@@ -8,15 +8,18 @@ from typing import Final
 from msgspec import structs
 
 from advisor.knowledge.logs import ALREADY_EXISTS_TEXT
+from advisor.model import kill_loop
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, OPERATOR_KIND, Loop, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.model.start import USUAL_NODE_SECONDS
 from advisor.reasons.component import Circumstance, Stage
 from advisor.reasons.components import kubelet, kueue, node_autoscalers
+from advisor.reasons.components.operator import KILLS_BY_PROBE, KILLS_BY_SIGNAL
 from advisor.reasons.endings.evidence import read_ending
 from advisor.reasons.endings.wording import explain_ending
 from advisor.reasons.kinds import INDEPENDENT_OF_LOAD, is_queueing
 from advisor.reasons.matching import Match, find_explanation, match_statement
+from advisor.reasons.operator_kills import BACKOFF_SECONDS, find_kills, is_about_operator
 
 REPLACED_PHASE: Final = "Replaced"
 """Stands for the phase Failed where the input shows that another Pod has taken a Pod's place."""
@@ -34,8 +37,6 @@ _OOM_SECONDS: Final = 600.0
 """How long an OOM kill counts as ongoing: the kubelet resets its back-off after this time."""
 _CRASH_SECONDS: Final = 120.0
 """The same for other repeated exits of a container that runs again."""
-BACKOFF_SECONDS: Final = 300.0
-"""The kubelet's longest pause between a container's exit and its next start."""
 _RAY_SECONDS: Final = 120.0
 """The same for a line of Ray's autoscaler, whose log is read only now and then."""
 _OF_OPERATOR: Final = {
@@ -129,6 +130,30 @@ def get_owner_id(change: ObjectChange) -> ObjectId | None:
 
 def list_holds(change: ObjectChange, operator_container: str | None = None) -> Iterator[Hold]:
     """Yield the holds of an object at the time of a change."""
+    kills = _find_probe_kills(change, operator_container)
+    if kills is not None:
+        yield kills
+    for hold in _list_stated_holds(change, operator_container):
+        # The exits are only the effect of those kills.
+        if kills is None or kills.expires <= change.t or hold.match.kind is not ReasonKind.OPERATOR_CRASHES:
+            yield hold
+
+
+def _find_probe_kills(pod: ObjectChange, container: str | None) -> Hold | None:
+    """Return the hold of an operator that a probe kills again and again. It also applies between the kills."""
+    kills = find_kills(pod, container)
+    if kills is None or kills.loop.cause == kill_loop.MEMORY:
+        return None
+    loop, statement = kills
+    pattern = KILLS_BY_PROBE if statement.source is StatementSource.EVENT else KILLS_BY_SIGNAL
+    match = Match(ReasonKind.PROBE_FAILS, pattern, kubelet.COMPONENT.name)
+    if statement.source is StatementSource.EVENT:
+        statement = structs.replace(statement, at=loop.last_kill, count=loop.count)
+    return Hold(pod.id, statement, match, min(pod.t, loop.since), loop.expires)
+
+
+def _list_stated_holds(change: ObjectChange, operator_container: str | None) -> Iterator[Hold]:
+    """Yield a hold for each statement that holds the object up by itself."""
     subject = change.id
     is_pod = change.kind in ("Pod", OPERATOR_KIND)
     for statement, match in _list_pod_statements(change) if is_pod else _list_ray_statements(change):
@@ -270,7 +295,8 @@ def _stops_operator(pod: ObjectChange, hold: Hold, container: str | None) -> boo
         return is_before_containers or pod.pod_start is None
     if statement.source is not StatementSource.CONTAINER or pod.pod_start is None or pod.pod_start.initialized is None:
         return True
-    return statement.about == container if container else "advisor" not in statement.about
+    is_clean_exit = _is_exit(statement) and statement.exit_code == 0 and statement.exit_reason != "OOMKilled"
+    return is_about_operator(statement, container) and not is_clean_exit
 
 
 def _list_standing(change: ObjectChange) -> list[_Pair]:

@@ -30,7 +30,6 @@ from advisor.reasons.endings.evidence import Ending
 from advisor.reasons.endings.wording import explain_ending
 from advisor.reasons.grouping import Blocked, group_reasons
 from advisor.reasons.holds import (
-    BACKOFF_SECONDS,
     HEAD_CONDITION,
     RETRY_SECONDS,
     SKEW_SECONDS,
@@ -40,6 +39,7 @@ from advisor.reasons.holds import (
     list_holds,
 )
 from advisor.reasons.matching import match_statement
+from advisor.reasons.operator_kills import BACKOFF_SECONDS, OperatorKills
 from advisor.reasons.ranking import rank_hold
 from advisor.reasons.sequences.intermittence import Intermittence, mark_intermittent
 from advisor.reasons.sequences.loops import Loops
@@ -111,6 +111,7 @@ class Judge:
         self._listed_at: dict[str, float] = {}  # the time of the latest complete list of each Ray kind
         self._logged: dict[tuple[ObjectId, ReasonKind], Hold] = {}
         self.loops = Loops()
+        self.kills = OperatorKills()
         self._retries = Retries()
         self._intermittence = Intermittence()
         self._admissions = Admissions()
@@ -121,6 +122,8 @@ class Judge:
         subject = change.id
         self._retries.add(change)
         self.loops.add_change(change)
+        if change.kind == OPERATOR_KIND:
+            self.kills.add_change(change, self.operator_container)
         held = self._follow(subject, change) or fallback
         if held is None:
             return

@@ -1,6 +1,7 @@
 """What KubeRay's operator states about itself and its requests, for every kind of Ray object."""
 
 import re
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -67,6 +68,18 @@ _make_taken_name: Final = partial(
     owner=Owner.WORKLOAD,
 )
 """KubeRay looks for the head's Service by its labels, and creates it by its name."""
+KILLS_BY_PROBE: Final = Pattern(
+    Kind.PROBE_FAILS,
+    stage=Stage.PROBE_KILL,
+    meaning="the kubelet kills it again and again for a failed liveness or startup probe",
+    fix="If the probe times out, raise the operator's CPU limit, or the probe's timeoutSeconds. Otherwise check the "
+    "probe's port and path. The log only shows a clean shutdown.",
+    commands=("kubectl describe pod {pod} --namespace {namespace}",),
+)
+KILLS_BY_SIGNAL: Final = replace(
+    KILLS_BY_PROBE, meaning="it is stopped again and again by a signal, as the kubelet does for a failed probe"
+)
+"""No single statement matches these two. `operator_kills` finds them in all that the operator's Pod states."""
 _KINDS: Final = {
     Kind.RBAC_DENIED: _make_page(
         "the operator's service account lacks an RBAC rule",

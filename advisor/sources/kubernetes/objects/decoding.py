@@ -292,7 +292,10 @@ class ObjectDecoder:
             deleting_since=None if deleted is None else deleted - metadata.deletion_grace_period_seconds,
             writers=writers,
             managed_by=item.spec.managed_by if isinstance(item, _RayObject) and item.spec else None,
-            statements=(*_list_statements(item, writers), *_list_spec_statements(item, self._kind.name, writers)),
+            statements=(
+                *_list_statements(item, self._kind.name, writers),
+                *_list_spec_statements(item, self._kind.name, writers),
+            ),
             details=_read_details(item, self._kind.name, writers, unknown),
             **_read_status(item, self._kind.name),
         )
@@ -387,7 +390,7 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
     return {}
 
 
-def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...]) -> Iterator[Statement]:
+def _list_statements(item: _RayObject | _Pod | _Other, kind: str, writers: tuple[Writer, ...]) -> Iterator[Statement]:
     """Yield an object's statements; during deletion only Terminating and why, since its containers are killed."""
     metadata = item.metadata
     if metadata.deletion_timestamp is not None:
@@ -404,7 +407,8 @@ def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ..
                 since = to_timestamp(metadata.creation_timestamp)
                 yield Statement(source=StatementSource.GATE, reason="SchedulingGated", message=gates, since=since)
             else:
-                yield from map(_share_message, (*_list_ignoring_scheduler(item, pod), *pod.list_statements()))
+                stated = pod.list_statements(is_operator=kind == OPERATOR_KIND)
+                yield from map(_share_message, (*_list_ignoring_scheduler(item, pod), *stated))
         case _RayObject(status=RayStatus() as ray):
             last_write = max((writer.time for writer in writers), default=to_timestamp(metadata.creation_timestamp))
             yield from ray.list_statements(metadata.labels or {}, last_write)

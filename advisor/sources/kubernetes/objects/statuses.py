@@ -108,8 +108,13 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
     restart_count: int = 0
     ready: bool = False
 
-    def as_statement(self, unready_since: float | None, *, is_awaited: bool) -> Statement | None:
-        """Return why the container waits and how it last failed, or that the Pod waits for its end; else None."""
+    def as_statement(
+        self, unready_since: float | None, *, is_awaited: bool, is_operator: bool = False
+    ) -> Statement | None:
+        """Return why the container waits and how it last failed, or that the Pod waits for its end; else None.
+
+        An operator exits with 0 when the kubelet kills it, so in its Pod every exit counts after a restart.
+        """
         state = self.state or _State()
         # A sidecar is an init container that gets ready instead of ending.
         is_first_run = is_awaited and not self.ready and not self.restart_count
@@ -118,7 +123,8 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
             return Statement(source=StatementSource.CONTAINER, about=self.name, reason="Running", since=since)
         waiting = state.waiting if state.waiting and state.waiting.reason not in _USUAL_WAITS else None
         ended = state.terminated or (self.last_state or _State()).terminated
-        if ended is not None and ended.exit_code == 0 and ended.reason != "OOMKilled" and waiting is None:
+        is_clean = ended is not None and ended.exit_code == 0 and ended.reason != "OOMKilled"
+        if is_clean and waiting is None and not (is_operator and self.restart_count):
             ended = None
         if waiting is None and ended is None:
             return None
@@ -135,6 +141,7 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
             count=self.restart_count,
             exit_reason=ended.reason if ended else "",
             exit_code=ended.exit_code if ended else None,
+            started_at=to_timestamp(ended.started_at) if ended and is_operator else None,
         )
 
 
@@ -188,7 +195,7 @@ class PodStatus(_Conditions, rename="camel"):
             is_head=is_head,
         )
 
-    def list_statements(self) -> Iterator[Statement]:
+    def list_statements(self, *, is_operator: bool = False) -> Iterator[Statement]:
         """Yield what blocks the Pod, and how its containers last failed."""
         unready = self.get_condition("Ready", "False")
         since = None if unready is None else to_timestamp(unready.last_transition_time)
@@ -203,7 +210,7 @@ class PodStatus(_Conditions, rename="camel"):
         for container in self.init_container_statuses or ():
             yield from filter(None, [container.as_statement(since, is_awaited=is_initialising)])
         for container in self.container_statuses or ():
-            yield from filter(None, [container.as_statement(since, is_awaited=False)])
+            yield from filter(None, [container.as_statement(since, is_awaited=False, is_operator=is_operator)])
 
 
 def _list_starts(statuses: list[_ContainerStatus] | None) -> Iterable[float | None]:
