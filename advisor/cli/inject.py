@@ -16,6 +16,12 @@ if TYPE_CHECKING:
 
 _MAX_MANIFEST_BYTES = 64 * 1024**2
 """KubeRay's chart with all its CRDs has two megabytes."""
+_RESTART = (
+    "Applying this restarts the operator. From KubeRay 1.5 on, RayJobs that end meanwhile can be marked Failed "
+    "(kuberay-advisor docs deadlines)."
+)
+_LATE_WATCHER = "The watcher misses those jobs if it starts later than the operator, so look for them afterwards."
+_LONGER_RESTART = "With --native, the restart takes longer: the operator waits until the watcher's image is pulled."
 _option = functools.partial(click.option, show_default=True)
 
 
@@ -34,8 +40,8 @@ _option = functools.partial(click.option, show_default=True)
 @click.option(
     "--native",
     is_flag=True,
-    help="An init container that is restarted (Kubernetes 1.29 on): started first and ended last. One whose image "
-    "cannot be pulled keeps the operator from starting.",
+    help="An init container that is restarted (Kubernetes 1.29 on): started first and ended last. The operator's "
+    "start waits for its image, so each restart can take longer, and a failed pull keeps the operator from starting.",
 )
 @click.option("--name", metavar="NAME", help="The operator's Deployment, where it is not recognised.")
 @click.option("--namespace", metavar="NAME", help="Its namespace.")
@@ -81,7 +87,7 @@ def inject(
     from the operator's Deployment, to which the watcher is added, and its configuration file, if it has one. Doing so
     twice changes nothing more, and --remove gives the input back, byte by byte. No cluster is contacted.
 
-    Applying the result restarts the operator.
+    Applying the result restarts the operator, which can fail RayJobs that end meanwhile.
     """
     from advisor.cli.entry import FOUND
     from advisor.manifests.inject.injection import inject as put_in
@@ -103,7 +109,7 @@ def inject(
     except InputError as error:
         error.where = f"{where}, {error.where}" if error.where else where
         raise
-    _explain(outcome, quiet=quiet, remove=remove)
+    _explain(outcome, quiet=quiet, remove=remove, native=options.native)
     if check:
         return FOUND if outcome.changed else 0
     if out is not None:
@@ -135,7 +141,7 @@ def read_manifest(file: Path | None) -> tuple[str, str]:
         raise InputFormatError(f"is not UTF-8, line {line}", where=where, hint="convert it first") from error
 
 
-def _explain(outcome: "InjectionResult", *, quiet: bool, remove: bool) -> None:
+def _explain(outcome: "InjectionResult", *, quiet: bool, remove: bool, native: bool) -> None:
     if not quiet:
         state = (
             "" if outcome.changed else ": nothing to remove" if remove else ": unchanged, it already has the following"
@@ -145,9 +151,8 @@ def _explain(outcome: "InjectionResult", *, quiet: bool, remove: bool) -> None:
         for change in outcome.changes:
             click.echo(f"{sign} {change.where}: {change.what}\n    {change.why}", err=True)
         if outcome.changed:
-            click.echo(
-                "Applying this restarts the operator, which then reconciles all Ray objects again.",
-                err=True,
-            )
+            click.echo(_RESTART, err=True)
+        if outcome.changed and not remove:
+            click.echo(_LONGER_RESTART if native else _LATE_WATCHER, err=True)
     for warning in outcome.warnings:
         click.echo(f"warning: {warning}", err=True)

@@ -64,6 +64,16 @@ def test_pipe_preserves_crlf_and_bom_and_explains_on_stderr(command: Command, da
     assert back.stderr == b""
 
 
+@pytest.mark.parametrize(("options", "risk"), [((), "watcher misses"), (("--native",), "restart takes longer")])
+def test_explanation_names_the_risks_of_the_restart(
+    data: Path, capsys: pytest.CaptureFixture[str], options: tuple[str, ...], risk: str
+) -> None:
+    assert run("inject", str(data / "inject" / "configured.yaml"), *options) == 0
+    explanation = capsys.readouterr().err
+    assert "can be marked Failed" in explanation
+    assert risk in explanation
+
+
 class TestCheck:
     def test_exit_code_is_1_only_if_something_would_change(
         self, data: Path, capsys: pytest.CaptureFixture[str]
