@@ -140,6 +140,18 @@ MODULES: Final = (
     Module("google", {}, {"google-crds": ("github.com/GoogleCloudPlatform/prometheus-engine", "manifests/setup.yaml")}),
 )
 
+OLD_HELM: Final = Module(
+    "helm3",
+    {"helm": ""},
+    {},
+    prebuilt={
+        "helm": Prebuilt(
+            "kubernetes-helm", "3.19.0", "fe3c66055645592d83f85603ad03392cb1df5fa205786f6b3dd5e8548009a899"
+        )
+    },
+)
+"""Helm 3, which is fetched when a test needs it, and never built."""
+
 
 def cache_folder(environ: Mapping[str, str] = os.environ) -> Path:
     """Return KUBERAY_LAB_CACHE, or a folder in the user's cache."""

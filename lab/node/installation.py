@@ -11,21 +11,16 @@ from advisor.analysis.installation.commands import LOGIN_SECRET
 from advisor.sources.recordings.sidecar import LOG, MEASUREMENTS, METRICS, OBJECTS, RECORDING, SETUP
 from fakes.paths import ROOT
 from fakes.processes import LabError, wait_until
-from lab.binaries import Module, build_module, cache_folder
+from lab.binaries import OLD_HELM, build_module, cache_folder
 from lab.control_plane import OPERATOR_NAMESPACE
 from lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, apply, create_namespace
 from lab.node.machine import REGISTRY, Node
 from lab.node.runner import fetch_latest_report
 from lab.node.stack import query_prometheus
-from lab.prebuilt import Prebuilt
 from scripts.dashboards.build import flat_panels
 from scripts.dashboards.panels import filled
 from scripts.manual_pages import read_readme_installation
 
-_OLD_HELM: Final = Prebuilt(
-    "kubernetes-helm", "3.19.0", "fe3c66055645592d83f85603ad03392cb1df5fa205786f6b3dd5e8548009a899"
-)
-_OLD_HELM_MODULE: Final = Module("helm3", {"helm": ""}, {}, prebuilt={"helm": _OLD_HELM})
 _DATA_SECONDS: Final = 420
 _PANELS_WITH_DATA: Final = (
     "Requests in time",
@@ -167,7 +162,7 @@ def _list_installed_queries(node: Node) -> Iterator[tuple[str, str]]:
 
 
 def _run_helm_tests(node: Node, say: Callable[[str], None]) -> Iterator[str]:
-    old_helm = build_module(_OLD_HELM_MODULE, say, cache_folder(), compiles=False) / "helm"
+    old_helm = build_module(OLD_HELM, say, cache_folder(), compiles=False) / "helm"
     for helm in ("helm", old_helm):
         version = node.run(helm, "version", "--short").strip()
         if "ok: http" in node.run(helm, "test", RELEASE, IN_OPERATOR_NAMESPACE, "--logs"):
