@@ -55,14 +55,13 @@ class Families:
         family.submitter_end = self._submitter_ends.get(top, sidecar_end)
         return family
 
-    def update_submitter(self, job: ObjectChange) -> ObjectId:
-        """Store the latest version of a submitter Job, and return its RayJob, which has the same name."""
+    def update_submitter(self, job: ObjectChange) -> ObjectId | None:
+        """Store the end of a submitter Job. If that is news, return its RayJob, which has the same name."""
         top = ObjectId("RayJob", job.namespace, job.name)
+        before = self._submitter_ends.pop(top, None)
         if job.submitter_end and job.event != "DELETED":
             self._submitter_ends[top] = job.submitter_end
-        else:
-            self._submitter_ends.pop(top, None)
-        return top
+        return None if self._submitter_ends.get(top) == before else top
 
     def get_cluster(self, change: ObjectChange) -> Cluster:
         """Return the state of a RayCluster, given that RayCluster or one of its Pods; an empty state if unknown."""

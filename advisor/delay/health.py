@@ -53,6 +53,7 @@ _MAX_TOTALS: Final = 1000
 """The running totals of a queue are kept for this many of the latest scrapes."""
 _DEPTH_SERIES: Final = "workqueue_depth"
 _API_REQUEST_SERIES: Final = "rest_client_requests_total"
+_LEASE_SERIES: Final = "leader_election_master_status"
 _QUEUE_FIELD_BY_SERIES: Final = {
     _DEPTH_SERIES: "depth",
     "workqueue_longest_running_processor_seconds": "longest_running_seconds",
@@ -60,7 +61,7 @@ _QUEUE_FIELD_BY_SERIES: Final = {
     "workqueue_queue_duration_seconds_sum": "waited_seconds",
     "controller_runtime_active_workers": "active_workers",
 }
-SCRAPED_SERIES: Final = (*_QUEUE_FIELD_BY_SERIES, _API_REQUEST_SERIES)
+SCRAPED_SERIES: Final = (*_QUEUE_FIELD_BY_SERIES, _API_REQUEST_SERIES, _LEASE_SERIES)
 """The names of all metrics that `Scrape.from_samples` reads."""
 
 Sample = tuple[str, Mapping[str, str], float]
@@ -104,6 +105,8 @@ class Scrape(NamedTuple):
         forbidden_reads: the reads that got the status 401 or 403.
         forbidden_changes: the updates and deletions that got the status 401 or 403. Creations are left out, because a
             quota refuses them with the same status.
+        is_standby: the operator takes part in leader election, and does not lead.
+        is_answered: False if the scrape has failed. It then shows nothing but its time.
     """
 
     time: float
@@ -111,6 +114,13 @@ class Scrape(NamedTuple):
     failed_writes: float
     forbidden_reads: float
     forbidden_changes: float
+    is_standby: bool = False
+    is_answered: bool = True
+
+    @classmethod
+    def from_failure(cls, time: float) -> "Scrape":
+        """Build a scrape that got no answer."""
+        return cls(time, {}, 0.0, 0.0, 0.0, is_answered=False)
 
     @classmethod
     def from_samples(cls, time: float, samples: Iterable[Sample]) -> "Scrape":
@@ -121,9 +131,12 @@ class Scrape(NamedTuple):
         """
         queue_fields: dict[str, dict[str, float]] = defaultdict(lambda: defaultdict(float))  # by controller
         api_request_counts: dict[tuple[str, str], float] = defaultdict(float)  # by HTTP method and status
+        leases = []
         for name, labels, value in samples:
             if name == _API_REQUEST_SERIES:
                 api_request_counts[labels.get("method", ""), labels.get("code", "")] += value
+            elif name == _LEASE_SERIES:
+                leases.append(value)
             elif 0.0 <= value < math.inf:
                 controller = find_controller(labels.get("controller") or labels.get("name", ""))
                 fields = queue_fields[controller]
@@ -141,6 +154,7 @@ class Scrape(NamedTuple):
             failed_writes=sum(count for code, count in writes if _is_server_failure(code)),
             forbidden_reads=sum(count for method, count in forbidden if method == "GET"),
             forbidden_changes=sum(count for method, count in forbidden if method not in ("GET", "POST")),
+            is_standby=bool(leases) and not any(leases),
         )
 
 

@@ -22,7 +22,6 @@ from advisor.delay.blame import OperatorActivity
 from advisor.delay.downtimes import Downtimes
 from advisor.delay.health import SETTLE_SECONDS
 from advisor.delay.job_queue import JobQueue
-from advisor.delay.measure import MIN_OBSERVED_SECONDS
 from advisor.delay.steps.behaviour import Behaviour
 from advisor.delay.steps.owed import JobEnd, OperatorStep, get_details
 from advisor.knowledge.deadlines import MAX_PUNCTUAL_SECONDS
@@ -46,7 +45,7 @@ class _FollowedEnd:
 
     job: ObjectId
     owed: JobEnd
-    has_had_turn: bool
+    has_had_turn: bool = False
     is_late: bool = False
 
     @property
@@ -95,15 +94,13 @@ class JobEnds:
         self._owed: dict[ObjectId, _FollowedEnd] = {}
         self._closed: list[tuple[_FollowedEnd, ObjectChange]] = []
 
-    def owe(self, job: ObjectId, owed: JobEnd, worked_at: float) -> None:
-        """Follow an end until `close`. ``worked_at`` is the operator's last work before the observation."""
+    def owe(self, job: ObjectId, owed: JobEnd) -> None:
+        """Follow an end until `close`."""
         known = self._owed.get(job)
         if known is not None and known.owed.submitter == owed.submitter:
             known.owed = owed
-            return
-        # An operator that went on working for five minutes has left the job running for a reason of the job's own.
-        was_passed_over = owed.submitter.time + MIN_OBSERVED_SECONDS < worked_at
-        self._owed[job] = _FollowedEnd(job, owed, has_had_turn=was_passed_over)
+        else:
+            self._owed[job] = _FollowedEnd(job, owed)
 
     def close(self, result: ObjectChange) -> None:
         """Note that a RayJob no longer runs, or is being deleted. If its end was overdue, `review` will judge it."""

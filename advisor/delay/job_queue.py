@@ -25,6 +25,8 @@ _MARGIN_SECONDS: Final = 6.0
 """An operator that a scrape finds down is taken to be down for this long on either side: a little more than the
 watcher's usual scrape interval. Where scrapes are further apart, nothing is known of the remaining time."""
 _MAX_PROCESSES: Final = 5
+MAX_RISK_TIMES: Final = 1000
+"""Only this many of the latest times at risk are kept, which bounds the watcher's memory."""
 
 
 class _Process:
@@ -57,16 +59,19 @@ class JobQueue:
         self._processes: deque[_Process] = deque(maxlen=_MAX_PROCESSES)
         self._silence: Window | None = None  # since the last scrape of a working operator
         self._handed_out = math.inf  # a lower count than this is that of a new process
+        self._risk_times: deque[tuple[float, float]] = deque(maxlen=MAX_RISK_TIMES)
 
     @property
     def scraped_at(self) -> float:
         """The time of the last scrape of a working operator; minus infinity if there was none."""
         return self._processes[-1].last_at if self._processes else -math.inf
 
-    @property
-    def is_too_slow(self) -> bool:
-        """Whether RayJobs wait longer at the latest scrape than KubeRay allows itself after a submitter's end."""
-        return self.was_stalled(self.scraped_at - SUBMITTER_TIMEOUT_SECONDS, self.scraped_at)
+    def list_risk_times(self, since: float) -> tuple[tuple[float, float], ...]:
+        """Return the first and last scrape of each time at risk that ends at or after ``since``, the oldest first.
+
+        In such a time, RayJobs wait longer than KubeRay allows itself after a submitter's end.
+        """
+        return tuple((start, end) for start, end in self._risk_times if end >= since)
 
     def add(self, time: float, queue: Queue) -> None:
         """Add the next scrape of a working operator.
@@ -75,12 +80,17 @@ class JobQueue:
         """
         if time <= self.scraped_at:
             return
+        previous_at = self.scraped_at
         if queue.handed_out >= self._handed_out:
             self._processes[-1].add(time, queue)
         else:
             self._processes.append(_Process(time, queue, self._silence))
         self._handed_out = queue.handed_out
         self._silence = None
+        if self.was_stalled(time - SUBMITTER_TIMEOUT_SECONDS, time):
+            goes_on = bool(self._risk_times) and self._risk_times[-1][1] == previous_at
+            since = self._risk_times.pop()[0] if goes_on else time
+            self._risk_times.append((since, time))
 
     def add_idle(self, time: float, worked_at: float) -> None:
         """Add a scrape of a new process that does not reconcile yet. See `add_silence`."""

@@ -35,6 +35,7 @@ from advisor.delay.families import Families
 from advisor.delay.health import SETTLE_SECONDS, Queue, Scrape
 from advisor.delay.job_ends import JobEnds
 from advisor.delay.judging import judge_wait
+from advisor.delay.kinds import SUBMITTER_KIND
 from advisor.delay.open_request import OpenRequest, begin_wait, clear_step
 from advisor.delay.overtaking import POLL_SECONDS
 from advisor.delay.policies import PolicyOutages
@@ -48,7 +49,7 @@ from advisor.delay.steps.raycluster import count_wanted_pods
 from advisor.model.harm import Harm
 from advisor.model.incident import Category, Request, RequestKind
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import RAY_KINDS, ObjectId
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, ObjectId
 
 _CREATION_STEPS: Final = {"Pod": OperatorStep.CREATE_PODS, "RayCluster": OperatorStep.CREATE_CLUSTER}
 """For each kind of object that the operator creates, the operator step that creates it."""
@@ -85,8 +86,9 @@ class Ledger:
         self._behaviour = behaviour
         self._families = Families()
         self._policies = PolicyOutages(self._families, activity.served_at)
-        self.downtimes = Downtimes()
-        self._job_ends = JobEnds(activity, self.downtimes)
+        self._downtimes = Downtimes()
+        self._ready_operator_pods: set[ObjectId] | None = None  # None until a Pod of the operator is seen
+        self._job_ends = JobEnds(activity, self._downtimes)
         self._starvations = [Starvation(kind, activity.log) for kind in POLL_SECONDS]
         self._harms: list[Harm] = []
         self._open: dict[ObjectId, dict[_Slot, OpenRequest]] = {}  # by the top of their family
@@ -105,53 +107,29 @@ class Ledger:
     def add_change(self, change: ObjectChange) -> None:
         """Add one change of an object, and open, advance or finish the requests that the change affects.
 
-        Only Ray objects, submitter Jobs and the Pods of RayClusters count. Any other object is ignored. While
-        the ledger is paused, the change is stored, but no request opens or finishes until `resume`.
+        Only the `LEDGER_KINDS` count, and of Pods only those of RayClusters. Any other object is ignored. While the
+        ledger is paused, the change is stored, but no request opens or finishes until `resume`.
 
         If a ledger that is not paused first sees an object in any event other than ADDED, the object was *found*. The
         open requests of its family are then dropped without being reported, and the requests that are still owed open
         again as found requests.
         """
-        if change.kind == "Job":
+        if change.kind in RAY_KINDS or (change.kind == "Pod" and is_ray_pod(change)):
+            self._add_member(change)
+        elif change.kind == SUBMITTER_KIND:
             self._add_submitter(change)
-            return
-        is_pod = change.kind == "Pod"
-        is_relevant = is_ray_pod(change) if is_pod else change.kind in RAY_KINDS
-        if not is_relevant:
-            return
-        now = change.t
-        families = self._families
-        self._run_timers(now)
-        if change.kind == "RayJob":
-            self._close_job_end(change)
-
-        is_blind = self._blind_since is not None
-        # An object that is unknown, although this is not its creation, has been in its state for an unknown time.
-        is_found = is_blind or (change.event != "ADDED" and not families.has(change))
-        pod_created_at = families.get_live_pod_creation(change) if is_pod else None
-        tops = families.update(change)
-        is_pod_lost = pod_created_at is not None and families.get_live_pod_creation(change) is None
-
-        self._note_work(change, is_found=is_found)
-        if change.kind in _CREATION_STEPS and (is_found or change.event == "ADDED"):
-            self._policies.note_pods(change)
-        if is_blind:
-            self._note_blind_creation(change, tops)
-            return
-        for top in tops:
-            if is_found:
-                # The ledger did not know this object so far. The family's open requests followed from an incomplete
-                # picture, for example from a Pod that only seemed to be missing, so they are dropped.
-                self._forget(top)
-                self._update(top, now, is_found=True)
-            else:
-                self._follow_change(top, change, pod_created_at if is_pod_lost else None)
+        elif change.kind == OPERATOR_KIND:
+            self._add_operator_pod(change)
 
     def add_scrape(self, scrape: Scrape) -> None:
-        """Add one scrape of the operator's metrics, and judge all open waits again with this new evidence.
+        """Add one scrape of the operator's metrics, also one that has failed or that a standby has answered.
 
-        A paused ledger stores the scrape, but judges no wait.
+        After an answer, all open waits are judged again with this new evidence, unless the ledger is paused.
         """
+        self._follow_downtime(scrape)
+        if not scrape.is_answered:
+            self._job_ends.queue.add_silence(scrape.time, self._worked_at)
+            return
         self._activity.health.add(scrape)
         if "rayjob" in scrape.queues:
             self._job_ends.queue.add(scrape.time, scrape.queues["rayjob"])
@@ -159,11 +137,6 @@ class Ledger:
             self._job_ends.queue.add_idle(scrape.time, self._worked_at)
         self._follow_starvation(scrape)
         self.review(scrape.time)
-
-    def add_failed_scrape(self, time: float, *, has_no_pod: bool = False) -> None:
-        """Add a scrape that got no answer; ``has_no_pod`` if the operator is known to have no ready Pod."""
-        self.downtimes.add_silence(time, has_no_pod=has_no_pod)
-        self._job_ends.queue.add_silence(time, self._worked_at)
 
     def set_behaviour(self, behaviour: Behaviour, now: float) -> None:
         """Continue with an operator that has another release, other watched namespaces or another environment.
@@ -221,10 +194,18 @@ class Ledger:
         self._finished += late_ends
         self._harms += failed_jobs
 
+    def list_downtimes(self, since: float, *, now: float = -math.inf) -> tuple[tuple[float, float], ...]:
+        """Return start and end of the operator's downtimes from ``since`` on, as `Downtimes.list_since` does."""
+        return self._downtimes.list_since(since, now=now)
+
+    def list_risk_times(self, since: float) -> tuple[tuple[float, float], ...]:
+        """Return start and end of the times from ``since`` on in which the queue would have failed a job that ended."""
+        return self._job_ends.queue.list_risk_times(since)
+
     def find_jobs_at_risk_time(self) -> float | None:
-        """Return the time of the latest scrape if it shows a queue in which further jobs would fail; otherwise None."""
-        queue = self._job_ends.queue
-        return queue.scraped_at if queue.is_too_slow else None
+        """Return the time of the latest scrape if it is in a time at risk; otherwise None."""
+        scraped_at = self._job_ends.queue.scraped_at
+        return scraped_at if self.list_risk_times(scraped_at) else None
 
     def list_starving(self) -> list[Harm]:
         """Return the running objects that get no polls. Each goes to `take_harms` once that is over."""
@@ -268,10 +249,59 @@ class Ledger:
         requests = self._list_requests()
         return [(request.wait.since, request.subject) for request in requests if request.wait.may_be_charged]
 
+    def _add_member(self, change: ObjectChange) -> None:
+        """Add a change of a Ray object, or of a RayCluster's Pod."""
+        is_pod = change.kind == "Pod"
+        now = change.t
+        families = self._families
+        self._run_timers(now)
+        if change.kind == "RayJob":
+            self._close_job_end(change)
+
+        is_blind = self._blind_since is not None
+        # An object that is unknown, although this is not its creation, has been in its state for an unknown time.
+        is_found = is_blind or (change.event != "ADDED" and not families.has(change))
+        pod_created_at = families.get_live_pod_creation(change) if is_pod else None
+        tops = families.update(change)
+        is_pod_lost = pod_created_at is not None and families.get_live_pod_creation(change) is None
+
+        self._note_work(change, is_found=is_found)
+        if change.kind in _CREATION_STEPS and (is_found or change.event == "ADDED"):
+            self._policies.note_pods(change)
+        if is_blind:
+            self._note_blind_creation(change, tops)
+            return
+        for top in tops:
+            if is_found:
+                # The ledger did not know this object so far. The family's open requests followed from an incomplete
+                # picture, for example from a Pod that only seemed to be missing, so they are dropped.
+                self._forget(top)
+                self._update(top, now, is_found=True)
+            else:
+                self._follow_change(top, change, pod_created_at if is_pod_lost else None)
+
     def _add_submitter(self, job: ObjectChange) -> None:
         top = self._families.update_submitter(job)
-        if self._blind_since is None:
+        if top is not None and self._blind_since is None:
             self._update(top, job.t)
+
+    def _add_operator_pod(self, pod: ObjectChange) -> None:
+        if self._ready_operator_pods is None:
+            self._ready_operator_pods = set()
+        if pod.ready and pod.event != "DELETED":
+            self._ready_operator_pods.add(pod.id)
+        else:
+            self._ready_operator_pods.discard(pod.id)
+
+    def _follow_downtime(self, scrape: Scrape) -> None:
+        """Note whether a leader has answered. Beside a standby whose leader is out of sight, the ledger is blind."""
+        has_no_leader = scrape.is_standby and self._blind_since is None
+        if scrape.is_answered and not has_no_leader:
+            self._downtimes.add_answer()
+            return
+        has_no_pod = not scrape.is_answered and self._ready_operator_pods == set()
+        self._downtimes.add_work(self._activity.log.find_last_work(scrape.time))
+        self._downtimes.add_silence(scrape.time, has_no_pod=has_no_pod)
 
     def _close_job_end(self, job: ObjectChange) -> None:
         """Close the end of a RayJob that stops running with this change. Call it before the change is stored."""
@@ -283,7 +313,7 @@ class Ledger:
             family = self._families.get(job.id)
             for owed in () if family is None else self._model(family, self._behaviour):
                 if owed.job_end is not None:
-                    self._job_ends.owe(job.id, owed.job_end, min(self._worked_at, self._blind_since))
+                    self._job_ends.owe(job.id, owed.job_end)
         self._job_ends.close(job)
 
     def _follow_starvation(self, scrape: Scrape) -> None:
@@ -387,7 +417,7 @@ class Ledger:
         if not is_found:
             if creation_step is not None and change.event == "ADDED":
                 served_at[creation_step] = change.t
-                self.downtimes.add_work(change.t)
+                self._downtimes.add_work(change.t)
             return
         created_at = change.created_at if creation_step is not None else None
         self._worked_at = max(self._worked_at, created_at or 0.0, get_details(change).status_written_at or 0.0)
@@ -491,7 +521,7 @@ class Ledger:
         is_watched = self._is_watched(family.top.namespace)
         for owed in sorted(self._model(family, self._behaviour), key=_rank_step):
             if owed.job_end is not None:
-                self._job_ends.owe(family.top, owed.job_end, self._worked_at)
+                self._job_ends.owe(family.top, owed.job_end)
             elif owed.is_timed and owed.due_at is not None and owed.due_at > now:
                 self._set_timer(family.top, owed.due_at)
             else:

@@ -23,7 +23,10 @@ True
 The incident begins when the first of those jobs began to wait, so its begin does not depend on the time range that is
 analysed.
 
-An object that the delay has harmed, such as a job that KubeRay has failed, is an incident by itself (`model.harm`).
+Two kinds of *span* belong to a group although no request was late in them. The span of a harmed object, such as a job
+that KubeRay has failed, is an incident by itself (`model.harm`). And once a group has a failed job, it goes on through
+each *time at risk*, in which the queue would fail the next job too. Jobs may end minutes apart, and each would
+otherwise be an incident of its own, with a false all-clear in between.
 
 Metrics alone show no requests. `advisor.signals.requests` then estimates late waits for the requests that would have
 arrived, and the same rules apply to those *assumed* requests. All times are Unix seconds.
@@ -37,6 +40,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import accumulate
 from operator import attrgetter
+from statistics import median_low
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -44,7 +48,7 @@ from msgspec.structs import replace
 from advisor.delay.work import Work, count_starved, measure_work
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.handover import USUAL_HANDOVER_SECONDS
-from advisor.model.harm import HARM_KINDS, Harm, count_harms
+from advisor.model.harm import FAILED_JOB, HARM_KINDS, Harm, count_harms
 from advisor.model.incident import (
     Category,
     CategoryShare,
@@ -116,16 +120,6 @@ class LateWait(NamedTuple):
     bounds: tuple[float, float] | None = None  # the range of a delay that is estimated from metrics, in seconds
     request: Request | None = None
 
-    @classmethod
-    def from_harm(cls, harm: Harm) -> "LateWait":
-        """Return the wait of a harmed object. The objective allows no harm, so all of the wait is late."""
-        return cls(harm.since, harm.until, harm.seconds, allowed_seconds=0.0, is_waiting=False)
-
-    @property
-    def is_harmful(self) -> bool:
-        """Whether it is the wait of a harmed object, and not that of a request."""
-        return not self.allowed_seconds
-
     @property
     def has_deadline(self) -> bool:
         """Whether it is the end of a job that KubeRay fails if the operator is late."""
@@ -145,6 +139,56 @@ class LateWait(NamedTuple):
     def late_at(self) -> float:
         """The time at which the wait exceeded its limit: `allowed_seconds` after its begin, at the latest its end."""
         return min(self.until, self.since + self.allowed_seconds)
+
+
+@dataclass(slots=True)
+class Group:
+    """The late waits and the spans between two calm times. All times are Unix seconds.
+
+    Attributes:
+        waits: in the order in which they became late.
+        harms: in the order of their begins. An object may have several.
+        at_risk_until: the end of the last time at risk that prolongs the group.
+        seen_until: the calm time counts from here. It is `last_late`, or later if waits were taken back.
+        is_known: it continues an incident that was found earlier, and so is an incident whatever it holds.
+    """
+
+    waits: list[LateWait] = field(default_factory=list)
+    harms: list[Harm] = field(default_factory=list)
+    at_risk_until: float = -math.inf
+    seen_until: float = -math.inf
+    is_known: bool = False
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether it has neither a wait nor a harm."""
+        return not (self.waits or self.harms)
+
+    @property
+    def is_incident(self) -> bool:
+        """Whether it is serious enough to be an incident."""
+        return self.is_known or bool(self.harms) or _is_incident(self.waits)
+
+    @property
+    def since(self) -> float:
+        """When its first wait or harm began. A time at risk begins nothing."""
+        return min(part.since for part in self._list_parts())
+
+    @property
+    def last_late(self) -> float:
+        """When its last wait or span ended."""
+        return max(self.at_risk_until, *(part.until for part in self._list_parts()))
+
+    def add(self, part: LateWait | Harm) -> None:
+        """Add the next wait or harm."""
+        if isinstance(part, Harm):
+            self.harms.append(part)
+        else:
+            self.waits.append(part)
+        self.seen_until = max(self.seen_until, part.until)
+
+    def _list_parts(self) -> list[LateWait | Harm]:
+        return [*self.waits, *self.harms]
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,6 +218,7 @@ class Measure:
             that start are still being overtaken by newer requests.
         started_at: when the operator's present process started, if that is known.
         harms: the objects that the delay has harmed. Their waits are not in `late`, and not in the summary.
+        risk_times: the times in which RayJobs queued so long that their ends would fail.
     """
 
     delay: Delay
@@ -191,6 +236,7 @@ class Measure:
     count_starved: Callable[[float, float], int] = lambda *_: 0
     started_at: float | None = None
     harms: Sequence[Harm] = ()
+    risk_times: Sequence[Window] = ()
 
     @property
     def is_down(self) -> bool:
@@ -241,7 +287,7 @@ class Measure:
     def find_incidents(self) -> tuple[Incident, ...]:
         """Return the incidents of the observation in order of time. They have their figures, but no causes yet."""
         groups = self.group_incidents(self.select_counting())
-        return tuple(self.make_incident(group) for group in groups)
+        return tuple(self.summarise(group) for group in groups)
 
     def list_late_runs(self) -> list[Incident]:
         """Return the incidents, and also the runs of late requests that were too mild to be one, in order of time.
@@ -266,24 +312,42 @@ class Measure:
         mild_runs = [self.make_incident(group) for group in groups if _sum_weights(group) >= min_count]
         return sorted((*incidents, *mild_runs), key=attrgetter("since"))
 
-    def group_incidents(self, waits: Iterable[LateWait]) -> list[list[LateWait]]:
-        """Divide late waits and those of `harms` into groups, and return the groups that are incidents, in order.
+    def group_incidents(self, waits: Iterable[LateWait], *, known_until: float | None = None) -> list[Group]:
+        """Divide late waits and the spans of this measure into groups, and return those that are incidents, in order.
 
         A new group begins after a calm time (`calm_seconds`, usually `CALM_SECONDS`) without a late request. A gap in
         the data does not count as calm, so an incident goes on across the gap, for up to `MAX_BLIND_SECONDS` after its
         last late request. But waits that were no incident before a gap are not joined to the waits after it. Otherwise
         one slow request would set the begin of an incident hours later.
+
+        With ``known_until``, the first group continues an incident that an earlier reading has seen up to that time.
         """
-        groups: list[list[LateWait]] = []
-        late_until = -math.inf
-        harmful_waits = (LateWait.from_harm(harm) for harm in self.harms if harm.kind in HARM_KINDS)
-        for wait in sorted((*waits, *harmful_waits), key=attrgetter("late_at")):
-            follows_pause = wait.late_at - late_until >= self.calm_seconds
-            if follows_pause and (self.has_ended(late_until, wait.late_at) or not _is_incident(groups[-1])):
-                groups.append([])
-            groups[-1].append(wait)
-            late_until = max(late_until, wait.until)
-        return [group for group in groups if _is_incident(group)]
+        groups = [Group() if known_until is None else Group(seen_until=known_until, is_known=True)]
+        harms = (harm for harm in self.harms if harm.kind in HARM_KINDS)
+        parts: list[LateWait | Harm] = [*waits, *harms]
+        for part in sorted(parts, key=_find_late_time):
+            if self._is_over(groups[-1], _find_late_time(part)):
+                groups.append(Group())
+            groups[-1].add(part)
+        self._add_risk_times(groups[-1])
+        return [group for group in groups if group.is_incident]
+
+    def _is_over(self, group: Group, time: float) -> bool:
+        """Whether a wait that becomes late at ``time`` comes too late for a group, even after its times at risk."""
+        if time - group.seen_until >= self.calm_seconds:
+            self._add_risk_times(group)
+        follows_pause = time - group.seen_until >= self.calm_seconds
+        return follows_pause and (not group.is_incident or self.has_ended(group.seen_until, time))
+
+    def _add_risk_times(self, group: Group) -> None:
+        """Prolong a group that has a failed job by each time at risk that begins before the group has ended."""
+        if not any(harm.kind == FAILED_JOB for harm in group.harms):
+            return
+        for span in sorted(self.risk_times, key=attrgetter("start")):
+            if self.has_ended(group.seen_until, span.start):
+                return
+            group.at_risk_until = max(group.at_risk_until, span.end)
+            group.seen_until = max(group.seen_until, span.end)
 
     def has_ended(self, last_late: float, time: float) -> bool:
         """Whether an incident is over at ``time``, if no request was seen to be late since ``last_late``.
@@ -368,17 +432,38 @@ class Measure:
                 counting.append(wait)
         return counting
 
-    def make_incident(self, group: Sequence[LateWait]) -> Incident:
+    def summarise(self, group: Group) -> Incident:
+        """Return the incident of a group that is not empty, with its figures but without a cause.
+
+        The figures are those of its waits. Without any, the delay is the time for which its harmed objects got no turn.
+        """
+        since = round(group.since, 3)
+        last_late = round(group.last_late, 3)
+        until = last_late if self.has_ended(group.seen_until, self.now) else None
+        harms = count_harms(group.harms)
+        if group.waits:
+            return replace(self.make_incident(group.waits), since=since, until=until, last_late=last_late, harms=harms)
+        seconds = [round(harm.longest_seconds, 3) for harm in group.harms]
+        return Incident(
+            since=since,
+            until=until,
+            last_late=last_late,
+            delay_seconds=median_low(seconds),
+            longest_seconds=max(seconds),
+            harms=harms,
+        )
+
+    def make_incident(self, late: Sequence[LateWait]) -> Incident:
         """Return the incident that consists of these late waits, with its figures but without a cause.
 
-        The group must not be empty. The incident spans all the waits, and has no end yet unless a calm time has
-        followed them. If the group has both observed requests and waits that were estimated from metrics, all other
+        There must be at least one. The incident spans all the waits, and has no end yet unless a calm time has
+        followed them. If there are both observed requests and waits that were estimated from metrics, all other
         figures, such as the median delay, come from the observed requests alone.
         """
-        since = min(wait.since for wait in group)
-        until = max(wait.until for wait in group)
-        observed_waits = [wait for wait in group if wait.request is not None]
-        waits = observed_waits or [wait for wait in group if not wait.is_harmful] or group
+        since = min(wait.since for wait in late)
+        until = max(wait.until for wait in late)
+        observed_waits = [wait for wait in late if wait.request is not None]
+        waits = observed_waits or late
         longest_first = sorted(waits, key=attrgetter("seconds"), reverse=True)
         requests = [wait.request for wait in longest_first if wait.request is not None]
 
@@ -404,13 +489,12 @@ class Measure:
             objects=tuple(dict.fromkeys(request.subject for request in requests))[:_MAX_NAMED_OBJECTS],
             quote=_choose_quote(requests),
             is_lower_bound=median.request is not None and median.request.is_lower_bound,
-            harms=count_harms(self.list_harms(group)),
         )
 
-    def list_harms(self, group: Iterable[LateWait]) -> list[Harm]:
-        """Return the harms that belong to a group of `group_incidents`."""
-        harmful_waits = {wait for wait in group if wait.is_harmful}
-        return [harm for harm in self.harms if LateWait.from_harm(harm) in harmful_waits]
+
+def _find_late_time(part: LateWait | Harm) -> float:
+    """Return when a wait exceeded its limit, or when a harm began, since the objective allows no harm."""
+    return part.since if isinstance(part, Harm) else part.late_at
 
 
 def _sum_weights(waits: Iterable[LateWait]) -> float:
@@ -439,7 +523,7 @@ def _is_incident(group: Sequence[LateWait]) -> bool:
 
     Either the group has more than one request, and they exceed their limits by at least `_MIN_INCIDENT_SECONDS` in all.
     Or it has at least `_MIN_LASTING_COUNT` requests, and the last became late at least `_MIN_INCIDENT_SECONDS` after
-    the first began. Or an object was harmed. A single request is never an incident, however long it waits:
+    the first began. A single request is never an incident, however long it waits:
 
     >>> wait = LateWait(since=0.0, until=900.0, seconds=900.0, allowed_seconds=10.0, is_waiting=False)
     >>> _is_incident([wait]), _is_incident([wait, wait])
@@ -449,7 +533,7 @@ def _is_incident(group: Sequence[LateWait]) -> bool:
     excess_seconds = sum(wait.weight * (wait.seconds - wait.allowed_seconds) for wait in group)
     is_costly = count > 1.0 and excess_seconds >= _MIN_INCIDENT_SECONDS
     is_lasting = count >= _MIN_LASTING_COUNT and group[-1].late_at - group[0].since >= _MIN_INCIDENT_SECONDS
-    return is_costly or is_lasting or any(wait.is_harmful for wait in group)
+    return is_costly or is_lasting
 
 
 def _find_median(waits: Sequence[LateWait]) -> LateWait:

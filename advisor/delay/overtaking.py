@@ -64,7 +64,7 @@ class Overtaking:
     def add(self, time: float, queue: Queue, running_count: float) -> None:
         """Add the next scrape."""
         scrapes = self._scrapes
-        if not self.is_continued_by(time, queue):
+        if not self._is_continued_by(time, queue):
             scrapes.clear()
         if scrapes or (queue.low_priority_depth and queue.high_priority_depth):
             scrapes.append(QueueScrape(time, queue, running_count))
@@ -72,12 +72,18 @@ class Overtaking:
             scrapes.popleft()
         self.starved = self._find_starved()
 
-    def is_continued_by(self, time: float, queue: Queue) -> bool:
+    def _is_continued_by(self, time: float, queue: Queue) -> bool:
         """Whether objects have waited at -100 up to the latest scrape, and still do in a new scrape of that process."""
         if not self._scrapes or not queue.low_priority_depth:
             return False
         latest = self._scrapes[-1]
         return 0.0 < time - latest.time <= _MAX_GAP_SECONDS and queue.handed_out >= latest.queue.handed_out
+
+    def list_recent(self, seconds: float) -> list[QueueScrape]:
+        """Return the scrapes of the last ``seconds`` if objects have waited at -100 all that time; otherwise none."""
+        scrapes = list(self._scrapes)
+        earlier_count = sum(scrape.time <= scrapes[-1].time - seconds for scrape in scrapes)
+        return scrapes[earlier_count - 1 :] if earlier_count else []
 
     def list_overtaken(self, seconds: float) -> list[QueueScrape]:
         """Return the scrapes of the last ``seconds`` if objects were overtaken for all that time; otherwise none.
@@ -85,11 +91,7 @@ class Overtaking:
         Objects of priority 0 must have waited at most of these scrapes, so the workers were full. And reconciles must
         have begun: an operator that serves nobody has another problem.
         """
-        scrapes = list(self._scrapes)
-        earlier_count = sum(scrape.time <= scrapes[-1].time - seconds for scrape in scrapes)
-        if not earlier_count:
-            return []
-        recent = scrapes[earlier_count - 1 :]
+        recent = self.list_recent(seconds)
         full_count = sum(scrape.queue.high_priority_depth > 0.0 for scrape in recent)
         return recent if 2 * full_count > len(recent) and count_handed_out(recent) else []
 

@@ -129,6 +129,10 @@ class ReconcileLog:
         begun_count = bisect_right(log.begins, now)
         return log.begins[begun_count - 1] if begun_count else -math.inf
 
+    def find_last_work(self, now: float) -> float:
+        """Return about when the latest reconcile of any object began, up to ``now``; minus infinity without one."""
+        return max((rounds.get(now).time for rounds in self.rounds.values()), default=-math.inf)
+
     def shows_no_reconcile(self, subject: ObjectId, since: float, until: float) -> bool:
         """Whether the log proves that no reconcile of an object began after ``since`` and up to ``until``.
 

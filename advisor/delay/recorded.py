@@ -5,7 +5,8 @@ read first, and the object changes follow. This module restores the order. If th
 and the first change is at 20 s, the ledger gets the first two scrapes, then the change, and later the third scrape.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import SCRAPED_SERIES, Sample, Scrape
@@ -15,6 +16,9 @@ from advisor.model.harm import Harm
 from advisor.model.incident import Request
 from advisor.model.inputs.source_data import ObjectChange, SeriesStore, Setup
 from advisor.model.reason import FINISHED_STATES, RAY_KINDS
+
+_MISSED_PAUSES: Final = 1.5
+"""The leader has missed a scrape once this many of its pauses between scrapes have passed."""
 
 
 class RecordedRequests:
@@ -29,9 +33,8 @@ class RecordedRequests:
     def __init__(self, activity: OperatorActivity, store: SeriesStore, setup: Setup) -> None:
         self._ledger = Ledger(activity, Behaviour.from_setup(setup))
         self._store = store
-        # The scrapes that the ledger has not got yet, the latest first. The list is built when it is first needed.
+        # The scrapes that the ledger has not got yet, the latest first. The list is built at the first change.
         self._pending_scrapes: list[Scrape] | None = None
-        self._failed_scrape_times = _find_failed_scrape_times(store)
         self._has_pods = False
         self._should_have_pods = False
         self._has_owner_details = True  # whether all RayJobs and RayServices say which RayCluster they use
@@ -50,13 +53,14 @@ class RecordedRequests:
     def finish(self, end: float) -> tuple[list[Request], list[Request]]:
         """Return two lists: the requests that have finished, and the requests that are still open at the time ``end``.
 
-        Both lists are empty if the recording cannot be measured. That is so if it has Ray objects that should have
-        Pods, but not a single Pod, because every start would then seem to wait for ever. It is also so for early
-        recordings, which do not say which RayCluster belongs to a RayJob or RayService. A single RayJob or RayService
-        without that information is enough. `_may_have_pods` says which objects should have Pods.
+        Both lists are empty if the recording cannot be measured. That is so if it has no objects, and its scrapes are
+        then not replayed. It is so if it has Ray objects that should have Pods (`_may_have_pods`), but not a single
+        Pod, because every start would then seem to wait for ever. It is also so for early recordings, which do not say
+        which RayCluster belongs to a RayJob or RayService. One RayJob or RayService without that information is enough.
         """
+        has_objects = self._pending_scrapes is not None
         are_pods_left_out = self._should_have_pods and not self._has_pods
-        if are_pods_left_out or not self._has_owner_details:
+        if not has_objects or are_pods_left_out or not self._has_owner_details:
             return [], []
         self._add_scrapes(end)
         self._ledger.review(end)
@@ -70,26 +74,20 @@ class RecordedRequests:
         """Return the start and end of each time in which the operator was down. Call `finish` first.
 
         A silence as short as an ordinary restart does not count, and neither does the rest of a silence in which the
-        operator has created a Pod or RayCluster. `Downtimes` has the limits, and keeps only the latest times.
+        operator was seen to work. `Downtimes` has the limits, and keeps only the latest times.
         """
-        return self._ledger.downtimes.list_since(0.0)
+        return self._ledger.list_downtimes(0.0)
+
+    def list_risk_times(self) -> tuple[tuple[float, float], ...]:
+        """Return start and end of each time in which the queue would have failed a job. Call `finish` first."""
+        return self._ledger.list_risk_times(0.0)
 
     def _add_scrapes(self, until: float) -> None:
-        """Give the ledger the scrapes up to ``until`` that it has not got yet.
-
-        A scrape without work queues is no evidence for judging waits. It is used only to find the downtimes.
-        """
+        """Give the ledger the scrapes up to ``until`` that it has not got yet."""
         if self._pending_scrapes is None:
-            self._pending_scrapes = list(_list_scrapes(self._store, self._failed_scrape_times))
+            self._pending_scrapes = list(_follow_leader(_list_scrapes(self._store)))[::-1]
         while self._pending_scrapes and self._pending_scrapes[-1].time <= until:
-            scrape = self._pending_scrapes.pop()
-            # If the scrape of one replica has failed while the leader has answered, the operator is not down.
-            if scrape.time in self._failed_scrape_times and not scrape.queues:
-                self._ledger.add_failed_scrape(scrape.time)
-            else:
-                self._ledger.downtimes.add_answer()
-            if scrape.queues:
-                self._ledger.add_scrape(scrape)
+            self._ledger.add_scrape(self._pending_scrapes.pop())
 
 
 def _find_failed_scrape_times(store: SeriesStore) -> set[float]:
@@ -115,15 +113,54 @@ def _may_have_pods(change: ObjectChange) -> bool:
     return bool(change.state or change.observed or change.desired is not None or change.details.cluster)
 
 
-def _list_scrapes(store: SeriesStore, failed_times: set[float]) -> Iterator[Scrape]:
-    """Yield one `Scrape` for each time that has samples or a failed scrape, the latest first.
+def _list_scrapes(store: SeriesStore) -> Iterator[Scrape]:
+    """Yield one `Scrape` for each time that has samples or a failed scrape, in order.
 
-    A scrape has work queues only if the leading replica answered at that time.
+    A scrape has work queues only if the leading replica answered at that time. The failed scrape of another replica
+    then does not count.
     """
+    failed_times = _find_failed_scrape_times(store)
     samples_by_time: dict[float, list[Sample]] = {}
     for name in SCRAPED_SERIES:
         for series in store.get(name):
             for time, value in zip(series.times, series.values, strict=True):
                 samples_by_time.setdefault(time, []).append((series.name, series.labels, value))
-    for time in sorted({*samples_by_time, *failed_times}, reverse=True):
-        yield Scrape.from_samples(time, samples_by_time.get(time, ()))
+    for time in sorted({*samples_by_time, *failed_times}):
+        scrape = Scrape.from_samples(time, samples_by_time.get(time, ()))
+        yield Scrape.from_failure(time) if time in failed_times and not scrape.queues else scrape
+
+
+def _follow_leader(scrapes: Iterator[Scrape]) -> Iterator[Scrape]:
+    """Yield the scrapes that a watcher would have made, which reads only the leader as long as there is one.
+
+    A recording has all replicas, and each may be scraped at its own times. So the answers of standbys are left out if
+    the leader went on working meanwhile.
+    """
+    working: list[Scrape] = []  # the last two scrapes with work queues
+    since_then: list[Scrape] = []
+    for scrape in scrapes:
+        if not scrape.queues:
+            # Until a leader has answered, the recording may be of a standby alone, so it shows no lack of a leader.
+            since_then.append(scrape if working else scrape._replace(is_standby=False))
+            continue
+        has_gone_on = bool(working) and _count_handed_out(scrape) >= _count_handed_out(working[-1])
+        yield from _select_failures(since_then) if has_gone_on else since_then
+        yield scrape
+        working = [*working[-1:], scrape]
+        since_then = []
+    if working and since_then and not _has_missed_scrape(working, since_then[-1].time):
+        since_then = _select_failures(since_then)
+    yield from since_then
+
+
+def _count_handed_out(scrape: Scrape) -> float:
+    return sum(queue.handed_out for queue in scrape.queues.values())
+
+
+def _select_failures(scrapes: Sequence[Scrape]) -> list[Scrape]:
+    return [scrape for scrape in scrapes if not scrape.is_answered]
+
+
+def _has_missed_scrape(working: Sequence[Scrape], now: float) -> bool:
+    pause_seconds = working[-1].time - working[0].time
+    return now - working[-1].time > _MISSED_PAUSES * pause_seconds

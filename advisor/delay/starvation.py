@@ -8,7 +8,8 @@ starves, if the metrics show that objects at priority -100 were overtaken for th
 job has had two turns meanwhile (`rounds`). It starves until its next reconcile, or until it no longer runs.
 
 A missing line of a sampled log proves nothing. So if the log lacks many reconciles, or there is none, the objects are
-only counted, from the metrics. All times are Unix seconds.
+only counted, from the metrics. A log that is lost would hide their next turns too, so the named objects then stop
+starving. All times are Unix seconds.
 """
 
 from collections.abc import Sequence
@@ -56,16 +57,17 @@ class Starvation:
     def add_scrape(self, time: float, queue: Queue, running: Sequence[ObjectId]) -> list[Harm]:
         """Add a scrape with the objects that run, and return the starvations that it shows to be over."""
         before = self._list_all()
-        if not self._overtaking.is_continued_by(time, queue):
-            self._named = {}
         self._overtaking.add(time, queue, len(running))
+        has_whole_log = self._has_whole_log(self._overtaking.list_recent(_STARVING_SECONDS))
+        if not has_whole_log:
+            self._named = {}
         self._named = {
             subject: replace(harm, until=time)
             for subject in running
             if (harm := self._named.get(subject)) and self._log.get_last_begin(subject, time) <= harm.since
         }
         minute = self._overtaking.list_overtaken(_STARVING_SECONDS)
-        if minute and self._has_whole_log(minute):
+        if minute and has_whole_log:
             self._name_starving(running, minute)
             self._unnamed = None
         else:
@@ -86,6 +88,9 @@ class Starvation:
         return named if self._unnamed is None else [*named, self._unnamed]
 
     def _has_whole_log(self, scrapes: Sequence[QueueScrape]) -> bool:
+        """Whether the log has nearly all reconciles between the first and the last scrape; False without scrapes."""
+        if not scrapes:
+            return False
         rounds = self._log.rounds[self.kind.lower()]
         logged_count = rounds.get(scrapes[-1].time).reconcile_count - rounds.get(scrapes[0].time).reconcile_count
         return logged_count >= _MIN_LOGGED_SHARE * count_handed_out(scrapes)

@@ -24,7 +24,7 @@ is the operator's Pod, and the count is that of the kills."""
 HARM_KINDS: Final = (FAILED_JOB, KILLED, STARVED)
 """The worst comes first. The kinds are no enum, so that a reader can skip a kind that a later release adds."""
 MAX_HARMS: Final = 10_000
-"""The watcher, and an incident of the service, keep at most this many harms: the latest."""
+"""The watcher, and an incident of the service, keep at most this many harms of each kind: the latest."""
 _MAX_EXAMPLES: Final = 3
 
 
@@ -40,6 +40,7 @@ class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     count: int = 1  # of objects without a name: how many they were at least
     is_ongoing: bool = False  # it still lasted when this was reported
     cause: str = ""  # of kills: "metrics-timeout", "probe", "signal" or "memory"; "" if it is unknown
+    earlier_seconds: float = 0.0  # its longest earlier time without a turn, if one incident has harmed it several times
 
     @property
     def identity(self) -> tuple[str, str, float]:
@@ -50,6 +51,11 @@ class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def seconds(self) -> float:
         """For how long the object got no turn."""
         return self.until - self.since
+
+    @property
+    def longest_seconds(self) -> float:
+        """The object's longest time without a turn: this one, or an earlier one in the same incident."""
+        return max(self.seconds, self.earlier_seconds)
 
     @property
     def object_kind(self) -> str:
@@ -80,15 +86,15 @@ class HarmCount(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def select_harms(harms: Iterable[Harm], kind: str) -> list[Harm]:
-    """Return the latest harm of one kind for each object, the longest wait first.
+    """Return one harm of one kind for each object, the longest wait first.
 
     Jobs that run again come last, since nothing is left to do about them. Metrics may have counted the same objects
     that a log names at other times, so such a count is left out unless it is the larger one.
     """
-    latest = {harm.subject: harm for harm in sorted(harms, key=attrgetter("until")) if harm.kind == kind}
-    named_counts = Counter(harm.object_kind for harm in latest.values() if harm.name)
-    selected = [harm for harm in latest.values() if harm.name or harm.count > named_counts[harm.object_kind]]
-    return sorted(selected, key=lambda harm: (harm.is_retried, -harm.seconds))
+    merged = merge_harms(harm for harm in harms if harm.kind == kind)
+    named_counts = Counter(harm.object_kind for harm in merged if harm.name)
+    selected = [harm for harm in merged if harm.name or harm.count > named_counts[harm.object_kind]]
+    return sorted(selected, key=lambda harm: (harm.is_retried, -harm.longest_seconds))
 
 
 def count_harms(harms: Iterable[Harm]) -> tuple[HarmCount, ...]:
@@ -120,22 +126,35 @@ def _count_objects(harms: Sequence[Harm]) -> int:
     return (named | counted).total()
 
 
-def merge_harms(known: Iterable[Harm], reported: Iterable[Harm]) -> list[Harm]:
-    """Return each harm once, in the order of their ends.
+def merge_harms(harms: Iterable[Harm]) -> list[Harm]:
+    """Return the harms of one incident with one harm for each object and kind. Each kind is in the order of its ends.
 
-    Reports of one object that overlap in time are one harm, since a source may no longer show when a long one began.
+    That is the object's latest harm, which remembers the longest earlier one:
+
+    >>> first = Harm(kind=STARVED, subject="RayJob team/train", since=0.0, until=600.0)
+    >>> second = Harm(kind=STARVED, subject="RayJob team/train", since=630.0, until=700.0)
+    >>> [(harm.since, harm.until, harm.longest_seconds) for harm in merge_harms([first, second])]
+    [(630.0, 700.0, 600.0)]
     """
-    by_object: dict[tuple[str, str], list[Harm]] = {}
-    for harm in sorted((*known, *reported), key=attrgetter("since")):
-        own = by_object.setdefault((harm.kind, harm.subject), [])
-        if own and harm.since <= own[-1].until:
-            own[-1] = _join(own[-1], harm)
-        else:
-            own.append(harm)
-    merged = (harm for own in by_object.values() for harm in own)
-    return sorted(merged, key=attrgetter("until"))[-MAX_HARMS:]
+    by_kind: dict[str, dict[str, Harm]] = {}
+    for harm in sorted(harms, key=attrgetter("until")):
+        by_subject = by_kind.setdefault(harm.kind, {})
+        earlier = by_subject.pop(harm.subject, None)
+        by_subject[harm.subject] = harm if earlier is None else _join(earlier, harm)
+    return [harm for by_subject in by_kind.values() for harm in list(by_subject.values())[-MAX_HARMS:]]
 
 
 def _join(earlier: Harm, later: Harm) -> Harm:
-    until = max(earlier.until, later.until)
-    return msgspec.structs.replace(later, since=earlier.since, until=until, count=max(earlier.count, later.count))
+    """Reports that overlap are of one unbroken time, since a source may no longer show when a long one began."""
+    if later.since <= earlier.until:
+        since = min(earlier.since, later.since)
+        earlier_seconds = earlier.earlier_seconds
+    else:
+        since = later.since
+        earlier_seconds = earlier.longest_seconds
+    return msgspec.structs.replace(
+        later,
+        since=since,
+        count=max(earlier.count, later.count),
+        earlier_seconds=max(earlier_seconds, later.earlier_seconds),
+    )

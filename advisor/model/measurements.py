@@ -23,3 +23,4 @@ class Measurements(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
     work: Work | None = None  # without it, the log is measured again
     downtimes: tuple[tuple[float, float], ...] = ()  # in which no replica ran and led, beyond a usual handover
     harms: tuple[Harm, ...] = ()
+    risk_times: tuple[tuple[float, float], ...] = ()  # in which RayJobs queued so long that their ends would fail

@@ -101,6 +101,7 @@ class Observations:
     ) -> None:
         self.downtimes: Sequence[tuple[float, float]] = ()
         self.harms: Sequence[Harm] = ()
+        self.risk_times: Sequence[Window] = ()
         self.mixed_targets = find_mixed_targets(store)
         """The addresses of API servers whose counters are not used."""
         if self.mixed_targets:

@@ -40,7 +40,13 @@ def measure_delay(observed: Observations, objective: Objective) -> Measure | Non
     idle_starts = tuple(handover.idle for handover in observed.list_handovers() if handover.idle is not None)
     measured = add_downtimes(measured, downtimes, observed.downtimes)
     started_at = max(observed.starts, default=None)
-    return replace(measured, idle_starts=idle_starts, started_at=started_at, harms=observed.list_harms())
+    return replace(
+        measured,
+        idle_starts=idle_starts,
+        started_at=started_at,
+        harms=observed.list_harms(),
+        risk_times=observed.risk_times,
+    )
 
 
 def _estimate_delay(observed: Observations, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:

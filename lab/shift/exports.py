@@ -24,7 +24,6 @@ _TARGET_LABELS: Final = {
     "operator": {"job": "kuberay-operator", "instance": _INSTANCES["operator"], **OPERATOR_TARGET_LABELS},
     "container": {"job": "kubelet", "instance": _INSTANCES["container"]},
 }
-_UNRECORDED_KINDS: Final = ("Service", "Job")
 
 
 def thin_scrapes(inputs: Path) -> Iterator[Scrape]:
@@ -85,7 +84,7 @@ def _format_changes(inputs: Path) -> list[bytes]:
 
     reader, events = ObjectReader(), WarningEvents(write_again)
     for watched in read_watches(inputs):
-        if watched.kind in _UNRECORDED_KINDS or (decoded := reader.decode(watched)) is None:
+        if watched.kind == "Service" or (decoded := reader.decode(watched)) is None:
             continue
         kind, event = decoded
         if kind is WARNING_EVENTS:

@@ -290,6 +290,22 @@ def test_kind_that_only_some_namespaces_show_is_not_recorded_as_listed(cluster):
     assert cluster.record().setup().listed_kinds == ("RayCluster", "RayService")
 
 
+def test_end_of_a_submitter_is_recorded(cluster):
+    complete = {"type": "Complete", "status": "True", "lastTransitionTime": format_time(1000)}
+    cluster.api.put(raw("Job", "train") | {"status": {"conditions": [complete]}})
+    (job,) = (change for change in cluster.record().changes() if change.kind == "Job")
+    assert job.submitter_end.time == 1000
+
+
+def test_command_goes_on_without_the_right_to_list_jobs_and_says_what_it_may_miss(cluster):
+    cluster.api.refuse = forbid("/jobs")
+    report = cluster.analyze("--kubernetes")
+    (note,) = get_notes(report).values()
+    assert has_metrics(report)
+    assert '{apiGroups: ["batch"], resources: ["jobs"]' in note
+    assert "uncounted" in note
+
+
 def test_objects_are_reported_without_access_to_pods(cluster):
     cluster.api.put(raw("RayCluster", "one"))
     cluster.api.refuse = forbid("/pods")

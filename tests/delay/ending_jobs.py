@@ -49,6 +49,7 @@ class Ending:
     unanswered: range = range(0)  # the same process follows
     blind: range = range(0)
     watched_from: int = -60
+    worked_at: int | None = None  # when the operator created another Pod, which is in the watcher's first list
     turns: tuple[float, ...] = ()  # that the log shows
     error: str = ""  # of these turns
 
@@ -76,6 +77,10 @@ class Ending:
         if is_listed:
             owner = {"name": "ray", "ownerReferences": [{"kind": "RayJob", "name": "train"}]}
             yield _observe("RayCluster", self._now, owner, is_listed=True, status={"state": "ready"})
+            if self.worked_at is not None:
+                labels = {"ray.io/cluster": "other", "ray.io/node-type": "head"}
+                other = {"name": "other-head", "labels": labels, "creationTimestamp": _format(self.worked_at)}
+                yield _observe("Pod", self._now, other, is_listed=True)
         if is_listed or self._now == 0:
             yield from self._list_submitters(is_listed)
         if is_listed or self._now == self.result_at:

@@ -27,6 +27,7 @@ CHARGED = {
     "quick-rollout-and-long-initial-list": Ending(down=range(-5, 15), listed_keys=25),
     "queue-and-then-rollout": Ending(queue_seconds=20, down=range(15, 33)),
     "watcher-starts-with-the-new-operator": Ending(down=range(-10, 33), watched_from=15),
+    "watcher-starts-after-a-long-outage": Ending(down=range(-10, 350), worked_at=352, watched_from=353, result_at=360),
     "frozen-operator-on-1.5": Ending(version="1.5.1", unanswered=range(-20, 100), result_at=100),
     "long-queue": Ending(queue_seconds=33),
     "long-queue-after-a-turn-in-the-first-second": Ending(queue_seconds=29, turns=(0.5,)),
@@ -114,6 +115,12 @@ def test_job_that_runs_on_after_its_turn_no_longer_waits_for_the_operator():
     assert list_ends(replace(OUTAGE, version="1.4.2", result_at=900).answer()) == []
 
 
+@pytest.mark.parametrize("version", ["1.4.2", None])
+def test_job_that_the_operator_has_long_left_running_does_not_wait_in_a_later_outage(version):
+    ending = Ending(version=version, worked_at=310, watched_from=320, down=range(315, 900), result_at=900)
+    assert list_ends(ending.answer()) == []
+
+
 def test_watchers_that_started_at_different_times_agree_on_the_identity():
     first, second = (replace(OUTAGE, watched_from=start).answer() for start in (-60, 100))
     assert first.harms == second.harms
@@ -125,7 +132,9 @@ def test_watchers_that_started_at_different_times_agree_on_the_identity():
     [(Ending(queue_seconds=33), True), (Ending(queue_seconds=25), False), (Ending(starved_keys=50), False)],
 )
 def test_further_jobs_are_at_risk_while_a_changed_key_waits_beyond_the_deadline(ending, is_at_risk):
-    assert ending.answer(until=100).jobs_at_risk_at == (END + 100 if is_at_risk else None)
+    answer = ending.answer(until=100)
+    assert answer.risk_times == (((END - 30, END + 100),) if is_at_risk else ())
+    assert answer.jobs_at_risk_at == (END + 100 if is_at_risk else None)
 
 
 def test_one_late_end_makes_a_load_late_among_any_number_of_punctual_cleanups():

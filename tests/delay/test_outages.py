@@ -6,6 +6,7 @@ from msgspec.structs import replace
 from advisor.delay.measure import measure_requests
 from advisor.model.incident import Objective
 from advisor.service.record.follower import Follower
+from advisor.sources.metrics.exposition_parser import Sample
 from tests.delay.changes import WEBHOOK, cluster, failure, follow, job, pod, reconcile
 from tests.sidecar.metered_starts import make_meter
 
@@ -32,7 +33,7 @@ def lead(meter, time):
 
 
 def stand_by(meter, time):
-    meter.add_scrape(time, (), is_standby=True)
+    meter.add_scrape(time, [Sample("leader_election_master_status", (), 0.0)])
 
 
 def be_silent(meter, time):

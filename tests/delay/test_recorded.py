@@ -56,7 +56,7 @@ def test_failed_scrapes_are_a_downtime_unless_a_leader_answers_or_works(answered
         "workqueue_queue_duration_seconds_count", {"controller": "raycluster"}, answers, array("d", [1] * len(answers))
     )
     recorded = RecordedRequests(OperatorActivity(find_fault), SeriesStore([up, keys]), Setup())
-    for change in changes:
+    for change in (pod(0, "head", "EXISTING", namespace="other"), *changes):
         recorded.add(change)
     recorded.finish(end)
     assert recorded.list_downtimes() == downtimes

@@ -5,12 +5,17 @@ from array import array
 from dataclasses import dataclass
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 from advisor.delay.blame import OperatorActivity
 from advisor.delay.recorded import RecordedRequests
+from advisor.model.formatting import format_age
 from advisor.model.harm import STARVED, Harm, count_harms, merge_harms
+from advisor.model.incident import Incident
 from advisor.model.inputs.source_data import LogRecord, Series, SeriesStore, Setup, Subject
 from advisor.reasons.matching import find_fault
+from advisor.report.summary.harm_wording import describe_harms
 from tests.delay.changes import pod, ray
 
 LOW = -100
@@ -143,6 +148,16 @@ def test_job_that_is_not_queued_does_not_starve(reason):
     assert not find_harms([Queued("old", LOW, **reason), *make_finished(100), *make_new(12)])
 
 
+def test_lost_log_does_not_keep_objects_starving_beside_finished_jobs_that_still_queue():
+    objects = [*make_old(3), *make_new(12, since=30, until=200), *make_finished(600)]
+    for finished in objects[-600:]:
+        finished.ready_at = 40.0
+
+    harms = find_harms(objects, is_logged=lambda record: record.time < 150)
+
+    assert [(harm.until, harm.is_ongoing) for harm in harms] == 3 * [(150, False)]
+
+
 def test_jobs_that_a_sampled_log_lacks_do_not_starve():
     objects = [*make_finished(100), *make_new(12)]
 
@@ -176,6 +191,37 @@ def test_object_that_starves_twice_counts_once():
     assert (counted.count, counted.remaining_count) == (2, 1)
 
 
+def test_later_starvation_does_not_hide_a_worse_one():
+    (counted,) = count_harms(
+        [starve("RayJob a/x", 0, 600), starve("RayJob a/y", 0, 90), starve("RayJob a/x", 630, 700)]
+    )
+    incident = Incident(since=0, until=700, last_late=700, delay_seconds=90, longest_seconds=600, harms=(counted,))
+
+    assert [harm.name for harm in counted.examples] == ["x", "y"]
+    assert format_age(600) in describe_harms(incident)[0].impact
+
+
+def test_smaller_count_of_a_later_time_does_not_hide_a_larger_one():
+    (counted,) = count_harms([starve("RayJob", 0, 300, count=20), starve("RayJob", 330, 600, count=2)])
+
+    assert counted.count == 20
+
+
+@given(st.lists(st.tuples(st.sampled_from("ab"), st.integers(1, 50)), min_size=1, max_size=8), st.integers(0, 8))
+def test_each_object_keeps_its_last_and_its_longest_time_however_they_are_reported(turns, known_count):
+    harms = [
+        starve(f"RayJob team/{name}", 100 * index, 100 * index + seconds) for index, (name, seconds) in enumerate(turns)
+    ]
+
+    merged = merge_harms([*merge_harms(harms[:known_count]), *harms[max(0, known_count - 2) :]])
+
+    assert sorted(harm.subject for harm in merged) == sorted({harm.subject for harm in harms})
+    for harm in merged:
+        own = [other for other in harms if other.subject == harm.subject]
+        assert (harm.since, harm.until) == (own[-1].since, own[-1].until)
+        assert harm.longest_seconds == max(other.seconds for other in own)
+
+
 @pytest.mark.parametrize(("estimated_count", "count"), [(1, 2), (5, 5)])
 def test_objects_that_are_both_named_and_estimated_count_once(estimated_count, count):
     named = [starve("RayJob a/x", 0, 70), starve("RayJob a/y", 0, 70)]
@@ -186,6 +232,6 @@ def test_objects_that_are_both_named_and_estimated_count_once(estimated_count, c
 
 
 def test_long_starvation_keeps_its_begin_when_that_has_left_the_queried_time():
-    merged = merge_harms([starve("RayJob", 0, 1500, count=9)], [starve("RayJob", 60, 1560, count=7)])
+    merged = merge_harms([starve("RayJob", 0, 1500, count=9), starve("RayJob", 60, 1560, count=7)])
 
     assert merged == [starve("RayJob", 0, 1560, count=9)]

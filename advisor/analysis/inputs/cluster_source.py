@@ -28,7 +28,7 @@ from advisor.sources.specs import KubernetesSpec
 _DEFAULT_SECONDS = 180.0
 _DEFAULT_INTERVAL = 2.0
 _READS = (
-    "Deployments, Pods with their logs and metrics, Events, ConfigMaps, Ray objects, Kueue's Workloads, "
+    "Deployments, Pods with their logs and metrics, Events, ConfigMaps, Ray objects, Jobs, Kueue's Workloads, "
     "webhook configurations, namespaces, the API server's metrics"
 )
 

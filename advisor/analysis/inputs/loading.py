@@ -181,6 +181,7 @@ def load_source(
     observed.requests = (*measured.finished, *measured.unfinished)
     observed.downtimes = measured.downtimes
     observed.harms = measured.harms
+    observed.risk_times = [Window(*span) for span in measured.risk_times]
     observed.unfinished_requests = frozenset(measured.unfinished)
     conflicts = list_conflicts(stated, observed.pod_settings.get(whole))
     if ignored_tag and not stated.version and observed.choice.profile.is_kuberay:

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from functools import partial
 
 from advisor.delay.blame import OperatorActivity
+from advisor.delay.kinds import SUBMITTER_KIND
 from advisor.delay.reconcile_log import ReconcileLog
 from advisor.delay.recorded import RecordedRequests
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, SeriesStore, Setup
@@ -57,6 +58,8 @@ class Replay:
         for change in changes:
             if self._measured is None:
                 self._requests.add(change)
+            if change.kind == SUBMITTER_KIND:
+                continue  # the reasons would miss its Pods, which are not recorded
             if self._work is None:
                 self._meter.purposes.add_change(change)
             self.judge.add_change(change)
@@ -82,4 +85,5 @@ class Replay:
             unwatched=self._unwatched,
             downtimes=self._requests.list_downtimes(),
             harms=self._requests.take_harms(),
+            risk_times=self._requests.list_risk_times(),
         )

@@ -231,7 +231,7 @@ class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
 
     t: float  # Unix time at which the change was seen
     event: str  # EXISTING is for an object that was there when the recording began
-    kind: str  # RayCluster, RayJob, RayService, Pod, Workload, or Operator for a Pod of the operator
+    kind: str  # RayCluster, RayJob, RayService, Pod, Job, Workload, or Operator for a Pod of the operator
     namespace: str
     name: str
     state: str | None = None  # of a Ray object or a Workload, from its status

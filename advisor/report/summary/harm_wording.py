@@ -64,7 +64,7 @@ def _describe_starved(starved: HarmCount, incident: Incident) -> HarmText:
     is_recent = incident.last_late - starved.until <= _MAX_SCRAPE_AGE_SECONDS
     is_ongoing = is_recent and incident.until is None and not incident.is_recovering
     is_named = all(harm.name for harm in starved.examples)
-    duration = format_age(max((harm.seconds for harm in starved.examples), default=0.0))
+    duration = format_age(max((harm.longest_seconds for harm in starved.examples), default=0.0))
     if starved.count == 1:
         objects = f"1 running {starved.object_kinds[0]}"
         verb = "has had" if is_ongoing else "had"

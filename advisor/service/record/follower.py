@@ -37,11 +37,11 @@ from advisor.delay.measure import (
     CALM_SECONDS,
     MAX_BLIND_SECONDS,
     MIN_OBSERVED_SECONDS,
+    Group,
     LateWait,
     Measure,
     measure_requests,
 )
-from advisor.knowledge.deadlines import SUBMITTER_TIMEOUT_SECONDS
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.harm import Harm, merge_harms
 from advisor.model.incident import Delay, DelayOrigin, Incident, Objective, Request
@@ -100,7 +100,7 @@ class Progress(msgspec.Struct, kw_only=True, omit_defaults=True):
     # value stays after that incident has ended, and is 0 before the first incident.
     late_seen_at: float = 0.0
     vanished_at: float | None = None  # the last trace of an operator that counts as down only because it is missing
-    harms: list[Harm] = []  # those of the ongoing incident
+    harms: list[Harm] = []  # those of the ongoing incident, one for each object and kind
     jobs_at_risk_at: float = 0.0  # when the watcher last saw RayJobs queue so long that their ends would fail
 
 
@@ -231,8 +231,10 @@ class Follower:
         progress.watched_since = recent.observed_since
         progress.estimated_until = now
         progress.vanished_at = None
-        progress.harms = merge_harms(progress.harms, recent.harms)
-        progress.jobs_at_risk_at = min(now, recent.jobs_at_risk_at or progress.jobs_at_risk_at)
+        progress.harms += recent.harms
+        risk_times = [Window(*span) for span in recent.risk_times]
+        last_risk_at = max((span.end for span in risk_times), default=recent.jobs_at_risk_at)
+        progress.jobs_at_risk_at = min(now, last_risk_at or progress.jobs_at_risk_at)
 
         measure = self._measure_requests()
         recent_waits = self._settle_requests(measure, previous_answer_at - _SETTLING_SECONDS)
@@ -249,7 +251,7 @@ class Follower:
             started_at=recent.working_since,
             harms=recent.harms,
         )
-        incidents = self._find_incidents(recent_waits, observed, CALM_SECONDS)
+        incidents = self._find_incidents(recent_waits, observed, CALM_SECONDS, risk_times)
         return self._make_entry(incidents, observed, intervals, present_measure)
 
     def add_estimate(
@@ -288,13 +290,13 @@ class Follower:
         progress.estimated_intervals = _count_estimates(clip_windows(observed, settled_until, until), measure, ranges)
         progress.estimated_until = settled_until
         progress.vanished_at = measure.vanished_at
-        progress.harms = merge_harms(progress.harms, (harm for harm in measure.harms if harm.until > start))
+        progress.harms += [harm for harm in measure.harms if harm.until > start]
 
         # If the watcher has stopped answering, the waits of its last answer still belong to the incident.
         request_waits = self._settle_requests(self._measure_requests(), progress.answered_at - _SETTLING_SECONDS)
         newly_observed = clip_windows(observed, start, now)
         recent_waits = (*progress.estimated_waits, *request_waits)
-        incidents = self._find_incidents(recent_waits, newly_observed, measure.calm_seconds)
+        incidents = self._find_incidents(recent_waits, newly_observed, measure.calm_seconds, measure.risk_times)
         return self._make_entry(incidents, newly_observed, intervals, measure)
 
     def has_lost_trace(self, now: float) -> bool:
@@ -439,13 +441,20 @@ class Follower:
         return recent_waits
 
     def _find_incidents(
-        self, recent_waits: Iterable[LateWait], observed: Sequence[Window], calm_seconds: float
+        self,
+        recent_waits: Iterable[LateWait],
+        observed: Sequence[Window],
+        calm_seconds: float,
+        risk_times: Sequence[Window],
     ) -> list[MeasuredIncident]:
         """Group the settled and the recent late waits into incidents, and return these in order of time.
 
         The result has the incident that was ongoing, which may now have ended, and any new incidents. Incidents that
         had already ended are not returned again. ``observed`` has the times for which this reading had data, and
         ``calm_seconds`` is the observed time without a late wait that ends an incident.
+
+        The watcher can take waits back, for example when it learns that a team's quota was the reason. The ongoing
+        incident is found again even then, or an incident that was announced would vanish without an end.
         """
         progress = self._progress
         progress.observed = join_windows((*progress.observed, *observed))
@@ -455,35 +464,19 @@ class Follower:
             past_until = (last_incident.until or last_incident.since) + _ROUNDING_SECONDS
             progress.harms = [harm for harm in progress.harms if harm.until > past_until]
         measure = dataclasses.replace(
-            self._make_empty_measure(now), calm_seconds=calm_seconds, observed=progress.observed, harms=progress.harms
+            self._make_empty_measure(now),
+            calm_seconds=calm_seconds,
+            observed=progress.observed,
+            harms=progress.harms,
+            risk_times=(*risk_times, Window(progress.jobs_at_risk_at, progress.jobs_at_risk_at)),
         )
         waits = self._drop_waits_of_past_incidents((*progress.settled_waits, *recent_waits), now)
-        if self.ongoing is not None:
-            waits.append(self._make_placeholder_wait(self.ongoing))
-            waits += self._list_risk_waits(self.ongoing)
-        incidents = [self._record_incident(group, measure) for group in measure.group_incidents(waits)]
+        known_until = None if self.ongoing is None else max(self.ongoing.last_late, progress.late_seen_at)
+        groups = measure.group_incidents(waits, known_until=known_until)
+        incidents = [self._record_incident(group, measure) for group in groups]
+        progress.harms = [] if self.ongoing is None else list(incidents[-1].harms)
         self._forget_old_data(now)
         return incidents
-
-    def _make_placeholder_wait(self, ongoing: Incident) -> LateWait:
-        """Return an artificial wait that covers the ongoing incident, so that the incident is found again.
-
-        The watcher can take waits back, for example when it learns that a team's quota was the reason. The remaining
-        waits might then be too few for an incident, and an incident that was announced would vanish without an end. The
-        artificial wait has an infinite weight, so it is an incident by itself. It is left out of the figures.
-        """
-        until = max(ongoing.last_late, self._progress.late_seen_at)
-        return LateWait(ongoing.since, until, seconds=1.0, allowed_seconds=0.0, is_waiting=False, weight=math.inf)
-
-    def _list_risk_waits(self, ongoing: Incident) -> list[LateWait]:
-        """Return a wait that keeps an incident with failed jobs open for as long as the next job would fail too.
-
-        Jobs may end minutes apart. Each would otherwise be an incident of its own, with a false all-clear in between.
-        """
-        until = self._progress.jobs_at_risk_at
-        if until <= ongoing.since or not ongoing.has_failed_jobs:
-            return []
-        return [LateWait(ongoing.since, until, SUBMITTER_TIMEOUT_SECONDS, allowed_seconds=0.0, is_waiting=False)]
 
     def _forget_old_data(self, now: float) -> None:
         """Forget the settled waits and the observed times that no incident can need any more.
@@ -516,7 +509,7 @@ class Follower:
             past_until = last_incident.until + CALM_SECONDS
         return [wait for wait in waits if wait.until > past_until + _ROUNDING_SECONDS]
 
-    def _record_incident(self, group: Sequence[LateWait], measure: Measure) -> MeasuredIncident:
+    def _record_incident(self, group: Group, measure: Measure) -> MeasuredIncident:
         """Return the incident that a group of late waits forms, and remember it as the operator's latest incident.
 
         The incident is closed if a calm time without late waits has been observed since, or six hours after its last
@@ -524,7 +517,7 @@ class Follower:
         that directly follows the last late wait.
         """
         incident = self._make_open_incident(group, measure)
-        late_seen_at = max(wait.until for wait in group)
+        late_seen_at = group.seen_until
         is_end_observed = True
         if measure.has_ended(late_seen_at, measure.now):
             incident = replace(incident, until=incident.last_late, waiting_count=0)
@@ -533,15 +526,15 @@ class Follower:
         self._progress.late_seen_at = late_seen_at
         self._last_incident = incident
 
-        harms = tuple(measure.list_harms(group))
-        request_waits = [wait for wait in group if wait.request is not None]
+        harms = tuple(merge_harms(group.harms))
+        request_waits = [wait for wait in group.waits if wait.request is not None]
         if not request_waits:
             return MeasuredIncident(incident, is_end_observed, harms=harms)
         longest_waits = sorted(request_waits, key=attrgetter("seconds"), reverse=True)[:MAX_NAMED_REQUESTS]
         requests = tuple(wait.request for wait in longest_waits if wait.request is not None)
         return MeasuredIncident(incident, is_end_observed, requests, count_by_namespace(request_waits), harms)
 
-    def _make_open_incident(self, group: Sequence[LateWait], measure: Measure) -> Incident:
+    def _make_open_incident(self, group: Group, measure: Measure) -> Incident:
         """Return the times and figures of the incident that a group of late waits forms, without an end.
 
         If the group has waits of real requests, the figures come from these alone, because metrics only estimate the
@@ -549,16 +542,11 @@ class Follower:
         incident were taken back, that incident keeps its earlier figures.
         """
         ongoing = self.ongoing
-        waits = [wait for wait in group if math.isfinite(wait.weight)]  # without the placeholder wait
-        if ongoing is not None and not waits:
-            incident = ongoing
-        else:
-            incident = measure.make_incident(waits)
-        last_late = round(max((wait.until for wait in waits), default=incident.last_late), 3)
-        return replace(incident, since=self._find_begin(group, last_late), last_late=last_late, until=None)
+        incident = ongoing if ongoing is not None and group.is_empty else measure.summarise(group)
+        return replace(incident, since=self._find_begin(incident.since, incident.last_late), until=None)
 
-    def _find_begin(self, group: Sequence[LateWait], last_late: float) -> float:
-        """Return the Unix time at which the incident of a group of late waits began.
+    def _find_begin(self, since: float, last_late: float) -> float:
+        """Return the Unix time at which an incident began, whose first wait or harm began at ``since``.
 
         An ongoing incident keeps its begin, which identifies it. A new incident begins with its first wait. If that
         wait began before the end of the previous incident, the new incident begins at the previous end, so the two do
@@ -566,7 +554,6 @@ class Follower:
         """
         if self.ongoing is not None:
             return self.ongoing.since
-        since = round(min(wait.since for wait in group), 3)
         previous = self._last_incident
         if previous is not None and since < previous.last_late < last_late:
             return previous.last_late

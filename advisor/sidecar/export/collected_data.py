@@ -5,6 +5,7 @@ from collections.abc import Callable, Collection, Iterable
 
 import msgspec
 
+from advisor.delay.kinds import LEDGER_KINDS
 from advisor.model.incident import Objective
 from advisor.model.inputs.source_data import LogRecord, Series, Setup
 from advisor.model.measurements import Measurements
@@ -21,7 +22,6 @@ from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.keys.request_meter import RequestMeter
 from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import Observer, ObserverSettings
-from advisor.sidecar.shadow.reconcile_tracker import is_standby
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import ObservedObject, StartLookup, as_object_change
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
@@ -99,7 +99,7 @@ class CollectedData:
         self._pass_setup(time)
         if not self.blind_times.is_blind:
             self._blocked.add_complete_lists(self._synced_kinds(), time)
-        self.requests.add_scrape(time, exposition.samples, is_standby=is_standby(exposition.samples))
+        self.requests.add_scrape(time, exposition.samples)
 
     def set_webhooks(self, configurations: WebhookConfigurations) -> None:
         """Replace the webhook configurations."""
@@ -121,7 +121,7 @@ class CollectedData:
     def add_failed_scrape(self, time: float) -> None:
         """Add a scrape that the operator did not answer."""
         self.blind_times.add_failed_scrape(time)
-        self.requests.add_failed_scrape(time, has_no_pod=self.pods.has_none_ready)
+        self.requests.add_failed_scrape(time)
 
     def add_log_batch(self, batch: LogBatch) -> None:
         """Add parsed log lines."""
@@ -180,8 +180,7 @@ class CollectedData:
             return
         if object_change.kind in RECORDED_KINDS:
             self._blocked.add_change(object_change)
-            self.requests.add_change(object_change)
-        elif any(version and version.submitter_end for version in (change.old, change.new)):
+        if object_change.kind in LEDGER_KINDS:
             self.requests.add_change(object_change)
 
     def reset_clock(self, now: float) -> None:
@@ -277,6 +276,7 @@ class CollectedData:
             unwatched=self._list_unwatched(start, end, self.requests.dropped_until),
             downtimes=self.requests.list_downtimes(start),
             harms=self.requests.list_harms(start - _LEAD_SECONDS),
+            risk_times=self.requests.list_risk_times(start - _LEAD_SECONDS),
             requests_since=self.requests.dropped_until,
             work=self.observer.export_work(start),
             objects_since=self._objects.dropped_until,

@@ -9,10 +9,11 @@ from typing import Final
 
 from advisor.delay.blame import OperatorActivity
 from advisor.delay.health import SCRAPED_SERIES, Scrape
+from advisor.delay.kinds import REQUIRED_KINDS
 from advisor.delay.ledger import Ledger
 from advisor.delay.steps import Behaviour, OperatorStep
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
-from advisor.model.harm import FAILED_JOB, MAX_HARMS, Harm
+from advisor.model.harm import FAILED_JOB, HARM_KINDS, MAX_HARMS, Harm
 from advisor.model.incident import Blame, Category, Objective, Request, RequestKind
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
 from advisor.reasons.matching import find_fault
@@ -24,8 +25,6 @@ from advisor.sources.recordings.sidecar import RecentRequests
 
 DELAY_BOUNDS_NS: Final = tuple(map(to_ns, (0.25, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 120.0, 300.0, 900.0, 3600.0)))
 """Buckets from an idle operator's delay to an outage's, with the default objective among them."""
-_NEEDED_KINDS: Final = frozenset({"RayCluster", "Pod"})
-"""Until both are listed, any object would seem to wait for the one that the operator has long made for it."""
 _HISTORY_SECONDS: Final = 6 * 3600.0
 _MAX_FINISHED: Final = 50_000
 """Limits of the history, which bridges a restart of the service; when full, it takes about 25 MiB."""
@@ -85,7 +84,7 @@ class RequestMeter:
         self._ledger.pause()
         self._counted: set[str] = set()  # identities of the open requests that are in `_late`
         self._finished: deque[tuple[float, Request]] = deque()
-        self._harms: deque[tuple[float, Harm]] = deque(maxlen=MAX_HARMS)
+        self._harms = {kind: deque[tuple[float, Harm]](maxlen=MAX_HARMS) for kind in HARM_KINDS}
         self._observed_since: float | None = None
         self._answered_at = self._trimmed_at = self._collected_at = -math.inf
         self.dropped_until = 0.0
@@ -104,34 +103,33 @@ class RequestMeter:
             log = self._activity.log
             for record in records:
                 log.add(record)
-            self._ledger.downtimes.add_work(log.until)
             if log.until >= self._trimmed_at + _TRIM_SECONDS and records:
                 self._trimmed_at = log.until
                 log.forget_before(log.until - MAX_BACKOFF_SECONDS - _TRIM_SECONDS)
 
-    def add_scrape(self, time: float, samples: Iterable[Sample], *, is_standby: bool = False) -> None:
+    def add_scrape(self, time: float, samples: Iterable[Sample]) -> None:
         """Add a scrape of the operator."""
         needed = ((name, dict(labels), value) for name, labels, value in samples if name in SCRAPED_SERIES)
         scrape = Scrape.from_samples(time, needed)
         with self._lock:
             self._follow_watches(time)
-            # Beside a standby whose leader is not scraped, nothing is observed.
-            if is_standby and self._observed_since is not None:
-                self._ledger.downtimes.add_silence(time)
-            else:
-                self._ledger.downtimes.add_answer()
             self._ledger.add_scrape(scrape)
             self._collect(time)
 
-    def add_failed_scrape(self, time: float, *, has_no_pod: bool = False) -> None:
-        """Add a scrape that got no answer; ``has_no_pod`` if the operator is known to have no ready Pod."""
+    def add_failed_scrape(self, time: float) -> None:
+        """Add a scrape that got no answer."""
         with self._lock:
-            self._ledger.add_failed_scrape(time, has_no_pod=has_no_pod)
+            self._ledger.add_scrape(Scrape.from_failure(time))
 
     def list_downtimes(self, since: float) -> tuple[tuple[float, float], ...]:
         """Return start and end of the operator's downtimes that reach beyond a time."""
         with self._lock:
-            return self._ledger.downtimes.list_since(since)
+            return self._ledger.list_downtimes(since)
+
+    def list_risk_times(self, since: float) -> tuple[tuple[float, float], ...]:
+        """Return start and end of the times at risk that reach beyond a time."""
+        with self._lock:
+            return self._ledger.list_risk_times(since)
 
     def set_setup(self, time: float, setup: Setup) -> None:
         """Set what the operator runs with."""
@@ -169,7 +167,7 @@ class RequestMeter:
                 return None
             self._answered_at = max(self._answered_at, now)
             requests = (*(request for time, request in self._finished if time >= since), *unfinished)
-            downtimes = self._ledger.downtimes.list_since(since - MAX_BACKOFF_SECONDS, now=now)
+            downtimes = self._ledger.list_downtimes(since - MAX_BACKOFF_SECONDS, now=now)
             return RecentRequests(
                 time=now,
                 observed_since=self._observed_since,
@@ -177,6 +175,7 @@ class RequestMeter:
                 downtimes=downtimes,
                 working_since=self._activity.health.get_working_since(now),
                 harms=self._list_harms(since),
+                risk_times=self._ledger.list_risk_times(since),
                 jobs_at_risk_at=self._ledger.find_jobs_at_risk_time(),
             )
 
@@ -192,7 +191,7 @@ class RequestMeter:
             return self._list_harms(since)
 
     def _list_harms(self, since: float) -> tuple[Harm, ...]:
-        final = (harm for time, harm in self._harms if time >= since)
+        final = (harm for harms in self._harms.values() for time, harm in harms if time >= since)
         return (*final, *self._ledger.list_starving()[:MAX_HARMS])
 
     def list_waiting(self) -> list[tuple[float, str]]:
@@ -201,7 +200,7 @@ class RequestMeter:
             return self._ledger.list_waiting()
 
     def _follow_watches(self, now: float) -> None:
-        is_watching = _NEEDED_KINDS.issubset(self._synced_kinds())
+        is_watching = REQUIRED_KINDS.issubset(self._synced_kinds())
         if is_watching and self._observed_since is None:
             self._observed_since = now
             self._ledger.resume(now)
@@ -228,7 +227,7 @@ class RequestMeter:
             if harm.kind == FAILED_JOB:
                 self.failed_job_count += 1
                 self.last_job_failed_at = max(self.last_job_failed_at, harm.until)
-            self._harms.append((max(time, self._answered_at), harm))
+            self._harms[harm.kind].append((max(time, self._answered_at), harm))
         self._shrink(time)
 
     def _count_if_late(self, request: Request, now: float) -> None:
@@ -249,8 +248,9 @@ class RequestMeter:
         )
 
     def _shrink(self, now: float) -> None:
-        while self._harms and self._harms[0][0] < now - _HISTORY_SECONDS:
-            self._harms.popleft()
+        for harms in self._harms.values():
+            while harms and harms[0][0] < now - _HISTORY_SECONDS:
+                harms.popleft()
         finished = self._finished
         while finished and (len(finished) > _MAX_FINISHED or finished[0][0] < now - _HISTORY_SECONDS):
             self.dropped_until, _ = finished.popleft()

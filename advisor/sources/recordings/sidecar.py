@@ -81,8 +81,9 @@ class RecentRequests(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     downtimes: tuple[tuple[float, float], ...] = ()  # the recent ones; see `Measurements`
     working_since: float | None = None  # when the operator's present process was first seen to work
     has_hot_writer: bool = False  # an object is hot now, and one client makes most of its changes
-    jobs_at_risk_at: float | None = None  # the latest scrape, if RayJobs queued so long then that their ends would fail
+    jobs_at_risk_at: float | None = None  # for earlier releases: the latest scrape, if it is in one of the `risk_times`
     harms: tuple[Harm, ...] = ()  # those that were found since the time that was asked for
+    risk_times: tuple[tuple[float, float], ...] = ()  # those that reach beyond that time; see `Measurements`
 
 
 def parse_sidecar_url(url: str) -> Endpoint:
@@ -157,7 +158,7 @@ def read_requests(sidecar: Endpoint, access: ScrapeAccess, since: float = 0.0) -
         raise InputFormatError("the answer is no list of requests", where=endpoint.url, hint=hint)
     try:
         check_requests(recent.requests, recent.downtimes, recent.time)
-        check_harms(recent.harms, recent.time)
+        check_harms(recent.harms, recent.risk_times, recent.time)
     except ValueError as error:
         raise InputFormatError(
             f"the answer is impossible: {error}", where=endpoint.url, hint="restart the watcher"

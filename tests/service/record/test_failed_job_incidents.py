@@ -5,11 +5,12 @@ import shlex
 import pytest
 from msgspec.structs import replace
 
-from advisor.model.harm import FAILED_JOB, Harm
+from advisor.model.harm import FAILED_JOB, STARVED, Harm
 from advisor.model.incident import Objective
 from advisor.model.phase import IncidentPhase
 from advisor.report.summary.harm_wording import format_result_command
 from advisor.report.summary.job_risk_wording import LIST_FAILED_JOBS
+from advisor.service.record.follower import Follower
 from tests.service.record.explained_incidents import Watched, incident, make_report
 from tests.service.record.followed_requests import BEGIN, OBJECTIVE, make_answer, make_requests
 from tests.service.web.pages import HOSTILE, ParsedPage
@@ -77,6 +78,20 @@ def test_incident_lasts_while_the_queue_would_fail_the_next_job_too():
 def test_long_queue_without_a_failed_job_prolongs_no_incident():
     watched = follow([], requests=make_requests(0, 100), at_risk_seconds=700, until_seconds=300)
     assert list_sent(watched) == [("new", 30, 0), ("resolved", 180, 0)]
+
+
+def test_time_at_risk_holds_an_incident_together_although_it_is_read_only_afterwards():
+    jobs = (fail_job("team-a/first", 100), fail_job("team-a/second", 400), fail_job("team-a/third", 900))
+    answer = replace(make_answer((), BEGIN + 1000, 0.0), harms=jobs, risk_times=((BEGIN + 50, BEGIN + 700),))
+    found = Follower("eu", OBJECTIVE).add_requests(answer).incidents
+    assert [(one.incident.until - BEGIN, len(one.harms)) for one in found] == [(700, 2), (900, 1)]
+
+
+def test_no_number_of_starvations_evicts_a_failed_job(monkeypatch):
+    monkeypatch.setattr("advisor.model.harm.MAX_HARMS", 3)
+    starved = [replace(fail_job(f"team-b/old-{number}", 130), kind=STARVED) for number in range(5)]
+    watched = follow([fail_job("team-a/train", 100), *starved], until_seconds=300)
+    assert watched.notices[-1].incident.has_failed_jobs
 
 
 def test_harm_of_a_later_release_is_skipped():

@@ -29,6 +29,7 @@ class WatchTarget:
     namespaces: Sequence[str] = ()  # empty for all
     fallback_namespaces: Sequence[str] = ()  # instead of all, if the user may not read all
     is_optional: bool = False  # no note if its CRD is not installed
+    loss: str = ""  # a sentence on what the report lacks without these objects
 
 
 @dataclass(slots=True)
@@ -96,6 +97,8 @@ class KindWatch:
             return None
         else:
             message = f"not read: the API server does not serve {kind.path()}; its CRD is missing or too old"
+        if target.loss:
+            message = f"{message}. {target.loss}"
         return ReadNote(
             where=f"{target.title} outside of {', '.join(listed)}" if listed else target.title, message=message
         )

@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from advisor.delay.kinds import FAMILY_KINDS, SUBMITTER_KIND
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import RAY_KINDS, Statement
 from advisor.simulator.queueing.informer import Change, ChangeType, InformerCache
@@ -33,7 +34,7 @@ from advisor.sources.kubernetes.ray_log_watch import RayLogWatch
 from advisor.sources.recordings.live.kind_watch import KindWatch, WatchTarget
 from advisor.sources.recordings.live.tasks import Tasks
 
-_RECORDED_KINDS: Final = ("RayService", "RayJob", "RayCluster", "Pod")
+_LOSSES: Final = {SUBMITTER_KIND: "Without them, the jobs that a late operator fails may go uncounted."}
 _POLL_SECONDS: Final = 0.05
 _Changes = list[Change[ObservedObject]]
 
@@ -93,7 +94,10 @@ class ObjectChanges:
         warnings = target(title="Warning Events", versions=(WARNING_EVENTS,), namespaces=namespaces)
         self._event_watches = [watch(warnings, lambda: self._warnings)]
         if operator.profile.is_kuberay:
-            targets = [target(title=f"objects of kind {name}", versions=(KINDS[name],)) for name in _RECORDED_KINDS]
+            targets = [
+                target(title=f"objects of kind {name}", versions=(KINDS[name],), loss=_LOSSES.get(name, ""))
+                for name in FAMILY_KINDS
+            ]
             targets.append(target(title="Kueue's Workloads", versions=WORKLOADS, is_optional=True))
             self._object_watches += [watch(kind, partial(self._add_cache, self._caches, watched)) for kind in targets]
             pulls = target(title="Events of image pulls", versions=(PULL_EVENTS,))
@@ -195,4 +199,4 @@ def _is_own(observed: ObservedObject | None) -> bool:
 def _rank(change: Change[ObservedObject]) -> int:
     """Put owners before their objects."""
     kind = "" if change.new is None else change.new.kind
-    return _RECORDED_KINDS.index(kind) if kind in _RECORDED_KINDS else len(_RECORDED_KINDS)
+    return FAMILY_KINDS.index(kind) if kind in FAMILY_KINDS else len(FAMILY_KINDS)

@@ -15,7 +15,7 @@ _FAILED_NOTE: Final = (
     "The operator looked at these jobs too late after their submitters had ended, so KubeRay failed them without "
     "asking Ray. They may have succeeded. The last lines of a submitter's log have Ray's result, while its Pod exists."
 )
-_STARVED_HEADS: Final = ("object", "kind", "no reconcile since", "for")
+_STARVED_HEADS: Final = ("object", "kind", "no reconcile since", "longest wait")
 _STARVED_NOTE: Final = "A restart left these running objects at low priority, and newer ones kept all workers busy."
 
 
@@ -40,7 +40,8 @@ def _list_starved(starved: Sequence[Harm]) -> Iterator[Block]:
 
 
 def _make_starved_row(starved: Harm) -> Row:
-    return Span(starved.name, "name"), starved.object_kind, make_time_span(starved.since), format_age(starved.seconds)
+    longest = format_age(starved.longest_seconds)
+    return Span(starved.name, "name"), starved.object_kind, make_time_span(starved.since), longest
 
 
 def _group_by_team(harms: Sequence[Harm]) -> list[tuple[str, list[Harm]]]:
