@@ -29,7 +29,7 @@ class JobClusters:
 
     def add(self, change: ObjectChange) -> None:
         """Add a change of any object."""
-        if change.kind != "RayJob" or change.details is None or not change.details.cluster:
+        if change.kind != "RayJob" or not change.details or not change.details.cluster:
             return
         cluster = change.details.cluster
         self._clusters[Key(_CONTROLLER, change.namespace, change.name)] = cluster
