@@ -1,71 +1,25 @@
-"""Scrapes the operator's ``/metrics`` every few seconds, with limited cost.
+"""Scrapes the operator's ``/metrics`` every few seconds, or as often as the pacer allows.
 
-For each scrape the operator lists its objects, which uses its CPU time. Behind a Service, replicas answer in turn, and
-their counters look like those of one process that restarts. So the Pods can be scraped instead. Only the leader's
-samples are passed on: a standby does no work, and its CPU time does not count against the leader's limit.
+Behind a Service, replicas answer in turn, and their counters look like those of one process that restarts. So the Pods
+can be scraped instead. Only the leader's samples are passed on: a standby does no work, and its CPU time does not count
+against the leader's limit.
 """
 
 import logging
-import math
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from advisor.model.inputs.source_data import Selection
 from advisor.sidecar.embedded.operator_pods import OperatorPods, Replica
-from advisor.sidecar.settings import PacingRules
 from advisor.sidecar.shadow.reconcile_tracker import is_standby
 from advisor.signals.samples.instances import LEASE
-from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, KnownSeries, UnusableExpositionError
+from advisor.sources.metrics.direct_scrape import scrape_endpoint
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, KnownSeries
+from advisor.sources.metrics.pacing import TIMEOUT_SECONDS, PacingRules, ScrapeAttempt, ScrapePacer
 from advisor.sources.metrics.scraping import Clock
-from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
-
-
-class ScrapePacing:
-    """Sets the scrape interval so that the operator's CPU time stays below its share.
-
-    The work for a scrape grows with the size of the response. The response time also includes waits for the network
-    and for the CPU quota, which are longest in a burst, when scrapes matter most. So the cost is the size times the
-    lowest cost per byte so far. Cheap scrapes save CPU time for later, up to the share of one longest interval.
-    """
-
-    def __init__(self, rules: PacingRules) -> None:
-        self._rules = rules
-        self._saved = 0.0
-        self._cpu_seconds_per_byte = math.inf
-        self._size_bytes = 0
-        self.interval_seconds = rules.default_seconds  # from the start of the last scrape to that of the next
-
-    @property
-    def _cores(self) -> float:
-        return self._rules.cpu_share * self._rules.cpu_limit_cores
-
-    def set_cpu_limit(self, cores: float) -> None:
-        """Replace the operator's CPU limit."""
-        self._rules = replace(self._rules, cpu_limit_cores=cores)
-
-    def measure(self, seconds: float, size_bytes: int) -> None:
-        """Learn the cost of scrapes from the duration and size of a successful one."""
-        self._size_bytes = max(1, size_bytes)
-        cost = self._rules.cpu_seconds(seconds) / self._size_bytes
-        self._cpu_seconds_per_byte = min(self._cpu_seconds_per_byte, cost)
-
-    def record_cost(self, seconds: float) -> float:
-        """Record the duration of a scrape, and return the interval until the next.
-
-        Failed scrapes count too, as the operator may have worked for them.
-        """
-        rules = self._rules
-        by_size = self._cpu_seconds_per_byte * self._size_bytes if self._size_bytes else math.inf
-        self._saved -= min(by_size, rules.cpu_seconds(max(0.0, seconds)))
-        wanted = max(rules.default_seconds, seconds, -self._saved / self._cores)
-        self.interval_seconds = min(rules.longest_seconds, wanted)
-        # Any remaining debt is dropped, and savings are limited.
-        most = rules.longest_seconds * self._cores
-        self._saved = min(most, max(0.0, self._saved + self.interval_seconds * self._cores))
-        return self.interval_seconds
-
+from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
 
 OnScrape = Callable[[float, Exposition], None]
 """Called with the Unix time at the start of each scrape, and its samples."""
@@ -73,8 +27,6 @@ OnRestart = Callable[[float], None]
 """Called before the first `OnScrape` of another process, with a Unix time before which its controllers did not run."""
 
 _LOG = logging.getLogger(__name__)
-_TIMEOUT_SECONDS = 10.0
-_SMALL_ANSWER_BYTES = 1 << 18
 _START = "process_start_time_seconds"
 _CPU = "process_cpu_seconds_total"
 _WORKERS = "controller_runtime_max_concurrent_reconciles"
@@ -91,7 +43,7 @@ _WIDE_CORES = 0.01
 
 @dataclass(frozen=True, slots=True)
 class _ScrapeResult:
-    """Result of one scrape: an exposition or an error.
+    """Result of one scrape.
 
     Attributes:
         time: Unix time of its start.
@@ -100,11 +52,14 @@ class _ScrapeResult:
 
     time: float
     url: str
-    exposition: Exposition | None
-    error: str
-    seconds: float = 0.0
-    size_bytes: int = 0
+    instance: str
+    attempt: ScrapeAttempt
     cpu_seconds: float = 0.0
+
+    @property
+    def exposition(self) -> Exposition | None:
+        """The answer; None if the scrape has failed."""
+        return self.attempt.exposition
 
     @property
     def is_leader(self) -> bool:
@@ -112,28 +67,6 @@ class _ScrapeResult:
         samples = () if self.exposition is None else self.exposition.samples
         leases = [sample.value for sample in samples if sample.name == LEASE]
         return any(leases) if leases else any(sample.name == _WORKERS for sample in samples)
-
-
-class _BufferedAnswer:
-    """Buffers a small response, so that its parsing does not count as response time."""
-
-    def __init__(self, parser: ExpositionParser) -> None:
-        self._parser = parser
-        self._pieces: list[bytes] = []
-        self.size_bytes = 0
-
-    def receive(self, piece: bytes) -> None:
-        """Add a piece; those of a large response are parsed immediately."""
-        self._pieces.append(piece)
-        self.size_bytes += len(piece)
-        if self.size_bytes > _SMALL_ANSWER_BYTES:
-            self.pass_on()
-
-    def pass_on(self) -> None:
-        """Parse the buffered pieces."""
-        for piece in self._pieces:
-            self._parser.feed(piece)
-        self._pieces.clear()
 
 
 class RestartWatch:
@@ -160,6 +93,7 @@ class Scraper:
     Args:
         selection: samples to read. Series that exist for each object are read as often as the CPU share allows.
         on_failure: called with the Unix time of each failed scrape, unless the address may be wrong.
+        on_duration: called with the sample of the duration, for each scrape that was answered or abandoned.
         pods: the operator's Pods, whose CPU limit replaces that of the rules.
         scrapes_pods: whether to scrape those Pods, with the endpoint's scheme and path, once any is found.
     """
@@ -175,6 +109,7 @@ class Scraper:
         on_scrape: OnScrape = lambda _time, _exposition: None,
         on_restart: OnRestart = lambda _time: None,
         on_failure: Callable[[float], None] = lambda _time: None,
+        on_duration: OnScrape = lambda _time, _exposition: None,
         clock: Clock | None = None,
         pods: OperatorPods | None = None,
         scrapes_pods: bool = False,
@@ -189,13 +124,15 @@ class Scraper:
         self._wide = selection
         self._narrow = Selection(selection.names, {})
         self._known_series: dict[bool, KnownSeries] = {}  # by whether the scrape was wide
-        self._pacing = ScrapePacing(rules or PacingRules())
+        self._rules = rules or PacingRules()
+        self._pacers: dict[str, ScrapePacer] = {}  # by instance, for those that the last round has scraped
         self._on_scrape = on_scrape
         self._on_restart = on_restart
         self._on_failure = on_failure
+        self._on_duration = on_duration
         self._clock = clock or Clock()
         self._restarts = RestartWatch()
-        self._due = self._wide_due = float("-inf")
+        self._began = self._wide_due = float("-inf")
         self.ok = 0
         self.failed = 0
         self.seconds = 0.0
@@ -207,8 +144,16 @@ class Scraper:
 
     @property
     def interval_seconds(self) -> float:
-        """Current interval between the starts of two scrapes."""
-        return self._pacing.interval_seconds
+        """Current interval between the starts of two scrapes; a Pod that is gone does not delay its successor."""
+        pacers = dict(self._pacers)
+        if self._sees_all_pods:
+            names = {replica.pod.name for replica in self._pods.list_replicas()}
+            pacers = {name: pacer for name, pacer in pacers.items() if name in names}
+        return max((pacer.interval_seconds for pacer in pacers.values()), default=self._rules.default_seconds)
+
+    @property
+    def _sees_all_pods(self) -> bool:
+        return self._scrapes_pods and self._pods.has_seen_pod
 
     def run(self, stop: threading.Event) -> None:
         """Scrape periodically until ``stop`` is set."""
@@ -216,34 +161,33 @@ class Scraper:
         while self._scrapes_pods and not self._pods.has_seen_pod and self._clock.monotonic() < ends:
             if self._clock.pause(stop, _LIST_CHECK_SECONDS):
                 return
-        # The next time survives a restart of this component, so that errors do not cause more scrapes.
-        while not self._clock.pause(stop, max(0.0, self._due - self._clock.monotonic())):
-            self.once()
+        # The time of the last scrape survives a restart of this component, so that errors do not cause more scrapes.
+        while not stop.is_set():
+            wait_seconds = max(0.0, self._began + self.interval_seconds - self._clock.monotonic())
+            if wait_seconds > self._rules.default_seconds:
+                self._clock.pause(stop, self._rules.default_seconds)  # the Pod may be replaced meanwhile
+            elif not self._clock.pause(stop, wait_seconds):
+                self.once()
 
     def once(self) -> None:
         """Scrape once and call the listeners, whose errors are raised."""
-        began = self._clock.monotonic()
+        began = self._began = self._clock.monotonic()
         # The first scrapes skip per-object series: they measure the operator's cost with the least work here.
         is_wide = self.ok >= _FIRST_NARROW_SCRAPES and began >= self._wide_due
         selection = self._wide if is_wide else self._narrow
-        if self._scrapes_pods and self._pods.has_seen_pod:
+        if self._sees_all_pods:
             result = self._scrape_pods(selection)
         else:
             result = self._scrape(self._endpoint, self._endpoint.instance, selection)
-        self.url = result.url
-        if (process := self._pods.get_process()) is not None and (cores := process.limits.get("cpu")):
-            self._pacing.set_cpu_limit(cores)
-        if result.exposition is not None:
-            self._pacing.measure(result.seconds, result.size_bytes)
-        # The first scrape is slow because this process is starting, so its cost does not count.
-        if self.ok or self.failed:
-            self._pacing.record_cost(result.seconds)
-        self._due = began + self.interval_seconds
-        if bool(result.error) != bool(self.error):
-            _LOG.warning("scraping %s: %s", self.url, result.error or "succeeds again")
-        self.seconds += result.seconds
-        self.error = result.error
+            self._charge([result])
+        self.url, attempt = result.url, result.attempt
+        if bool(attempt.error) != bool(self.error):
+            _LOG.warning("scraping %s: %s", self.url, attempt.error or "succeeds again")
+        self.seconds += attempt.seconds
+        self.error = attempt.error
         self._note_standby(result)
+        if durations := attempt.list_duration_samples(result.instance):
+            self._on_duration(result.time, Exposition(durations, {}, 0, ended=True))
         if result.exposition is None:
             self.failed += 1
             if self.ok or self._pods.has_none_ready:
@@ -257,10 +201,20 @@ class Scraper:
             self.led_at = result.time
         self._notify(result.time, result.exposition)
 
+    def _charge(self, results: Sequence[_ScrapeResult]) -> None:
+        """Charge each scrape of one round to the pacer of its own process."""
+        process = self._pods.get_process()
+        pacers = {}
+        for result in results:
+            pacer = pacers[result.instance] = self._pacers.get(result.instance) or ScrapePacer(self._rules)
+            if process is not None and (cores := process.limits.get("cpu")):
+                pacer.set_cpu_limit(cores)
+            pacer.charge(result.attempt)
+        self._pacers = pacers
+
     def _note_standby(self, result: _ScrapeResult) -> None:
         # If none of all the Pods leads, the operator is down, and requests do wait for it.
-        sees_all = self._scrapes_pods and self._pods.has_seen_pod
-        if sees_all or result.exposition is None or not is_standby(result.exposition.samples):
+        if self._sees_all_pods or result.exposition is None or not is_standby(result.exposition.samples):
             self.standby_since = None
         elif self.standby_since is None:
             self.standby_since = result.time + (_HANDOVER_SECONDS if self.ok or self.failed else 0.0)
@@ -273,8 +227,10 @@ class Scraper:
                 tried.append((replica, self._scrape(endpoint, replica.pod.name, selection)))
                 if tried[-1][1].is_leader:
                     break
+        self._charge([result for _, result in tried])
         if not tried:
-            return _ScrapeResult(round(self._clock.wall(), 3), self.url, None, "no Pod of the operator has an address")
+            attempt = ScrapeAttempt(began=self._began, seconds=0.0, error="no Pod of the operator has an address")
+            return _ScrapeResult(round(self._clock.wall(), 3), self.url, "", attempt)
         replica, result = max(tried, key=lambda attempt: self._rank(*attempt))
         if result.exposition is not None and replica.pod.key != self._pods.followed:
             self._follow(replica)
@@ -298,18 +254,11 @@ class Scraper:
         is_wide = selection is self._wide
         parser = ExpositionParser(selection, instance, self._known_series.get(is_wide))
         self._known_series[is_wide] = parser.known
-        response = _BufferedAnswer(parser)
-        began, cpu_began = self._clock.monotonic(), time.thread_time()
-        exposition, error = None, ""
-        try:
-            kind = fetch(endpoint, self._access, _TIMEOUT_SECONDS, response.receive)
-            seconds = self._clock.monotonic() - began
-            response.pass_on()
-            exposition = parser.finish(is_openmetrics=kind == OPENMETRICS)
-        except (ScrapeFailedError, UnusableExpositionError) as failure:
-            error, seconds = str(failure), self._clock.monotonic() - began
-        cpu_seconds = time.thread_time() - cpu_began
-        return _ScrapeResult(stamp, endpoint.url, exposition, error, seconds, response.size_bytes, cpu_seconds)
+        cpu_began = time.thread_time()
+        attempt = scrape_endpoint(
+            endpoint, self._access, parser, timeout_seconds=TIMEOUT_SECONDS, monotonic=self._clock.monotonic
+        )
+        return _ScrapeResult(stamp, endpoint.url, instance, attempt, time.thread_time() - cpu_began)
 
     def _notify(self, stamp: float, exposition: Exposition) -> None:
         values = {sample.name: sample.value for sample in exposition.samples if sample.name in (_START, _CPU)}

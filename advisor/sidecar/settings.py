@@ -6,45 +6,13 @@ from pathlib import Path
 from typing import Final, Self
 
 from advisor.model.incident import Objective
+from advisor.sources.metrics.pacing import PacingRules
 from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
 from advisor.sources.net.tls import tls_context
 
 _NAMESPACE: Final = re.compile(r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?")
 _NAME: Final = re.compile(r"[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?")
 _SELECTOR: Final = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./]*(?:=|==|!=)[-A-Za-z0-9_.]*")
-_QUOTA_PERIOD_SECONDS = 0.1
-"""Period in which Linux enforces a CPU limit."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PacingRules:
-    """Limits of the scrape interval and of its cost.
-
-    Raises:
-        ValueError: the longest interval is shorter than the default.
-    """
-
-    default_seconds: float = 5.0
-    """Interval of cheap scrapes; short enough to show bursts."""
-    longest_seconds: float = 60.0
-    """Limit of the interval for expensive scrapes."""
-    cpu_limit_cores: float = 0.1
-    """The operator's CPU limit; KubeRay's chart sets 100m."""
-    cpu_share: float = 0.1
-    """Share of that limit that all scrapes may use; at the defaults, 50 ms for each scrape."""
-
-    def __post_init__(self) -> None:
-        """Reject an interval above the longest."""
-        if self.longest_seconds < self.default_seconds:
-            raise ValueError(f"the interval must be at most {self.longest_seconds:g} s")
-
-    def cpu_seconds(self, took_seconds: float) -> float:
-        """Return an upper bound of the operator's CPU time for a scrape.
-
-        It is at most the response time, and at most the CPU quota of all periods that the response time overlaps: a
-        throttled operator responds late, even if the scrape is cheap.
-        """
-        return min(took_seconds, self.cpu_limit_cores * (took_seconds + 2.0 * _QUOTA_PERIOD_SECONDS))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -98,6 +98,7 @@ class Sidecar:
             on_scrape=self._data.add_scrape,
             on_restart=self._data.observer.add_restart,
             on_failure=self._data.add_failed_scrape,
+            on_duration=self._data.scrape_durations.take,
             pods=self._data.pods,
             scrapes_pods=settings.scrape_pods,
             access=settings.load_operator_access(),

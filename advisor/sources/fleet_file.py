@@ -217,7 +217,8 @@ def scrape_plan(spec: ScrapeSpec) -> tuple[tuple[Endpoint, ...], ScrapePlan]:
         raise ValueError("a list of at least one URL is needed")
     for name, value in spec.headers.items():
         ScrapeAccess.header(f"{name}: {value}")
-    plan = ScrapePlan(parse_duration(spec.duration), parse_duration(spec.interval))
+    interval = None if spec.interval is None else parse_duration(spec.interval)
+    plan = ScrapePlan.from_options(parse_duration(spec.duration), interval)
     return distinguish_endpoints([Endpoint.parse(url) for url in spec.urls]), plan
 
 

@@ -59,7 +59,7 @@ class ScrapeSpec(LiveSpec, frozen=True, kw_only=True):
 
     urls: tuple[Text, ...] = ()
     duration: Text = msgspec.field(name="for", default="5m")
-    interval: Text = "2s"
+    interval: Text | None = None  # None: 2 s, or longer while scrapes are costly
     headers: dict[Text, str] = {}
     bearer_token_file: Text | None = None
     ca_file: Text | None = None

@@ -196,6 +196,10 @@ def test_whole_log_of_a_young_container_gets_no_note(cluster, is_running):
     assert LOG not in cluster.read_notes()
 
 
+def is_proxied(request):
+    return request.path.startswith(get_metrics_path().removesuffix("metrics"))
+
+
 @pytest.mark.parametrize("fault", ["hangs", "fails", "is forbidden"])
 @pytest.mark.long_except("is forbidden")
 def test_port_forward_replaces_the_proxy(cluster, fault, monkeypatch):
@@ -203,19 +207,19 @@ def test_port_forward_replaces_the_proxy(cluster, fault, monkeypatch):
         monkeypatch.setattr(FIRST_PROXY_TIMEOUT, 1.0)
     api = cluster.api
     api.forwarded[KEY] = api.proxied.pop(get_metrics_path())
-    api.hangs = lambda request: fault == "hangs" and request.path == get_metrics_path()
+    api.hangs = lambda request: fault == "hangs" and is_proxied(request)
     api.refuse = forbid(get_metrics_path()) if fault == "is forbidden" else api.refuse
     report = cluster.analyze("--kubernetes")
     assert get_notes(report) == {}
     assert has_metrics(report)
-    assert cluster.count_requests(get_metrics_path()) == 1
+    assert cluster.count_requests(get_metrics_path()) == (0 if fault == "hangs" else 1)
     assert api.verbs == {"GET"}
 
 
 def test_refused_port_forward_is_named_with_its_rule(cluster, monkeypatch):
     monkeypatch.setattr(FIRST_PROXY_TIMEOUT, 0.2)
     put_pending_pod(cluster.api)
-    cluster.api.hangs = lambda request: request.path == get_metrics_path()
+    cluster.api.hangs = is_proxied
     cluster.api.refuse = forbid("/portforward")
     report = cluster.analyze("--kubernetes")
     assert '{apiGroups: [""], resources: ["pods/portforward"], verbs: [get, create]}' in get_notes(report)[METRICS]

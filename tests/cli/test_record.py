@@ -31,7 +31,7 @@ ANNOUNCES_INTERRUPT = """
 from advisor.sources.metrics import scraping
 interrupt = scraping.Scraping._interrupt
 scraping.Scraping._interrupt = lambda self: (interrupt(self), print("handled", flush=True))
-scraping._GRACE_SECONDS = scraping._LONGEST_TIMEOUT_SECONDS = 600.0
+scraping._GRACE_SECONDS = scraping.TIMEOUT_SECONDS = 600.0
 """
 
 

@@ -106,8 +106,9 @@ class TestScraper:
             )
             scraper.once()
             assert scraper.interval_seconds == 5.0
+            clock.now += 4.75
             scraper.once()
-        assert scraper.interval_seconds == pytest.approx(22.5)
+        assert scraper.interval_seconds == pytest.approx(20.0)
 
     def test_restart_is_reported_before_its_scrape(self) -> None:
         now = FastClock().wall()
@@ -206,12 +207,11 @@ class TestFailures:
         assert caplog.records[-1].message.endswith(": succeeds again")
 
     def test_hanging_operator_is_scraped_less_often(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr("advisor.sidecar.scraper._TIMEOUT_SECONDS", 0.3)
+        monkeypatch.setattr("advisor.sidecar.scraper.TIMEOUT_SECONDS", 0.5)
         with serving(hang) as server:
             scraper = Scraper(server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02))
             scraper.once()
-            scraper.once()
-        assert scraper.error == Mentions("within 0.3 s")
+        assert scraper.error == Mentions("within 0.5 s")
         assert scraper.interval_seconds > 20.0
 
     def test_failing_listener_does_not_shorten_the_interval(self) -> None:

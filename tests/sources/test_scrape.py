@@ -255,13 +255,13 @@ class TestFailures:
             released.set()
 
     def test_series_beyond_the_limit_are_skipped_and_counted(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(scraping_module, "_MAX_SERIES", 3)
+        monkeypatch.setattr(scraping_module, "_MAX_SERIES", 4)  # one is the duration of the scrapes
         bodies = [b'workqueue_depth{x="%d"} 1\nworkqueue_depth 1\n' % number for number in range(5)]
         with serving(sequence(bodies)) as server:
             source = make_source(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0))
             store = source.series(SELECTION)
         assert len(store.get("workqueue_depth")) == 3
-        assert get_notes(source) == [Mentions("3 series ... skipped: 3")]
+        assert get_notes(source) == [Mentions("4 series ... skipped: 3")]
 
 
 class TestEndingEarly:

@@ -246,7 +246,7 @@ class TestTrouble:
         with serving(answer(UP)) as server:
             recorder, _ = record(tmp_path / "out", server, beside=RecordingDetails(log=tmp_path / "gone"))
         assert recorder.problems == [Mentions(f"{tmp_path / 'gone'} ... No such file")]
-        assert RecordingSource(tmp_path / "out").series(SELECTION).sample_count() == 19
+        assert RecordingSource(tmp_path / "out").series(SELECTION).sample_count() == 2 * 19  # with the durations
 
     def test_damaged_log_is_copied_as_far_as_readable(self, tmp_path: Path) -> None:
         log = tmp_path / "log.gz"
@@ -275,4 +275,4 @@ class TestTrouble:
         monkeypatch.setattr(openmetrics_writer, "_MAX_SERIES", 1)
         with serving(answer(UP + b'workqueue_depth{x="1"} 1\n')) as server:
             recorder, _ = record(tmp_path / "out", server, beside=RecordingDetails())
-        assert recorder.problems == [Mentions("too many series ... 19")]
+        assert recorder.problems == [Mentions("too many series ... 38")]

@@ -26,7 +26,6 @@ from advisor.sources.recordings.recording import RecordingSource
 from advisor.sources.specs import KubernetesSpec
 
 _DEFAULT_SECONDS = 180.0
-_DEFAULT_INTERVAL = 2.0
 _READS = (
     "Deployments, Pods with their logs and metrics, Events, ConfigMaps, Ray objects, Jobs, Kueue's Workloads, "
     "webhook configurations, namespaces, the API server's metrics"
@@ -35,7 +34,7 @@ _READS = (
 
 def make_plan(spec: KubernetesSpec) -> ScrapePlan:
     """Return duration and interval of the observation; raise ValueError if they do not fit together."""
-    return ScrapePlan(spec.seconds or _DEFAULT_SECONDS, spec.interval or _DEFAULT_INTERVAL)
+    return ScrapePlan.from_options(spec.seconds or _DEFAULT_SECONDS, spec.interval or None)
 
 
 @contextmanager

@@ -67,7 +67,12 @@ scrape_options = option_group(
         click.option(
             "--for", "seconds", type=Duration(), metavar="DURATION", help="How long to scrape.  [default: 5m]"
         ),
-        click.option("--interval", type=Duration(), metavar="DURATION", help="Time between scrapes.  [default: 2s]"),
+        click.option(
+            "--interval",
+            type=Duration(),
+            metavar="DURATION",
+            help="Fixed time between scrapes.  [default: 2s, or longer while scrapes are costly]",
+        ),
         click.option("--header", "headers", multiple=True, metavar="'NAME: VALUE'", help="An additional HTTP header."),
         click.option("--bearer-token-file", type=EXISTING_FILE, metavar="FILE", help="File with a bearer token."),
         click.option("--ca-file", type=EXISTING_FILE, metavar="FILE", help="CA certificates to trust, as PEM."),

@@ -287,4 +287,14 @@ CONTAINER_METRICS: Final[tuple[Metric, ...]] = (
         not_meaning="1 does not mean that the replica leads or that its controllers run.",
         since=None,
     ),
+    Metric(
+        name="scrape_duration_seconds",
+        labels=("job", "instance"),
+        unit="seconds",
+        family="container",
+        exposed_by="prometheus",
+        meaning="How long the last scrape of the target took. The advisor records its own scrapes under this name too.",
+        not_meaning="Not the operator's CPU time: it includes waits for the CPU quota and for the network.",
+        since=None,
+    ),
 )

@@ -31,7 +31,7 @@ from advisor.report.report_wording import format_utc
 from advisor.service.background import run_in_background, run_in_worker
 from advisor.service.configuration.operators import OperatorSpec
 from advisor.service.scheduling.analysis_task import AnalysisResult, AnalysisTask, analyse_loaded, analyse_task
-from advisor.service.scheduling.background_scraper import BackgroundScraper, ScrapeSelection
+from advisor.service.scheduling.background_scraper import BackgroundScraper, Pace, ScrapeSelection
 from advisor.service.scheduling.scheduler import Target
 from advisor.service.scheduling.standing_store import StandingStore
 from advisor.service.state.history import SampleHistory
@@ -41,7 +41,7 @@ from advisor.service.store.errors import StoreWriteError
 from advisor.service.store.store import Store
 from advisor.signals.samples.series_names import SIDECAR_SELECTION
 from advisor.sources.fleet_file import make_scrape_access, scrape_plan
-from advisor.sources.metrics.scraping import Clock
+from advisor.sources.metrics.scraping import DEFAULT_INTERVAL_SECONDS, Clock
 from advisor.sources.recordings.sidecar import (
     RecentRequests,
     SidecarSource,
@@ -149,7 +149,9 @@ class OperatorTarget:
     def check_seconds(self) -> float:
         """Return the time between two checks of the operator delay: that between scrapes, or that for a store."""
         scraped = self.spec.scrape or self.spec.sidecar
-        return self.context.check_seconds if scraped is None else parse_duration(scraped.interval)
+        if scraped is None:
+            return self.context.check_seconds
+        return DEFAULT_INTERVAL_SECONDS if scraped.interval is None else parse_duration(scraped.interval)
 
     @property
     def data_until(self) -> float:
@@ -323,8 +325,9 @@ def _make_scrapers(
 ) -> tuple[BackgroundScraper, ...]:
     endpoints, plan = scrape_plan(spec)
     access = make_scrape_access(spec)
+    pace = Pace.PACED if plan.is_paced else Pace.STATED
     return tuple(
-        BackgroundScraper(operator, endpoint, access, plan.interval, history=history, clock=clock)
+        BackgroundScraper(operator, endpoint, access, plan.interval, history=history, clock=clock, pace=pace)
         for endpoint in endpoints
     )
 
@@ -340,4 +343,5 @@ def _make_sidecar_scraper(operator: str, spec: SidecarSpec, history: SampleHisto
         clock=clock,
         wanted=ScrapeSelection(SIDECAR_SELECTION, _MAX_SIDECAR_SAMPLES),
         locate=lambda: get_metrics_url(find_leader(sidecar, access)),
+        pace=Pace.FREE,
     )

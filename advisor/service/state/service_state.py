@@ -62,7 +62,7 @@ class ScrapeState:
     """Results of the scrapes of one address; times are Unix seconds.
 
     `failures` are consecutive, `failures_total` those since the scraping started. `error` and `hint` are those of the
-    last scrape, "" if it succeeded.
+    last scrape, "" if it succeeded. `is_silent` says that it has timed out, and that the pacer delays the next one.
     """
 
     operator: str
@@ -72,11 +72,13 @@ class ScrapeState:
     last_success: float | None = None
     error: str = ""
     hint: str = ""
+    is_silent: bool = False
 
     @property
     def is_down(self) -> bool:
         """Whether scrapes have failed for longer than a short restart takes, or never succeeded."""
-        return self.failures >= _DOWN_FAILURES or (self.failures > 0 and self.last_success is None)
+        has_never_answered = self.failures > 0 and self.last_success is None
+        return self.failures >= _DOWN_FAILURES or has_never_answered or self.is_silent
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -51,6 +51,7 @@ class CollectedData:
         events: receives the Warning Events.
         ray_logs: reads the logs of Ray's containers, if it is run.
         server_samples: takes the scrapes of the API server.
+        scrape_durations: takes the durations of the operator's scrapes, also of abandoned ones.
         requests: measures the operator delay.
         blind_times: when it cannot, because a watch is stale or behind, or another replica leads.
         pods: the operator's Pods, if they are watched.
@@ -84,6 +85,7 @@ class CollectedData:
         self.observer = Observer(settings, synced_kinds, self.key_state)
         self._ring, self._peaks, self._records, self._objects = Ring(bounds), Peaks(), RecordRing(), ObjectRing()
         self.server_samples = Ring(_SERVER_BOUNDS)
+        self.scrape_durations = Ring(bounds)
         self.ray_logs = RayLogWatch(self._objects.list_objects, self._add_event)
 
     def add_scrape(self, time: float, exposition: Exposition) -> None:
@@ -252,9 +254,11 @@ class CollectedData:
     def _list_series(self, outage_time: float | None) -> list[Series]:
         if outage_time is not None:
             self._ring.expire(outage_time)
+            self.scrape_durations.expire(outage_time)
         end = outage_time or (self._ring.span() or (0.0, 0.0))[1]
         server = self.server_samples.series() if self._ring.span() else []
-        return [*self._ring.series(), *server, *self.blind_times.list_series(end - self._bounds.seconds, end)]
+        failures = self.blind_times.list_series(end - self._bounds.seconds, end)
+        return [*self._ring.series(), *server, *failures, *self.scrape_durations.series()]
 
     def _get_span(self, outage_time: float | None) -> tuple[float, float] | None:
         """Return start and end of the recording; None before the first scrape."""

@@ -21,7 +21,13 @@ from advisor.signals.samples.curves import (
     merge_times,
     sum_gauges,
 )
-from advisor.signals.samples.series_names import OPERATOR_INFO, OPERATOR_SETTING, POD_WEBHOOKS, WEBHOOK_TIMEOUT
+from advisor.signals.samples.series_names import (
+    OPERATOR_INFO,
+    OPERATOR_SETTING,
+    POD_WEBHOOKS,
+    SCRAPE_DURATION,
+    WEBHOOK_TIMEOUT,
+)
 
 LEASE = "leader_election_master_status"
 _START = "process_start_time_seconds"
@@ -61,7 +67,7 @@ class Instances:
     def __init__(self, store: SeriesStore) -> None:
         times: dict[str, list[Sequence[float]]] = {}
         for series in store:
-            if series.name != "up" and not is_foreign(series.name):
+            if series.name not in ("up", SCRAPE_DURATION) and not is_foreign(series.name):
                 times.setdefault(get_instance(series.labels), []).append(series.times)
         self._by_name = {name: _Instance(scrapes=merge_times(sample_times)) for name, sample_times in times.items()}
         for series in store.get(_START):

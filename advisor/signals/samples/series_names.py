@@ -73,6 +73,8 @@ LAST_EXIT: Final = "kube_pod_container_status_last_terminated_reason"
 OOM_KILLED: Final = "OOMKilled"
 """A value of the label ``reason`` of `LAST_EXIT`."""
 
+SCRAPE_DURATION: Final = "scrape_duration_seconds"
+"""Like ``up``, it comes from the scraper, and also exists for a scrape that has failed."""
 VANISHED_LABEL: Final = "vanished"
 """Marks the zeros of ``up`` that a source adds while the operator is no scrape target."""
 
@@ -101,6 +103,7 @@ FAMILIES: Final = (
     SeriesFamily("process_resident_memory_bytes", Scope.PROCESS),
     SeriesFamily("process_start_time_seconds", Scope.PROCESS),
     SeriesFamily("up", Scope.SCRAPE),
+    SeriesFamily(SCRAPE_DURATION, Scope.SCRAPE),
     SeriesFamily("container_cpu_usage_seconds_total", Scope.CONTAINER),
     SeriesFamily("container_cpu_cfs_periods_total", Scope.CONTAINER),
     SeriesFamily("container_cpu_cfs_throttled_periods_total", Scope.CONTAINER),

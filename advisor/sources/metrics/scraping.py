@@ -1,7 +1,7 @@
-"""Scraping of several ``/metrics`` endpoints on a fixed schedule.
+"""Scraping of several ``/metrics`` endpoints at shared ticks.
 
 Each endpoint has its own thread, so that a slow one delays no other. The monotonic clock gives the time of each tick,
-so neither slow scrapes nor jumps of the wall clock shift later ticks. All endpoints share the ticks' times.
+so neither slow scrapes nor jumps of the wall clock shift later ticks. The pacer skips ticks while scrapes are costly.
 """
 
 import math
@@ -20,19 +20,23 @@ from advisor.sources.metrics.api_server_metrics import (
     is_api_server,
     keep_server_series,
 )
-from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
-from advisor.sources.net.endpoint import OPENMETRICS, Endpoint, ScrapeAccess, ScrapeFailedError, fetch
+from advisor.sources.metrics.direct_scrape import Fetch, scrape_endpoint
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
+from advisor.sources.metrics.pacing import TIMEOUT_SECONDS, PacingRules, ScrapeAttempt, ScrapePacer
+from advisor.sources.net.endpoint import Endpoint, ScrapeAccess, fetch
 from advisor.sources.net.interruption import first_signal
 
 MAX_SCRAPES = 50_000
-_LONGEST_TIMEOUT_SECONDS = 10.0
+DEFAULT_INTERVAL_SECONDS = 2.0
 _TIMEOUT_SHARE = 0.9
 _LATE_SHARE = 0.1
 _LATE_SECONDS = 0.1
 """A scrape that is late by more than both limits is skipped, as its timestamp would be wrong."""
 _UPDATE_SECONDS = 0.5
 _GRACE_SECONDS = 0.5
-_HOPELESS_SCRAPES = 5
+_EARLY_SCRAPES = 3
+_HOPELESS_TICKS = 5
+"""A run ends if every endpoint has only failed during this many ticks."""
 _MAX_SERIES = 250_000
 """Limit over all scrapes, so that an endpoint with ever new labels cannot fill the memory."""
 _START_SERIES = "process_start_time_seconds"
@@ -40,10 +44,20 @@ _START_SERIES = "process_start_time_seconds"
 
 @dataclass(frozen=True, slots=True)
 class ScrapePlan:
-    """Duration and interval of scraping, which give between two and `MAX_SCRAPES` scrapes."""
+    """Duration and interval of scraping, which give between two and `MAX_SCRAPES` ticks.
+
+    Attributes:
+        is_paced: whether costly scrapes get a longer interval. One that the user has stated is obeyed.
+    """
 
     seconds: float
     interval: float
+    is_paced: bool = False
+
+    @classmethod
+    def from_options(cls, seconds: float, interval: float | None) -> "ScrapePlan":
+        """Return the plan for an interval that the user may have stated."""
+        return cls(seconds, DEFAULT_INTERVAL_SECONDS, is_paced=True) if interval is None else cls(seconds, interval)
 
     def __post_init__(self) -> None:
         if self.seconds < self.interval:
@@ -53,13 +67,36 @@ class ScrapePlan:
 
     @property
     def ticks(self) -> int:
-        """Number of scrapes of each endpoint, including one at the start."""
+        """Highest number of scrapes of each endpoint, including one at the start."""
         return math.floor(self.seconds / self.interval + 1e-9) + 1
 
     @property
     def timeout(self) -> float:
         """Seconds after which a scrape has failed."""
-        return min(_TIMEOUT_SHARE * self.interval, _LONGEST_TIMEOUT_SECONDS)
+        return TIMEOUT_SECONDS if self.is_paced else min(_TIMEOUT_SHARE * self.interval, TIMEOUT_SECONDS)
+
+    def find_next_tick(self, tick: int, pacer: ScrapePacer) -> int | None:
+        """Return the tick of the scrape after that of ``tick``; None if the observation has no room for another.
+
+        The first scrapes come as early as the pacer allows. The others are spread evenly, so that the last one shows
+        the end of the observation. A rate takes two scrapes, so the second one is made at the end at the latest.
+        """
+        left = self.ticks - 1 - tick
+        step = math.ceil(pacer.interval_seconds / self.interval) if self.is_paced else 1
+        if step > left:
+            return tick + left if pacer.answers_in_a_row == 1 and left > 0 else None
+        if pacer.answers_in_a_row < _EARLY_SCRAPES:
+            return tick + step
+        scrape_count = left // step
+        return tick + left // scrape_count
+
+    def describe_pace(self, pacer: ScrapePacer, name: str) -> str:
+        """Return what the user is told, once, when the scrapes of an operator are over their budget."""
+        if self.is_paced:
+            return (
+                f"{name} answers slowly, so it is scraped less often than every {self.interval:g} s, to spare its CPU"
+            )
+        return f"warning: {pacer.describe_excess(name, '--interval')}"
 
 
 class Clock:
@@ -110,6 +147,8 @@ class _Tally:
     hint: str = ""
     starts: list[float] = field(default_factory=list)
     mixed: bool = False
+    is_hopeless: bool = False
+    has_told_pace: bool = False
 
     def count(self, exposition: Exposition) -> None:
         self.ok += 1
@@ -148,13 +187,13 @@ class ScrapeSummary:
 
 @dataclass(frozen=True, slots=True)
 class _Result:
-    """One scrape: its time, and its samples or its error."""
+    """One scrape, with the samples that are recorded of it, and what to tell the user about the pace."""
 
     tally: _Tally
-    time: float
-    exposition: Exposition | None = None
-    error: str = ""
-    hint: str = ""
+    tick: int
+    attempt: ScrapeAttempt
+    recorded: Exposition | None = None
+    pace: str = ""
 
 
 class _Stop:
@@ -162,8 +201,6 @@ class _Stop:
 
 
 _Take = Callable[[float, Exposition], None]
-Fetch = Callable[[Endpoint, ScrapeAccess, float, Callable[[bytes], object]], str]
-"""Reads an endpoint within some seconds: passes on its body in pieces, and returns its content type."""
 
 
 class Scraping:
@@ -241,34 +278,50 @@ class Scraping:
         return round(self._begin_wall + tick * self._plan.interval, 3)
 
     def _follow(self, tally: _Tally) -> None:
-        """Scrape one endpoint at every tick, in its thread; the last event is None or an unexpected exception."""
+        """Scrape one endpoint, in its thread; the last event is None or an unexpected exception."""
         fault = None
         try:
-            for tick in range(self._plan.ticks):
-                due = self._begin + tick * self._plan.interval
-                if self._clock.pause(self._stop, max(0.0, due - self._clock.monotonic())):
-                    break
-                late = self._clock.monotonic() - due
-                if late > max(_LATE_SECONDS, _LATE_SHARE * self._plan.interval):
-                    self._events.put(_Result(tally, self._stamp(tick), error="it could not begin in time"))
-                else:
-                    self._events.put(self._scrape(tally, self._stamp(tick)))
+            self._scrape_at_ticks(tally)
         except Exception as error:  # noqa: BLE001 - raised again in the thread that collects
             fault = error
         self._events.put(fault)
 
-    def _scrape(self, tally: _Tally, stamp: float) -> _Result:
-        parser = ExpositionParser(self._selection, tally.endpoint.instance)
-        try:
-            kind = self._fetch(tally.endpoint, self._access, self._plan.timeout, parser.feed)
-            exposition = parser.finish(is_openmetrics=kind == OPENMETRICS)
-        except (ScrapeFailedError, UnusableExpositionError) as error:
-            return _Result(tally, stamp, error=str(error), hint=getattr(error, "hint", ""))
-        if is_api_server(exposition.samples):
-            if len(self._tallies) == 1:
-                return _Result(tally, stamp, error=SERVER_ALONE, hint=SERVER_ALONE_HINT)
-            exposition = keep_server_series(exposition)
-        return _Result(tally, stamp, exposition)
+    def _scrape_at_ticks(self, tally: _Tally) -> None:
+        plan, clock = self._plan, self._clock
+        pacer = ScrapePacer(PacingRules.starting_at(plan.interval))
+        tick: int | None = 0
+        while tick is not None:
+            due = self._begin + tick * plan.interval
+            if clock.pause(self._stop, max(0.0, due - clock.monotonic())):
+                return
+            if clock.monotonic() - due > max(_LATE_SECONDS, _LATE_SHARE * plan.interval):
+                if not plan.is_paced:  # then every tick was promised
+                    missed = ScrapeAttempt(began=due, seconds=0.0, error="it could not begin in time")
+                    self._events.put(_Result(tally, tick, missed))
+                tick = tick + 1 if tick + 1 < plan.ticks else None
+                continue
+            attempt, recorded = self._scrape(tally.endpoint)
+            pacer.charge(attempt)
+            pace = plan.describe_pace(pacer, tally.endpoint.url) if pacer.is_over_budget else ""
+            self._events.put(_Result(tally, tick, attempt, recorded, pace))
+            tick = plan.find_next_tick(tick, pacer)
+
+    def _scrape(self, endpoint: Endpoint) -> tuple[ScrapeAttempt, Exposition | None]:
+        """Return an attempt, and the samples to record of it."""
+        attempt = scrape_endpoint(
+            endpoint,
+            self._access,
+            ExpositionParser(self._selection, endpoint.instance),
+            timeout_seconds=self._plan.timeout,
+            monotonic=self._clock.monotonic,
+            fetch=self._fetch,
+        )
+        if attempt.exposition is None or not is_api_server(attempt.exposition.samples):
+            return attempt, attempt.add_duration(endpoint.instance)
+        if len(self._tallies) == 1:
+            return replace(attempt, exposition=None, error=SERVER_ALONE, hint=SERVER_ALONE_HINT), None
+        kept = keep_server_series(attempt.exposition)
+        return replace(attempt, exposition=kept), kept
 
     def _collect(self, take: _Take) -> bool:
         """Collect results until the end; return whether a signal came."""
@@ -292,19 +345,25 @@ class Scraping:
             else:
                 running -= 1
             self._show()
-            if all(not tally.ok and tally.failed >= _HOPELESS_SCRAPES for tally in self._tallies):
+            if all(tally.is_hopeless for tally in self._tallies):
                 return early
         return early
 
     def _count(self, result: _Result, take: _Take) -> None:
-        if result.exposition is None:
-            result.tally.failed += 1
-            result.tally.last_error = result.error
-            result.tally.hint = result.hint
-            return
-        result.tally.count(result.exposition)
-        self._last = max(self._last, result.time)
-        take(result.time, result.exposition)
+        tally, attempt, stamp = result.tally, result.attempt, self._stamp(result.tick)
+        if attempt.exposition is None:
+            tally.failed += 1
+            tally.last_error, tally.hint = attempt.error, attempt.hint
+        else:
+            tally.count(attempt.exposition)
+            self._last = max(self._last, stamp)
+        last_tick = result.tick + attempt.seconds / self._plan.interval
+        tally.is_hopeless = not tally.ok and last_tick + 1 >= _HOPELESS_TICKS
+        if result.pace and not tally.has_told_pace:
+            tally.has_told_pace = True
+            self._reporter.say(result.pace)
+        if result.recorded is not None:
+            take(stamp, result.recorded)
 
     def _show(self) -> None:
         ok, failed = (sum(getattr(tally, name) for tally in self._tallies) for name in ("ok", "failed"))

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from pathlib import Path
 
-from advisor.sources.net.failures import FAILURES, Hints, explain_failure
+from advisor.sources.net.failures import FAILURES, Hints, explain_failure, is_unreachable
 from advisor.sources.net.http_client import REDIRECTS, limit_size, make_plain, read_body, send_request
 from advisor.sources.net.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
 from advisor.sources.net.transport.deadline import Deadline
@@ -42,10 +42,13 @@ _HINTS_WITHOUT_CREDENTIALS = {
 class ScrapeFailedError(Exception):
     """A scrape failed; ``hint`` says what to do, or is "" if that is unknown; ``status`` is that of a refusal."""
 
-    def __init__(self, message: str, hint: str = "", status: int | None = None) -> None:
+    def __init__(
+        self, message: str, hint: str = "", status: int | None = None, *, is_unreachable: bool = False
+    ) -> None:
         super().__init__(message)
         self.hint = hint
         self.status = status
+        self.is_unreachable = is_unreachable
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,7 +160,7 @@ def fetch(
             endpoint = answer
     except FAILURES as error:
         failure = explain_failure(error, deadline, _FAILURE_HINTS)
-        raise ScrapeFailedError(failure.message, failure.hint) from error
+        raise ScrapeFailedError(failure.message, failure.hint, is_unreachable=is_unreachable(error)) from error
     raise ScrapeFailedError("too many redirects")
 
 

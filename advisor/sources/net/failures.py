@@ -1,5 +1,6 @@
 """Describes why a request failed, without an exception's own text, which may contain secrets."""
 
+import errno
 import socket
 import ssl
 import zlib
@@ -65,6 +66,13 @@ def explain_failure(error: BaseException, deadline: Deadline, hints: Hints) -> R
         case BodyError() | ForeignRedirectError() | zlib.error() | HTTPException():
             return replace(_explain_answer(error, hints), has_answer=True)
     return RequestFailure(f"the request failed: {type(error).__name__}")
+
+
+def is_unreachable(error: BaseException) -> bool:
+    """Whether one of `FAILURES` shows that no connection was made, so that the server has got no request."""
+    if isinstance(error, ConnectTimeoutError | ConnectionRefusedError | socket.gaierror | ProxyError):
+        return True
+    return isinstance(error, OSError) and error.errno in (errno.EHOSTUNREACH, errno.ENETUNREACH)
 
 
 def _explain_network_error(error: OSError, hints: Hints) -> RequestFailure:

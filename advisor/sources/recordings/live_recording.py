@@ -73,14 +73,16 @@ class _Scrapes:
         self.succeeded += scrape.is_up
         self.failed += not scrape.is_up
         self._remember_state(scrape.exposition)
+        if scrape.durations:
+            self.pass_on(scrape.time, Exposition(list(scrape.durations), {}, 0, ended=True))
         ready = [scrape]
         if self._held is not None and (scrape.is_up or self._held):
             self._held.append(scrape)
             if len({held.time for held in self._held if held.is_up}) < 2:
                 return
             ready, self._held = self._held, None
-        for at, exposition, _ in ready:
-            self.pass_on(at, exposition)
+        for released in ready:
+            self.pass_on(released.time, released.exposition)
 
     def pass_on(self, at: float, exposition: Exposition) -> None:
         self._take(at, exposition)
@@ -129,6 +131,7 @@ class LiveRecording:
         self._delivered: SimpleQueue[Scrape] = SimpleQueue()
         self._server_scrapes: SimpleQueue[tuple[float, Exposition]] = SimpleQueue()
         self._interrupted = threading.Event()
+        self._has_told_pace = False
         self.on_snapshot: Callable[[PartialRecording], bool] | None = None
 
     @property
@@ -236,7 +239,7 @@ class LiveRecording:
             if not self._observers and not self._objects.path.stat().st_size:
                 missing = "; ".join(f"{note.where}: {note.message}" for note in self._objects.list_notes())
                 raise InputNotFoundError(f"nothing could be read. {missing}", where=self._title)
-            if elapsed >= seconds + (_LAST_SCRAPE_SECONDS if is_scraping else 0.0):
+            if elapsed >= seconds + (self._get_last_scrape_seconds() if is_scraping else 0.0):
                 return
             if self.on_snapshot is None or scrapes.kept is None or elapsed > _MAX_LIST_SECONDS * 2:
                 scrapes.kept = None
@@ -246,9 +249,17 @@ class LiveRecording:
                     return
                 scrapes.kept = None if is_complete else scrapes.kept
 
+    def _get_last_scrape_seconds(self) -> float:
+        """Return how long to wait for the last scrape; it takes twice as long as usual if it meets a probe."""
+        return _LAST_SCRAPE_SECONDS + 2.0 * max(observer.answer_seconds for observer in self._observers.values())
+
     def _collect(self, scrapes: _Scrapes) -> None:
         while not self._delivered.empty():
-            scrapes.add(self._delivered.get())
+            scrape = self._delivered.get()
+            scrapes.add(scrape)
+            if scrape.pace and not self._has_told_pace:
+                self._has_told_pace = True
+                self._reporter.say(scrape.pace)
         while not self._server_scrapes.empty():
             scrapes.pass_on(*self._server_scrapes.get())
 

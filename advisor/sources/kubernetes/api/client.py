@@ -149,6 +149,12 @@ class KubeClient:
         self._seconds: dict[tuple[str, str], float] = {}
         self._is_closed = False
         self._clock = ServerClock()
+        self._round_trip_seconds: float | None = None
+
+    @property
+    def round_trip_seconds(self) -> float:
+        """The time of the server's quickest response, which is mostly that of the network; 0 before the first."""
+        return self._round_trip_seconds or 0.0
 
     def now(self) -> float:
         """Return Unix time by the API server's clock; the local time until a response shows that they differ."""
@@ -252,10 +258,11 @@ class KubeClient:
         *,
         timeout_seconds: float,
         access: ScrapeAccess | None = None,
+        on_open: Callable[[], None] = lambda: None,
     ) -> bytes:
         """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`.
 
-        With ``access``, the request is one of HTTPS.
+        With ``access``, the request is one of HTTPS. ``on_open`` is called once the port-forward is set up.
         """
         try:
             from advisor.sources.kubernetes.api.port_forward import fetch_forwarded, make_upgrade_headers
@@ -269,6 +276,7 @@ class KubeClient:
         with self._open(request) as response, response:
             if response.status != HTTPStatus.SWITCHING_PROTOCOLS:
                 raise KubeError(f"{response.status}: the response is not a WebSocket", where=request.where)
+            on_open()
             return fetch_forwarded(response, port, path, request.where, access)
 
     def counts(self) -> RequestCounts:
@@ -343,6 +351,7 @@ class KubeClient:
             response = self._http.send(credential, request.path, request.parameters, request.headers, deadline)
             if not request.kind.endswith(_RELAYED_SUBRESOURCES):
                 self._clock.observe(response.headers.get("Date"), sent_at)
+                self._round_trip_seconds = min(self._round_trip_seconds or math.inf, time.monotonic() - sent_at)
             is_upgrade = response.status == HTTPStatus.SWITCHING_PROTOCOLS and "Upgrade" in request.headers
             if is_upgrade or HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
                 return response

@@ -1,5 +1,6 @@
 """Scrapes one Pod of the operator, through the API server's proxy or a port-forward."""
 
+import time
 from functools import partial
 from http import HTTPStatus
 from typing import Final
@@ -8,11 +9,12 @@ from advisor.model.inputs.source_data import ReadNote
 from advisor.model.inputs.source_data import Selection as SeriesSelection
 from advisor.sources.kubernetes.api.client import PORT_FORWARD_VERBS, KubeClient
 from advisor.sources.kubernetes.api.permissions import PROXY_RULE, describe_failure, format_rule, is_forbidden
-from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.api.reader import KubeError, SilenceError
 from advisor.sources.kubernetes.deployment import Pod
 from advisor.sources.kubernetes.kinds import PODS, Kind, Selection
 from advisor.sources.kubernetes.operators import InstalledOperator
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
+from advisor.sources.metrics.pacing import TIMEOUT_SECONDS, ScrapeAttempt
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.text.json_text import decode_json
 
@@ -22,8 +24,6 @@ _RULES: Final = {
     _PORT_FORWARD: format_rule(PODS, ", ".join(PORT_FORWARD_VERBS), "portforward"),
 }
 _FIRST_TIMEOUT_SECONDS: Final = 1.0
-"""The proxy hangs where a firewall keeps the control plane from the Pod's port, so its first request is short."""
-_TIMEOUT_SECONDS: Final = 10.0
 _CONTAINER_SERIES: Final = (b"container_cpu_", b"container_memory_working_set_bytes")
 _NODES: Final = Kind(name="Node", group="", plural="nodes")
 
@@ -41,7 +41,11 @@ def make_target_samples(operator: InstalledOperator, pod: str, *, is_up: bool) -
 
 
 class PodMetrics:
-    """The metrics of one Pod, and those of its container from the kubelet."""
+    """The metrics of one Pod, and those of its container from the kubelet.
+
+    Attributes:
+        last_attempt: the request with which the last scrape has ended.
+    """
 
     def __init__(
         self,
@@ -59,30 +63,50 @@ class PodMetrics:
         # In the order in which they are tried. The proxy neither verifies a Pod's certificate nor passes a token on.
         self._routes = [_PROXY, _PORT_FORWARD] if access is None else [_PORT_FORWARD]
         self._errors: dict[str, KubeError] = {}  # the last one of each route
+        self._has_checked_proxy = False
+        self._sent_at: float | None = None  # of the running request, once it may have reached the Pod
         self._node = ""
         self._container_lines: list[bytes] = []  # not yet added to a scrape
         self._container_error: KubeError | None = None
         self._has_container_figures = False
         self._malformed = 0
+        self.last_attempt = ScrapeAttempt(began=time.monotonic(), seconds=0.0)
         self.succeeded = 0
         self.failed = 0
 
     def scrape(self) -> tuple[float, Exposition | None]:
-        """Return the time of a scrape, and its samples if any route works."""
+        """Return the time of a scrape, and its samples if any route works.
+
+        After a refusal the next route is tried immediately. After an abandoned request the operator may still be
+        working on it, so the next route has to wait for the next scrape.
+        """
+        at = self._client.now()
+        self.last_attempt = ScrapeAttempt(began=time.monotonic(), seconds=0.0)
         for route in tuple(self._routes):
             if route in self._errors and is_forbidden(self._errors[route]):
                 continue
-            began = self._client.now()
-            try:
-                exposition = self._parse(self._fetch(route))
-            except KubeError as error:
-                self._errors[route] = error
-                self._routes = [*(other for other in self._routes if other != route), route]
-            else:
+            at = self._client.now()
+            self.last_attempt = self._try_route(route)
+            if self.last_attempt.exposition is not None:
                 self.succeeded += 1
-                return began, exposition
+                return at, self.last_attempt.exposition
+            self._routes = [*(other for other in self._routes if other != route), route]
+            if self.last_attempt.is_abandoned:
+                break
         self.failed += 1
-        return self._client.now(), None
+        return at, None
+
+    def take_container_samples(self) -> Exposition:
+        """Return the container's figures that `read_container` has read since the last call."""
+        lines, self._container_lines = self._container_lines, []
+        parser = ExpositionParser(self._selection, self._pod)
+        try:
+            parser.feed(b"".join(lines))
+            exposition = parser.finish()
+        except UnusableExpositionError:
+            return Exposition([], {}, 0, ended=True)
+        self._malformed += exposition.malformed
+        return exposition
 
     def read_container(self) -> bool:
         """Read CPU throttling and memory for the next scrape; return whether another attempt makes sense."""
@@ -132,24 +156,61 @@ class PodMetrics:
             for route, error in errors.items()
         )
 
+    def _try_route(self, route: str) -> ScrapeAttempt:
+        began, self._sent_at = time.monotonic(), None
+        try:
+            text = self._fetch(route)
+            seconds = self._measure_request()
+            exposition = self._parse(text)
+        except KubeError as error:
+            self._errors[route] = error
+            return ScrapeAttempt(began=began, seconds=0.0 if is_forbidden(error) else self._measure_request())
+        return ScrapeAttempt(began=began, seconds=seconds, exposition=exposition, size_bytes=len(text))
+
+    def _note_sent(self) -> None:
+        self._sent_at = time.monotonic()
+
+    def _measure_request(self) -> float:
+        """Return how long the Pod may have worked on the running request: its time without the way to the cluster."""
+        if self._sent_at is None:
+            return 0.0
+        return max(0.0, time.monotonic() - self._sent_at - self._client.round_trip_seconds)
+
     def _fetch(self, route: str) -> bytes:
         namespace, port = self._operator.namespace, self._operator.metrics_port
         if route == _PORT_FORWARD:
             return self._client.get_forwarded(
-                namespace, self._pod, port, "/metrics", timeout_seconds=_TIMEOUT_SECONDS, access=self._access
+                namespace,
+                self._pod,
+                port,
+                "/metrics",
+                timeout_seconds=TIMEOUT_SECONDS,
+                access=self._access,
+                on_open=self._note_sent,
             )
-        path = f"{PODS.path(namespace, self._pod)}:{port}/proxy/metrics"
-        seconds = _TIMEOUT_SECONDS if self.succeeded or self.failed else _FIRST_TIMEOUT_SECONDS
-        return self._client.get_text(path, "Pod/proxy", timeout_seconds=seconds)
+        root = f"{PODS.path(namespace, self._pod)}:{port}/proxy/"
+        if not self._has_checked_proxy:
+            self._has_checked_proxy = True
+            self._check_proxy(root)
+        self._note_sent()
+        return self._client.get_text(f"{root}metrics", "Pod/proxy", timeout_seconds=TIMEOUT_SECONDS)
+
+    def _check_proxy(self, root: str) -> None:
+        """Raise a KubeError if the proxy is forbidden or hangs.
+
+        It hangs where a firewall keeps the control plane from the Pod's port. A scrape could not tell that from a slow
+        operator, so the check asks for a page that does not exist, which costs the operator nothing.
+        """
+        try:
+            self._client.get_text(root, "Pod/proxy", timeout_seconds=_FIRST_TIMEOUT_SECONDS)
+        except KubeError as error:
+            if isinstance(error, SilenceError) or is_forbidden(error):
+                raise
 
     def _parse(self, text: bytes) -> Exposition:
         parser = ExpositionParser(self._selection, self._pod)
         try:
             parser.feed(text)
-            # Validate the Pod's text first: with the container's figures, any response would look like a scrape.
-            parser.finish()
-            lines, self._container_lines = self._container_lines, []
-            parser.feed(b"".join((b"\n", *lines)))
             exposition = parser.finish()
         except UnusableExpositionError as error:
             raise KubeError(str(error), status=HTTPStatus.BAD_GATEWAY) from error

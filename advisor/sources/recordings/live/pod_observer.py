@@ -2,7 +2,7 @@
 
 import math
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -12,7 +12,8 @@ from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.kubernetes.operators import InstalledOperator, read_again
 from advisor.sources.kubernetes.pod_log import LogSource
-from advisor.sources.metrics.exposition_parser import Exposition
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
+from advisor.sources.metrics.pacing import PacingRules, ScrapePacer
 from advisor.sources.metrics.scraping import ScrapePlan
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.live.container_log import ContainerLog
@@ -24,14 +25,23 @@ _CONTAINER_SECONDS: Final = 10.0
 _PUNCTUAL_SHARE: Final = 0.05
 _MIN_PAUSE_SHARE: Final = 0.25
 """Shares of the interval; the second is the larger, so that two scrapes never get the same time."""
+_UNLIMITED_CORES: Final = 1.0
+"""The pacer takes an operator without a CPU limit for one with this limit."""
 
 
 class Scrape(NamedTuple):
-    """One attempt to scrape a Pod; a failed one has only ``up`` and the limits."""
+    """One attempt to scrape a Pod; a failed one has only ``up``, the limits and the container's figures.
+
+    Attributes:
+        durations: the sample of its duration, unless it was refused.
+        pace: what to tell the user if it was over the budget.
+    """
 
     time: float
     exposition: Exposition
     is_up: bool
+    durations: Sequence[Sample] = ()
+    pace: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,11 +60,15 @@ class ScrapeSchedule:
         tick = self.start_time + round((at - self.start_time) / self.plan.interval) * self.plan.interval
         return round(tick if abs(at - tick) <= _PUNCTUAL_SHARE * self.plan.interval else at, 3)
 
-    def get_pause_seconds(self) -> float | None:
-        """Return the time until the next tick, None after the last one."""
-        elapsed = time.monotonic() - self.start_monotonic
-        tick = math.floor(elapsed / self.plan.interval + _MIN_PAUSE_SHARE) + 1
-        return None if tick >= self.plan.ticks else tick * self.plan.interval - elapsed
+    def get_pause_seconds(self, began: float, pacer: ScrapePacer) -> float | None:
+        """Return the time until the scrape after one that began at a monotonic time; None after the last."""
+        plan, elapsed = self.plan, time.monotonic() - self.start_monotonic
+        last_tick = round((began - self.start_monotonic) / plan.interval)
+        paced_tick = plan.find_next_tick(last_tick, pacer)
+        if paced_tick is None:
+            return None
+        tick = max(paced_tick, math.floor(elapsed / plan.interval + _MIN_PAUSE_SHARE) + 1)
+        return None if tick >= plan.ticks else tick * plan.interval - elapsed
 
 
 class PodObserver:
@@ -71,6 +85,7 @@ class PodObserver:
         self.log = ContainerLog(client, LogSource(pod, operator.container), log_path, self._wait)
         self.is_gone = False
         self.is_scraping = True
+        self.answer_seconds = 0.0  # of the last scrape that was answered
 
     def start(self, schedule: ScrapeSchedule, *, is_replacement: bool) -> None:
         """Start; a Pod that replaces another may have other settings, so these are read again."""
@@ -98,18 +113,32 @@ class PodObserver:
             self._client, self.operator, self.pod.name, schedule.selection, schedule.access
         )
         self._tasks.start(lambda: self._follow_container(metrics))
+        pacer = ScrapePacer(PacingRules.starting_at(schedule.plan.interval))
         pause_seconds: float | None = 0.0
         while pause_seconds is not None and not self._wait(pause_seconds):
-            at, exposition = metrics.scrape()
-            is_up = exposition is not None
-            exposition = exposition or Exposition([], {}, 0, ended=True)
-            exposition.samples.extend(make_target_samples(self._apply_pod_limits(), self.pod.name, is_up=is_up))
-            schedule.deliver(Scrape(schedule.align(at), exposition, is_up))
-            pause_seconds = schedule.get_pause_seconds()
+            scrape = self._scrape_once(schedule, metrics, pacer)
+            schedule.deliver(scrape)
+            pause_seconds = schedule.get_pause_seconds(metrics.last_attempt.began, pacer)
             if pause_seconds is None and not self.has_first_scrapes:
                 # The first scrape took all the time, and a rate takes two.
                 pause_seconds = schedule.plan.interval
         self.is_scraping = False
+
+    def _scrape_once(self, schedule: ScrapeSchedule, metrics: PodMetrics, pacer: ScrapePacer) -> Scrape:
+        at, answer = metrics.scrape()
+        attempt, operator, name = metrics.last_attempt, self._apply_pod_limits(), self.pod.name
+        pacer.set_cpu_limit(operator.limits.get("cpu") or _UNLIMITED_CORES)
+        pacer.charge(attempt)
+        exposition = metrics.take_container_samples()
+        if answer is not None:
+            self.answer_seconds = attempt.seconds
+            exposition = answer._replace(
+                samples=[*answer.samples, *exposition.samples], types=answer.types | exposition.types
+            )
+        is_up = answer is not None
+        exposition.samples.extend(make_target_samples(operator, name, is_up=is_up))
+        pace = schedule.plan.describe_pace(pacer, f"the Pod {name}") if pacer.is_over_budget else ""
+        return Scrape(schedule.align(at), exposition, is_up, attempt.list_duration_samples(name), pace)
 
     def _apply_pod_limits(self) -> InstalledOperator:
         """Return the operator with its Pod's limits, since a LimitRange adds those that the Deployment lacks."""
