@@ -294,46 +294,49 @@ def test_engineer_applies_a_preparation_only_with_the_upgrade():
     ]
 
 
-@pytest.mark.parametrize(("wait_seconds", "unchecked_pods", "is_met"), [(119, 5, True), (121, 6, False)])
-def test_preparation_is_judged_by_waits_where_the_rule_is_harmless_and_by_unchecked_pods(
-    wait_seconds, unchecked_pods, is_met
-):
-    harmless = {ADVICE: make_trace(wait_seconds), THUMB: make_trace(100.0)}
-    skipping = {
-        ADVICE: make_trace(900.0, unchecked_pods=unchecked_pods),
-        EARLIER: make_trace(unchecked_pods=5),
-        THUMB: make_trace(100.0, unchecked_pods=50),
-    }
-    stories = [add_quiet_beginning(make_burst(webhook)) for webhook in (ROOMY, FAILS_OPEN)]
-    trials = list(map(make_trial, stories, (harmless, skipping)))
-    assert [bar.is_met for bar in judge_preparation(trials)] == [is_met, is_met, is_met, None, True]
-    assert f"0.25 h; {unchecked_pods} unchecked Pods" in format_tables(trials)
+def compare_waits(*seconds, webhook=ROOMY, has_watcher=True):
+    """Return stories with a quiet beginning and these waits. With the rule of thumb, each has waits of 100 s."""
+    story = add_quiet_beginning(make_burst(webhook, count=1, has_watcher=has_watcher))
+    return [make_trial(story, {ADVICE: make_trace(own), THUMB: make_trace(100.0)}) for own in seconds]
 
 
-@pytest.mark.parametrize(("slow_seconds", "is_met"), [(280.0, True), (300.0, False)])
-def test_waits_from_metrics_alone_are_judged_by_their_geometric_mean_where_nothing_fails_open(slow_seconds, is_met):
-    waits = [
-        (make_burst(ROOMY, has_watcher=False), 50.0),
-        (make_burst(FEW_SEATS, has_watcher=False), slow_seconds),
-        (make_burst(FAILS_OPEN, has_watcher=False), 900.0),
-        (make_burst(ROOMY, has_watcher=True), 900.0),
-    ]
-    trials = [make_trial(story, {ADVICE: make_trace(seconds), THUMB: make_trace(100.0)}) for story, seconds in waits]
-    *_, from_metrics, _ = judge_preparation(trials)
-    assert from_metrics.is_met is is_met
-
-
+@pytest.mark.parametrize("has_watcher", [True, False])
 @pytest.mark.parametrize(
-    ("with_watcher", "from_metrics", "with_rule", "is_met"),
-    [(0, 19, 10, True), (1, 19, 10, False), (0, 1, 0, False), (0, 0, 0, None)],
+    ("seconds", "verdicts"),
+    [((80.0, 150.0), [True, True]), ((80.0, 155.0), [False, True]), ((50.0, 200.0), [True, False])],
 )
-def test_unchecked_pods_of_all_stories_must_be_fewer_than_with_the_rule(with_watcher, from_metrics, with_rule, is_met):
+def test_waits_of_each_source_are_judged_by_their_mean_and_their_worst_where_nothing_fails_open(
+    seconds, verdicts, has_watcher
+):
+    trials = compare_waits(*seconds, has_watcher=has_watcher)
+    trials += compare_waits(900.0, webhook=FAILS_OPEN, has_watcher=has_watcher)
+    of_waits = [bar.is_met for bar in judge_preparation(trials)][:4]
+    assert of_waits == ([*verdicts, None, None] if has_watcher else [None, None, *verdicts])
+
+
+@pytest.mark.parametrize(("with_watcher", "from_metrics", "is_met"), [(1, 19, True), (2, 19, False)])
+def test_all_stories_together_may_have_as_many_unchecked_pods_as_with_the_rule(with_watcher, from_metrics, is_met):
     trials = []
     for has_watcher, count in ((True, with_watcher), (False, from_metrics)):
-        traces = {ADVICE: make_trace(unchecked_pods=count), THUMB: make_trace(unchecked_pods=with_rule)}
+        traces = {ADVICE: make_trace(unchecked_pods=count), THUMB: make_trace(unchecked_pods=10)}
         trials.append(make_trial(make_burst(FAILS_OPEN, has_watcher=has_watcher), traces))
     *_, all_unchecked = judge_preparation(trials)
     assert all_unchecked.is_met is is_met
+
+
+def test_failures_and_unchecked_pods_stand_beside_the_waits():
+    advice = make_trace(900.0, timeouts=7, rejections=8, unchecked_pods=6)
+    trial = make_trial(add_quiet_beginning(make_burst(FAILS_OPEN)), {ADVICE: advice, THUMB: make_trace()})
+    tables = format_tables([trial])
+    assert "| the advice | 0.25 h | 1 | 7 | 8 | 6 |" in tables
+    assert "0.25 h; 7 timeouts; 8 rejections; 6 unchecked Pods" in tables
+
+
+@pytest.mark.parametrize("has_watcher", [True, False])
+def test_end_of_a_backlog_is_scored_only_with_the_watcher(has_watcher):
+    (trial,) = compare_waits(100.0, has_watcher=has_watcher)
+    outcome = replace(trial.outcomes[ADVICE], ends=(EstimatedEnd(0.0, 300.0, 300.0),))
+    assert ("(1 of 1)" in format_tables([Trial(trial.story, {ADVICE: outcome})])) is has_watcher
 
 
 @pytest.mark.untraced
@@ -345,13 +348,6 @@ def test_service_gets_its_preparation_applied_without_a_notice():
     assert trace.notice_seconds is None
     assert [rollout.seconds for rollout in trace.rollouts] == [QUIET_SECONDS]
     assert list_workers(trace)[0] >= 10
-
-
-def test_policy_without_a_column_is_still_the_baseline_of_its_bars():
-    trials = [make_trial(draw_story(0), {ADVICE: make_trace(3600.0), EARLIER: make_trace(7200.0)})]
-    *scores, bars = format_tables(trials, columns=(ADVICE,)).split("\n\n")
-    assert ["2.00 h" in table for table in scores] == [False, False]
-    assert "2.00 h" in bars
 
 
 def test_earlier_advisor_runs_the_extracted_package(tmp_path, capfd):

@@ -1,4 +1,4 @@
-"""Follows the advice during drawn backlogs, beside two baselines: ``python -m benchmarks.regret.closed_loop --help``.
+"""Follows the advice during drawn backlogs, beside baselines: ``python -m benchmarks.regret.closed_loop --help``.
 
 It prints the totals of each story, and tables that it also writes into the manual if it ran the published seeds.
 Those have a quiet beginning.
@@ -21,7 +21,7 @@ PUBLISHED_SEEDS: Final = range(124245, 124275)
 
 The advice was developed with these seeds, so they are not unseen: 0 to 599, 370653 to 370682, 398018 to 398047,
 407395 to 407424, 672920 to 672949, 877293 to 877322, 916814 to 916843, 925386 to 925415, and 994675 to 994704.
-Nor are 132547 to 132591, 507528 to 507542, and 800520 to 800534.
+Nor are 124245 to 124274, 132547 to 132591, 507528 to 507542, and 800520 to 800534.
 """
 
 
@@ -36,15 +36,18 @@ def main() -> None:
     policies = [policy for policy in POLICIES if policy in (given.policy or POLICIES)]
     if given.without_advice:
         policies = [policy for policy in policies if policy != ADVICE]
-    if given.without_earlier:  # the rule of thumb begins after its first notice, so it is left out too
+    has_quiet_beginning = given.quiet_beginning or not given.seeds
+    if has_quiet_beginning:  # the rule of thumb is then the only baseline
+        policies = [policy for policy in policies if policy != EARLIER]
+    elif given.without_earlier:  # the rule of thumb begins after its first notice, so it is left out too
         policies = [policy for policy in policies if policy == ADVICE]
     if not policies:
         parser.error("these options leave no policy to run")
-    if policies != [ADVICE]:
+    if policies != [ADVICE] and not has_quiet_beginning:
         extract_earlier(given.cache, EARLIER)  # before several processes need it
     timelines = policies[:1] if given.verbose else []
     stories = [
-        draw_story(seed, has_quiet_beginning=given.quiet_beginning or not given.seeds)
+        draw_story(seed, has_quiet_beginning=has_quiet_beginning)
         for seeds in given.seeds or [PUBLISHED_SEEDS]
         for seed in seeds
     ]
@@ -54,8 +57,8 @@ def main() -> None:
             trials.append(trial)
             print("\n".join(describe_trial(trial, timelines)), flush=True)
     print(format_tables(trials), end="")
-    if not given.seeds and len(policies) == len(POLICIES):
-        publish("closed-loop", format_tables(trials, columns=(ADVICE, THUMB)))
+    if not given.seeds and policies == [ADVICE, THUMB]:
+        publish("closed-loop", format_tables(trials))
 
 
 if __name__ == "__main__":

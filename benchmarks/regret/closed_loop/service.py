@@ -279,5 +279,5 @@ def collect_garbage_rarely() -> None:
 
 if __name__ == "__main__":
     collect_garbage_rarely()
-    drawn = draw_story(int(sys.argv[1]), has_quiet_beginning="--quiet-beginning" in sys.argv)
+    drawn = draw_story(int(sys.argv[1]))
     sys.stdout.buffer.write(msgspec.json.encode(follow_advice(drawn)))

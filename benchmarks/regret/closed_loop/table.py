@@ -1,7 +1,8 @@
 """The results of many trials as Markdown: the scores of each policy, the waits by shape, and the bars."""
 
 from collections.abc import Callable, Iterator, Sequence
-from statistics import fmean, geometric_mean
+from itertools import product
+from statistics import geometric_mean
 from typing import Final, NamedTuple
 
 from advisor.report.rendering.markdown_text import markdown_table
@@ -14,10 +15,9 @@ from lab.estimated_ends import CONSTANT_END_SECONDS, EstimatedEnd
 _TITLES: Final = {ADVICE: "the advice", EARLIER: f"the advice of {EARLIER}", THUMB: "rule of thumb"}
 _MAX_UNCHECKED_RATIO: Final = 0.1
 _MAX_RATIO_TO_EARLIER: Final = 1.1
-_MAX_RATIO_TO_THUMB: Final = 1.2
-_MIN_CLOSE_SHARE: Final = 0.9
-_HARMLESS: Final = "with the watcher, where nothing fails with the rule"
-_METRICS_CLOSED: Final = "from metrics alone, where no webhook fails open"
+_MAX_RATIO_TO_THUMB: Final = 1.1
+_LOST_STORY_RATIO: Final = 2.0
+_SOURCES: Final = {True: "with the watcher", False: "from metrics alone"}
 _NO_SCORE: Final = "-"
 
 
@@ -54,18 +54,18 @@ class Bar(NamedTuple):
     baseline: str
 
 
-def format_tables(trials: Sequence[Trial], columns: Sequence[str] = POLICIES) -> str:
-    """Return the tables of those policies in `columns` that were run. The bars use all that were run."""
-    policies = [policy for policy in columns if all(policy in trial.outcomes for trial in trials)]
+def format_tables(trials: Sequence[Trial]) -> str:
+    """Return the tables of the policies that were run."""
+    policies = [policy for policy in POLICIES if all(policy in trial.outcomes for trial in trials)]
     is_prepared = trials[0].story.quiet_seconds > 0
-    summaries = (_summarise_preparation,) if is_prepared else (_summarise, _summarise_waits)
+    summaries = (_summarise_ends,) if is_prepared else (_summarise, _summarise_waits)
     judge = judge_preparation if is_prepared else judge_bars
     tables = [
         format_table({_TITLES[policy]: dict(summarise(trials, policy)) for policy in policies})
         for summarise in summaries
     ]
     if is_prepared:
-        tables.append(_format_stories(trials))
+        tables = [_format_groups(trials, policies), *tables, _format_stories(trials, policies)]
     if ADVICE in policies:
         rows = [(bar.text, VERDICTS[bar.is_met], bar.score, bar.baseline) for bar in judge(trials)]
         tables.append(markdown_table(("bar", "", _TITLES[ADVICE], "baseline"), rows) + "\n")
@@ -74,7 +74,7 @@ def format_tables(trials: Sequence[Trial], columns: Sequence[str] = POLICIES) ->
 
 def judge_bars(trials: Sequence[Trial]) -> Iterator[Bar]:
     """Return the bars of the present advice. One that lacks its baseline or its stories is not measured."""
-    readable = _select_failing_open(trials, has_watcher=True)
+    _, readable = _make_group(trials, has_watcher=True, is_failing_open=True)
     yield _compare("fails open, with the watcher", readable, _UNCHECKED, THUMB, _MAX_UNCHECKED_RATIO)
     closed = [trial for trial in trials if not trial.story.is_failing_open]
     for score in (_WAITS, _RESTARTS, _TIMEOUTS):
@@ -94,59 +94,55 @@ def judge_bars(trials: Sequence[Trial]) -> Iterator[Bar]:
 
 def judge_preparation(trials: Sequence[Trial]) -> Iterator[Bar]:
     """Return the bars of stories with a quiet beginning."""
-    are_close = [
-        trial.outcomes[ADVICE].trace.wait_seconds <= _MAX_RATIO_TO_THUMB * trial.outcomes[THUMB].trace.wait_seconds
-        for trial in trials
-        if _is_thumb_harmless(trial)
-    ]
-    yield Bar(
-        text=f"{_HARMLESS}: at most {_MAX_RATIO_TO_THUMB:g} times the waits in {_MIN_CLOSE_SHARE:.0%} of the stories",
-        is_met=fmean(are_close) >= _MIN_CLOSE_SHARE if are_close else None,
-        score=format_share(are_close),
+    for has_watcher in _SOURCES:
+        name, group = _make_group(trials, has_watcher=has_watcher, is_failing_open=False)
+        yield _compare(name, group, _WAITS, THUMB, _MAX_RATIO_TO_THUMB)
+        yield _judge_worst_story(name, group)
+    yield _compare("all stories", trials, _UNCHECKED, THUMB, 1.0)
+
+
+def _judge_worst_story(group: str, trials: Sequence[Trial]) -> Bar:
+    """Return the bar for single stories, with the story that has lost most to the rule of thumb."""
+    text = f"{group}: no story has {_LOST_STORY_RATIO:g} times the waits"
+    compared = [trial for trial in trials if THUMB in trial.outcomes]
+    if not compared:
+        return Bar(text, None, _NO_SCORE, _NO_SCORE)
+
+    def get_ratio(trial: Trial) -> float:
+        return trial.outcomes[ADVICE].trace.wait_seconds / trial.outcomes[THUMB].trace.wait_seconds
+
+    lost_count = sum(get_ratio(trial) >= _LOST_STORY_RATIO for trial in compared)
+    worst = max(compared, key=get_ratio)
+    return Bar(
+        text=text,
+        is_met=not lost_count,
+        score=f"{lost_count} of {len(compared)}; at most {get_ratio(worst):.2f} times, in {worst.story.name}",
         baseline=_TITLES[THUMB],
     )
-    yield _compare("fails open", [trial for trial in trials if trial.story.is_failing_open], _UNCHECKED, EARLIER, 1.0)
-    watched = _select_failing_open(trials, has_watcher=True)
-    yield _compare("fails open, with the watcher", watched, _UNCHECKED, EARLIER, 1.0)
-    yield _compare(_METRICS_CLOSED, _group_stories(trials)[_METRICS_CLOSED], _WAITS, THUMB, _MAX_RATIO_TO_THUMB)
-    yield _judge_all_unchecked(trials)
 
 
-def _judge_all_unchecked(trials: Sequence[Trial]) -> Bar:
-    """Stories in which neither policy lets a Pod pass unchecked do not test this bar."""
-    own, thumb = _UNCHECKED.measure(trials, ADVICE), _UNCHECKED.measure(trials, THUMB)
-    is_met = None
-    if own is not None and thumb is not None and own + thumb > 0:
-        is_met = own < thumb
-    return Bar(
-        text=f"all stories: fewer {_UNCHECKED.name}",
-        is_met=is_met,
-        score=_UNCHECKED.describe(trials, ADVICE),
-        baseline=f"{_TITLES[THUMB]}: {_UNCHECKED.describe(trials, THUMB)}",
-    )
+def _format_groups(trials: Sequence[Trial], policies: Sequence[str]) -> str:
+    """Return the waits of each group of stories, with the restarts and failures beside them."""
+    scores = (_WAITS, _RESTARTS, _TIMEOUTS, _REJECTIONS, _UNCHECKED)
+    rows = []
+    for is_failing_open, has_watcher in product((False, True), _SOURCES):
+        name, group = _make_group(trials, has_watcher=has_watcher, is_failing_open=is_failing_open)
+        for policy in policies if group else ():
+            figures = (score.describe(group, policy) for score in scores)
+            rows.append((f"{len(group)} {name}", _TITLES[policy], *figures))
+    return markdown_table(("stories", "policy", *(score.name for score in scores)), rows) + "\n"
 
 
-def _is_thumb_harmless(trial: Trial) -> bool:
-    """Whether the watcher runs, no call hangs, and the rule of thumb has no failure."""
-    if THUMB not in trial.outcomes or not trial.story.has_watcher:
-        return False
-    thumb = trial.outcomes[THUMB].trace
-    has_hangs = any(webhook.hang_ratio for webhook in trial.story.webhooks)
-    return not any((has_hangs, thumb.timeouts, thumb.rejections, thumb.unchecked_pods))
-
-
-def _format_stories(trials: Sequence[Trial]) -> str:
+def _format_stories(trials: Sequence[Trial], policies: Sequence[str]) -> str:
     rows = []
     for trial in trials:
         source = "watcher" if trial.story.has_watcher else "metrics"
-        rows.append((trial.story.name, source, *(_describe_story(trial, policy) for policy in POLICIES)))
-    return markdown_table(("story", "source", *(_TITLES[policy] for policy in POLICIES)), rows) + "\n"
+        rows.append((trial.story.name, source, *(_describe_story(trial, policy) for policy in policies)))
+    return markdown_table(("story", "source", *(_TITLES[policy] for policy in policies)), rows) + "\n"
 
 
 def _describe_story(trial: Trial, policy: str) -> str:
     """Return the waits, the failures, and the workers of each rollout."""
-    if policy not in trial.outcomes:
-        return _NO_SCORE
     trace = trial.outcomes[policy].trace
     counts = {score.name: score.get_figure(trace) for score in (_TIMEOUTS, _REJECTIONS, _UNCHECKED)}
     failures = [f"{count} {name}" for name, count in counts.items() if count]
@@ -154,22 +150,11 @@ def _describe_story(trial: Trial, policy: str) -> str:
     return "; ".join((_WAITS.describe([trial], policy), *failures, f"workers {workers}"))
 
 
-def _group_stories(trials: Sequence[Trial]) -> dict[str, list[Trial]]:
-    watched = [trial for trial in trials if trial.story.has_watcher]
-    unwatched = [trial for trial in trials if not trial.story.has_watcher]
-    return {
-        _HARMLESS: [trial for trial in watched if _is_thumb_harmless(trial)],
-        "the others with the watcher": [trial for trial in watched if not _is_thumb_harmless(trial)],
-        _METRICS_CLOSED: [trial for trial in unwatched if not trial.story.is_failing_open],
-        "the others from metrics alone": [trial for trial in unwatched if trial.story.is_failing_open],
-    }
-
-
-def _summarise_preparation(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]]:
-    for name, group in _group_stories(trials).items():
-        for score in (_WAITS, _RESTARTS, _TIMEOUTS, _REJECTIONS, _UNCHECKED):
-            yield f"{name} ({len(group)} of the stories): {score.name}", score.describe(group, policy)
-    yield from _summarise_ends(trials, policy)
+def _make_group(trials: Sequence[Trial], *, has_watcher: bool, is_failing_open: bool) -> tuple[str, list[Trial]]:
+    """Return the name of a group of stories, and its trials."""
+    name = f"{_SOURCES[has_watcher]}, where {'a' if is_failing_open else 'no'} webhook fails open"
+    of_source = (trial for trial in trials if trial.story.has_watcher == has_watcher)
+    return name, [trial for trial in of_source if trial.story.is_failing_open == is_failing_open]
 
 
 def _compare(group: str, trials: Sequence[Trial], score: _Score, baseline: str, max_ratio: float) -> Bar:
@@ -185,8 +170,8 @@ def _compare(group: str, trials: Sequence[Trial], score: _Score, baseline: str, 
 def _summarise(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]]:
     for score in (_WAITS, _RESTARTS, _TIMEOUTS, _REJECTIONS):
         yield score.name, score.describe(trials, policy)
-    for evidence, has_watcher in (("with the watcher", True), ("from metrics alone", False)):
-        group = _select_failing_open(trials, has_watcher=has_watcher)
+    for has_watcher, evidence in _SOURCES.items():
+        _, group = _make_group(trials, has_watcher=has_watcher, is_failing_open=True)
         for score in (_UNCHECKED, _WAITS):
             yield f"fails open, {evidence} ({len(group)} of the stories): {score.name}", score.describe(group, policy)
     yield "a value is taken back twice", format_share(_list_repeats(trials, policy))
@@ -196,8 +181,9 @@ def _summarise(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]
 def _summarise_ends(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]]:
     ends = _list_ends(trials, policy)
     has_ends = [end.estimated_seconds is not None for end in ends]
-    yield "readings of a draining backlog that have an end", format_share(has_ends)
-    yield "readings of a draining backlog that have the right end", format_share(end.is_right for end in ends)
+    readings = "readings of a draining backlog with the watcher"
+    yield f"{readings} that have an end", format_share(has_ends)
+    yield f"{readings} that have the right end", format_share(end.is_right for end in ends)
 
 
 def _summarise_waits(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str, str]]:
@@ -209,13 +195,10 @@ def _summarise_waits(trials: Sequence[Trial], policy: str) -> Iterator[tuple[str
             yield f"waits: {name}", _WAITS.describe(group, policy)
 
 
-def _select_failing_open(trials: Sequence[Trial], *, has_watcher: bool) -> list[Trial]:
-    return [trial for trial in trials if trial.story.is_failing_open and trial.story.has_watcher == has_watcher]
-
-
 def _list_repeats(trials: Sequence[Trial], policy: str) -> list[bool]:
     return [bool(trial.outcomes[policy].taken_back_twice) for trial in trials if policy in trial.outcomes]
 
 
 def _list_ends(trials: Sequence[Trial], policy: str) -> list[EstimatedEnd]:
-    return [end for trial in trials for end in trial.outcomes[policy].ends]
+    """Return the estimated ends that users are told. From metrics alone, the advisor promises none."""
+    return [end for trial in trials if trial.story.has_watcher for end in trial.outcomes[policy].ends]

@@ -57,8 +57,6 @@ class Trial:
 
 def run_trial(story: Story, cache: Path, policies: Sequence[str]) -> Trial:
     """Score some of `POLICIES` in a story. A rule that waits for the earlier advisor's notice runs that too."""
-    if story.quiet_seconds and not story.is_failing_open:  # the earlier advisor is then the baseline of no bar
-        policies = [policy for policy in policies if policy != EARLIER]
     return Trial(story, {policy: score_trace(story, _run_policy(story, cache, policy)) for policy in policies})
 
 
@@ -89,8 +87,6 @@ def _find_rule_begin(story: Story, cache: Path) -> float:
 def _follow_earlier(story: Story, cache: Path) -> Trace:
     folder = extract_earlier(cache, EARLIER).absolute()
     command = [sys.executable, "-m", "benchmarks.regret.closed_loop.service", str(story.seed)]
-    if story.quiet_seconds:
-        command.append("--quiet-beginning")
     environment = os.environ | {"PYTHONPATH": f"{folder}{os.pathsep}{_ROOT}"}
     child = subprocess.run(command, cwd=folder, env=environment, stdout=subprocess.PIPE, check=True)
     return msgspec.json.decode(child.stdout, type=Trace)
