@@ -31,6 +31,7 @@ from advisor.advice.action_details import (
     find_own_instruction,
     get_fixing_setting,
     get_lasting_incident,
+    get_present_slowdown,
     has_own_instruction,
     has_state,
     is_beyond_settings,
@@ -399,7 +400,7 @@ def decide_action(report: Report) -> Action:
     action = replace(action, holding=find_holding(report))
     if action.holding is Holding.FAULT:
         instruction, command = find_own_instruction(report)
-        action = replace(action, instruction=instruction, command=command)
+        action = replace(action, instruction=instruction, command=command, slowdown=get_present_slowdown(report))
     if action.other_settings is OtherSettings.PRESENT_BACKLOG:
         # The action now also asks for new settings. It must not say as well that no setting helps, or why one stays.
         action = replace(action, is_beyond_settings=False, explains_setting=False)

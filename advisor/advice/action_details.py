@@ -10,12 +10,13 @@ a *rule*, which says among other things which setting can fix the finding.
 
 from typing import Final
 
+from advisor.advice.values import lowers_workers
 from advisor.diagnosis.causes import is_scaling_up
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason
 from advisor.model.action import Action, ActionKind, Holding, OtherSettings
-from advisor.model.advice import Direction, HardLoad, RecommendationState, Status
-from advisor.model.finding import Severity
+from advisor.model.advice import Direction, HardLoad, RecommendationState, Slowdown, Status
+from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Incident
 from advisor.model.instructions import is_command, list_instructions
 from advisor.model.phase import PhaseKind
@@ -223,8 +224,9 @@ def classify_other_settings(action: Action, report: Report) -> OtherSettings | N
 def find_holding(report: Report) -> Holding | None:
     """Return what occupies the reconcile workers now, if the reader should look at that before changing a setting.
 
-    A `FAULT` is the slow head of a RayCluster that many RayJobs share, or calls that time out. More workers are only a
-    relief then. If the calls of a few objects time out, these objects say better where to look.
+    A `FAULT` is the slow head of a RayCluster that many RayJobs share, calls that time out, or an API server that has
+    become slower. More workers are only a relief then. If the calls of a few objects time out, these objects say better
+    where to look.
 
     The result is None if the problem is over or recovering, or if it began with a change of settings.
     """
@@ -235,11 +237,24 @@ def find_holding(report: Report) -> Holding | None:
         return None
     has_holders = incident is not None and bool(incident.holders)
     is_fault = first_finding.hotspot is not None or (first_finding.has_timeouts and not has_holders)
-    if is_fault and is_cause(first_finding):
+    if (is_fault and is_cause(first_finding)) or get_present_slowdown(report) is not None:
         return Holding.FAULT
     if incident is None or not has_holders:
         return None
     return _classify_holders(incident, report)
+
+
+def get_present_slowdown(report: Report) -> Slowdown | None:
+    """Return how much slower the API server has become, if that is the cause of an incident that lasts.
+
+    The result is None during a step back, which is no mere relief: it protects other clients, and so goes first.
+    """
+    incident = get_lasting_incident(report)
+    slowdown = None if report.recommendation is None else report.recommendation.slowdown
+    if incident is None or slowdown is None or lowers_workers(report.advice):
+        return None
+    is_cause_of_incident = report.findings[0].code is FindingCode.API_SERVER_SLOW and slowdown.time > incident.since
+    return slowdown if is_cause_of_incident else None
 
 
 def _classify_holders(incident: Incident, report: Report) -> Holding:

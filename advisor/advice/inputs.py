@@ -17,7 +17,7 @@ from advisor.advice.patches import Target
 from advisor.advice.search import Model
 from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.values import list_likely_cpu_limits
-from advisor.model.advice import Capacity, Cut, Day, JobRisk, MemoryKill, RolloutTrial
+from advisor.model.advice import Capacity, Cut, Day, JobRisk, MemoryKill, RolloutTrial, Slowdown
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Objective
 from advisor.model.inputs.change import get_new_values, get_old_values, has_added_workers
@@ -85,6 +85,8 @@ class AdviceInputs:
     trial: RolloutTrial | None = None
     # The capacity that the observations of the API server show (`advisor.advice.server`).
     capacity: Capacity | None = None
+    # Whether those observations show a server that has become slower. It is only passed on, and changes no value.
+    slowdown: Slowdown | None = None
     # What this observation shows of the platform's usual object; None if the operator is not KubeRay. `advise`
     # adds what earlier analyses have measured.
     costs: Costs | None = None

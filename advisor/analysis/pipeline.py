@@ -12,6 +12,7 @@ from advisor.advice.loads.findings import read_findings, settle_findings
 from advisor.advice.loads.kept import keep_episode
 from advisor.advice.patches import Target
 from advisor.advice.server.capacity import find_capacity
+from advisor.advice.server.slowdown import find_slowdown
 from advisor.advice.values import keep_settings, list_needed, select_unapplied
 from advisor.advice.webhook_rates import follow_inferred_webhooks, follow_webhook
 from advisor.analysis.diagnosing import Diagnosed, chart_delay, diagnose_input, list_operating_points
@@ -288,7 +289,7 @@ def _add_capacity(inputs: AdviceInputs, standing: "Standing") -> AdviceInputs:
 
     capacity = find_capacity(standing.server.rows, inputs.policy.write_limit_seconds)
     loads = [add_capacity(kept, capacity) for kept in inputs.loads]
-    return dataclasses.replace(inputs, loads=loads, capacity=capacity)
+    return dataclasses.replace(inputs, loads=loads, capacity=capacity, slowdown=find_slowdown(standing.server.rows))
 
 
 def _add_backlog(

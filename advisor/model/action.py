@@ -4,7 +4,7 @@ import enum
 
 import msgspec
 
-from advisor.model.advice import HardLoad
+from advisor.model.advice import HardLoad, Slowdown
 from advisor.model.finding import Question
 from advisor.model.reason import KnownBug
 
@@ -77,6 +77,7 @@ class Action(msgspec.Struct, frozen=True, kw_only=True):
     explains_setting: bool = False  # whether to add why ``setting`` gets no other value
     is_beyond_settings: bool = False  # whether no setting of the operator helps
     holding: Holding | None = None  # unless it is a fault, the objects are the holders of the leading incident
+    slowdown: Slowdown | None = None  # if the fault is an API server that has become slower
     other_settings: OtherSettings | None = None
 
     @property

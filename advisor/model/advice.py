@@ -369,6 +369,15 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
         return after.per_second * before.seconds
 
 
+class Slowdown(msgspec.Struct, frozen=True, kw_only=True):
+    """Pods that take longer than a queue of the operator's own Pods explains. Times are Unix seconds."""
+
+    quick_until: float  # the end of the last time in which they were quick
+    quick_seconds: float  # the usual time of a Pod then
+    time: float  # the end of the newest observation
+    seconds: float  # the usual time of a Pod in it
+
+
 class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
     """One time at which a load came, in Unix seconds, and how the operator served it."""
 
@@ -555,6 +564,7 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     awaits_backlog: bool = False  # whether the settings get time to show their effect on a backlog that they inherited
     trial: RolloutTrial | None = None  # of the last rollout, if that met a backlog or has ended failures
     capacity: Capacity | None = None  # of the API server; the bursts in ``loads`` that have met it repeat it
+    slowdown: Slowdown | None = None  # null unless the API server has become slower within the last day
     readiness: Readiness | None = None  # null for other operators than KubeRay, or if the workers were never seen
     # Settings for the reference burst, with their patches; null if there is nothing to apply, or other advice goes
     # first. In the state ``offered``, as for a stated burst, it is also the ``advice``.

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from advisor.advice.action import TABLE, asks_to_go_back, decide_action
 from advisor.advice.values import keep_settings
 from advisor.model.action import ActionKind, Situation
-from advisor.model.advice import Recommendation, RolloutTrial, Status, Writes, raise_setting
+from advisor.model.advice import Direction, Recommendation, RolloutTrial, Slowdown, Status, Writes, raise_setting
 from advisor.model.advice import RecommendationState as State
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.incident import Incident, Objective
@@ -23,10 +23,12 @@ from advisor.report.summary.recommendation_wording import describe_status
 from fakes.paths import ROOT
 from fakes.reports import example
 from tests.diagnosis.incident_cases import stated
+from tests.messages import Mentions
 
 KEPT = keep_settings({"concurrency": 2.0, "qps": 100.0, "cpu_cores": 0.015}, "the reason of a stored load")
 MORE_WORKERS = replace(KEPT, concurrency=raise_setting(2.0, 10.0, "all are busy"))
 MORE_CPU = replace(KEPT, cpu_cores=raise_setting(0.015, 0.5, "as before the change"))
+FEWER_WORKERS = replace(KEPT, concurrency=replace(MORE_WORKERS.concurrency, direction=Direction.LOWER, value=1.0))
 ASKING = {"status": Status.CHANGE, "needed": {"concurrency": 10.0}}
 
 
@@ -89,6 +91,34 @@ def test_action_is_to_wait_while_the_backlog_drains_or_new_settings_are_tried_or
     assert situations == [Situation.BACKLOG_DRAINS, Situation.SETTINGS_ON_TRIAL, Situation.NO_LONGER_LATE]
     assert all(describe_action(report).text.startswith("Wait") for report in reports)
     assert decide_action(add_outlook(make_report(), BacklogTrend.GROWS)).kind is ActionKind.FIND_OUT
+
+
+def add_slowdown(report, seconds_ago=0.0):
+    time = report.data_until - seconds_ago
+    slowdown = Slowdown(quick_until=time - 400.0, quick_seconds=0.1, time=time, seconds=3.0)
+    return replace(report, recommendation=replace(report.recommendation, slowdown=slowdown))
+
+
+def test_slowed_api_server_is_looked_at_first_and_more_workers_are_a_relief_without_delay():
+    advice = replace(MORE_WORKERS, timing="Restart now.")
+    report = make_report(FindingCode.API_SERVER_SLOW, "look at the webhooks", advice, has_backlog=True, **ASKING)
+    assert describe_action(report).text.startswith("Set --reconcile-concurrency")
+    step = describe_action(add_slowdown(report))
+    assert step.text == Mentions("slowed ... 3 s instead of 100 ms ... the webhooks ... from 2 to 10. Restart now.")
+    assert step.changes_settings
+
+
+@pytest.mark.parametrize(
+    ("code", "advice", "seconds_ago"),
+    [
+        pytest.param(FindingCode.API_SERVER_SLOW, MORE_WORKERS, 600.0, id="it was before the incident"),
+        pytest.param(FindingCode.CPU_LIMITED, MORE_CPU, 0.0, id="the incident has another cause"),
+        pytest.param(FindingCode.API_SERVER_SLOW, FEWER_WORKERS, 0.0, id="a step back goes first"),
+    ],
+)
+def test_slowdown_leaves_other_actions_as_they_are(code, advice, seconds_ago):
+    report = make_report(code, "look at it", advice, has_backlog=True, **ASKING)
+    assert describe_action(add_slowdown(report, seconds_ago)) == describe_action(report)
 
 
 def test_full_api_server_is_the_thing_to_fix():

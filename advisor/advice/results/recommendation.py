@@ -105,6 +105,7 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         awaits_backlog=inputs.is_measuring_rollout and state is not RecommendationState.GOING_BACK,
         trial=inputs.trial,
         capacity=inputs.capacity,
+        slowdown=inputs.slowdown,
         cut=inputs.cut,
         memory_kill=inputs.memory_kill,
         job_risk=inputs.job_risk,

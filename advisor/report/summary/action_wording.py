@@ -27,14 +27,22 @@ from typing import Final, NamedTuple
 from advisor.advice.action import decide_action
 from advisor.advice.loads.naming import format_time, name_load
 from advisor.model.action import Action, Holding, OtherSettings, Situation
-from advisor.model.advice import Advice, Direction, KnobAdvice
+from advisor.model.advice import Advice, Direction, KnobAdvice, Slowdown
 from advisor.model.finding import Question, Severity
-from advisor.model.formatting import capitalise, format_clock, format_instant, format_setting, uncapitalise
+from advisor.model.formatting import (
+    capitalise,
+    format_clock,
+    format_instant,
+    format_setting,
+    format_value,
+    uncapitalise,
+)
 from advisor.model.incident import Incident
 from advisor.model.inputs.change import ChangedSetting
 from advisor.model.reason import KnownBug, ObjectId
 from advisor.model.report import Report
 from advisor.model.setting_table import FLAG_SETTINGS, LIMITER_SETTINGS, SETTINGS, SettingName
+from advisor.model.signal import Unit
 from advisor.report.summary.incident_wording import name_holders
 
 _FIXED_TEXTS: Final = {
@@ -271,12 +279,23 @@ def _describe_other_settings(action: Action, report: Report) -> str:
 
 def _put_fault_first(worded: ActionText, action: Action, report: Report) -> ActionText:
     """Begin an action with the instruction to look at what has broken. New settings follow as a relief."""
-    if action.situation is Situation.FINDING_HAS_INSTRUCTION and not action.changes_settings:
-        return worded  # it already begins with that instruction
-    rest = worded.text
+    instruction = make_sentence(action.instruction)
     if action.changes_settings:
-        rest = f"As a relief, {describe_changes(report)}. {report.advice.timing}"
-    return worded._replace(text=f"{make_sentence(action.instruction)} {rest}".rstrip(), command=action.command)
+        text = f"{instruction} As a relief, {describe_changes(report)}. {report.advice.timing}"
+    elif action.situation is Situation.FINDING_HAS_INSTRUCTION:
+        text = worded.text  # it already begins with that instruction
+    else:
+        text = f"{instruction} {worded.text}"
+    return worded._replace(text=f"{_describe_slowdown(action.slowdown, report)} {text}".strip(), command=action.command)
+
+
+def _describe_slowdown(slowdown: Slowdown | None, report: Report) -> str:
+    """Ask what has slowed the API server, with the time from which to look for it; "" if nothing has."""
+    if slowdown is None:
+        return ""
+    now, before = (format_value(seconds, Unit.SECONDS) for seconds in (slowdown.seconds, slowdown.quick_seconds))
+    clock = format_clock(format_instant(slowdown.quick_until), report.data_until)
+    return f"Find out what has slowed the API server since {clock}: a Pod takes {now} instead of {before}."
 
 
 def _add_holders(worded: ActionText, holding: Holding, incident: Incident, report: Report) -> ActionText:

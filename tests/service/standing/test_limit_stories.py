@@ -7,6 +7,7 @@ from unittest import mock
 import pytest
 
 from advisor.model.inputs.policy import Policy
+from advisor.report.summary.action_wording import describe_action
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Workload
 from benchmarks.regret.admission import Webhook
@@ -61,3 +62,20 @@ def test_workers_for_a_burst_are_not_withdrawn_for_refusals_that_ended_before_it
     with mock.patch.object(run, "ApiServer", server), closing(ServedRun(story)) as served:
         served.run_until(1260)
         assert {reading.values.get("concurrency") for reading in served.readings if reading.seconds >= 1020} == {10}
+
+
+def test_slowed_server_is_to_be_looked_at_first_and_workers_follow_as_a_relief():
+    story = Story(
+        webhook=replace(ROOMY, seconds=0.1),
+        later_webhook=(240.0, replace(ROOMY, seconds=2.0)),
+        workload=make_stream(clusters_per_minute=150),
+        settings=OperatorSettings(concurrency=10, cpu_limit_cores=1.0),
+        has_watcher=False,
+    )
+    with closing(ServedRun(story)) as served:
+        served.run_until(330)
+        (begin,) = (notice for notice in served.notices if notice.kind == "new")
+        action = describe_action(served.report).text
+    assert begin.next_step.startswith("Find out what has slowed the API server")
+    assert action.startswith("Find out what has slowed the API server")
+    assert read_order(action)["concurrency"] > 10
