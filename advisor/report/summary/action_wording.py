@@ -150,7 +150,7 @@ def _describe_without_fix(action: Action, report: Report) -> str:
             return "Nothing." if report.preparation is None else "Nothing is urgent."
         case Situation.NO_LONGER_LATE if report.ongoing_incident is not None:
             clock = format_clock(format_instant(report.ongoing_incident.last_late), report.data_until)
-            return f"Wait for the incident's end: the last late request was served at {clock}."
+            return f"Wait for the incident's end: no request has been late since {clock}."
         case Situation.SETTINGS_ON_TRIAL:
             return f"Wait: {report.advice.concurrency.reason}."
         case Situation.SETTINGS_FORBIDDEN:

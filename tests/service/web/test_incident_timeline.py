@@ -34,7 +34,7 @@ def make_change(time):
 def test_change_before_an_incident_is_not_taken_for_the_rollout_in_it(rollout):
     recorded = RecordedIncident(operator="one", incident=make_incident(rollout))
     with World().app().test_request_context():
-        rows = make_timeline(recorded, (), [make_change(1075.0), make_change(940.0)], ()).rows
+        rows = make_timeline(recorded, [make_change(1075.0), make_change(940.0)], ()).rows
         assert [row[0] for row in rows if row[1] == "Rollout"] == [make_time_span(940.0), make_time_span(1060.0)]
 
 

@@ -2,7 +2,6 @@
 
 import re
 from itertools import accumulate
-from unittest import mock
 
 import pytest
 from msgspec.structs import replace
@@ -234,18 +233,26 @@ class TestIncidents:
         assert "QPS 100" in text.partition("## Timeline")[2].partition("\n## ")[0]
         assert "These are the 10 longest waits of 60" in text
 
-    @pytest.mark.parametrize(("is_cancelled", "ending"), [(False, "was served"), (True, "was given up")])
-    @pytest.mark.long
-    def test_request_that_was_deleted_before_it_was_served_was_given_up(self, is_cancelled: bool, ending: str) -> None:
-        world = make_world(PAST)
-        details = world.store.record.get_details(1)
-        requests = tuple(replace(late, is_cancelled=is_cancelled) for late in details.requests)
-        with mock.patch.object(
-            type(world.store.record), "get_details", return_value=replace(details, requests=requests)
-        ):
-            text = page(world, "/incidents/1").text
-        assert f"The last late request {ending}" in text
-        assert ("given up after" in text) is is_cancelled
+    @pytest.mark.parametrize("deleted_count", [0, 1, 5])
+    @pytest.mark.long_except("5")
+    def test_requests_that_were_given_up_are_counted_although_the_last_was_served(self, deleted_count: int) -> None:
+        requests = tuple(
+            Request(
+                kind=RequestKind.RAYJOB,
+                subject=f"RayJob team/job-{number}",
+                turns=((NOW - 500.0, NOW - 400.0 + number),),
+                is_cancelled=number < deleted_count,
+            )
+            for number in range(6)
+        )
+        world = World(kind="sidecar")
+        answer = RecentRequests(time=NOW, observed_since=NOW - 600.0, requests=requests)
+        world.store.record.save(world.store.record.load_follower("one", Objective()).add_requests(answer))
+        seen = page(world, "/incidents/1")
+        (end,) = (row[2] for row in seen.rows if row[1] == "End")
+        assert (f"{deleted_count} of 6" in end) == ("served" in end) == bool(deleted_count)
+        assert (f"{deleted_count} given up unserved" in seen.text) == bool(deleted_count)
+        assert seen.text.count("given up after") == deleted_count
 
     def test_incident_from_metrics_has_a_range_and_says_that_its_end_was_not_observed(self) -> None:
         world = make_world()

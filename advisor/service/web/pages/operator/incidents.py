@@ -62,6 +62,10 @@ from advisor.service.web.pages.parts.worker_time import list_time_sections
 from advisor.service.web.request_args import MAX_DIGITS, abort_if_unknown, get_page, make_pager
 
 REQUEST_HEADS: Final = ("object", "kind", "request", "since", "delay")
+_DEFINITION: Final = (
+    "An incident is a time in which requests waited longer than the objective allows, the operator was down, or its "
+    "delay failed a job or starved a running object."
+)
 _PAGE_ROWS: Final = 50
 _OPEN_REQUESTS: Final = 10
 _MAX_EVIDENCE: Final = 3
@@ -94,7 +98,7 @@ def make_list_view(service: Service) -> View:
     content = [
         make_incident_list(incidents, has_operators=name is None),
         make_pager(page, count, lambda number: url_for("pages.incidents", operator=name, namespace=team, page=number)),
-        Paragraph("An incident is a time in which requests waited longer than the objective allows.", is_note=True),
+        Paragraph(_DEFINITION, is_note=True),
     ]
     return View(
         title=f"Incidents of {name}" if name else "Incidents",
@@ -183,7 +187,7 @@ def make_view(service: Service, number: int) -> View:
         *list_harm_sections(details.harms),
         Section("Over time", [_draw(service, recorded, details, changes)], "charts", "two-thirds plots stacked"),
         Section("Cause", cause, "cause", "third"),
-        Section("Timeline", [make_timeline(recorded, details.requests, changes, deliveries)], "timeline"),
+        Section("Timeline", [make_timeline(recorded, changes, deliveries)], "timeline"),
         *list_time_sections(incident.worker_time),
         Section(
             "Who waited", list(_list_requests(recorded, details.requests)), "requests", "two-thirds" if teams else ""
@@ -240,8 +244,9 @@ def _list_tiles(recorded: RecordedIncident, deliveries: Sequence[Delivery]) -> I
         yield make_tile("waited", "Waited", "Not counted", "metrics show no single requests", "quarter")
         title = "Operator delay"
     else:
-        waiting = wording.count_waiting(incident)
-        yield make_tile("waited", "Waited", _count_late(incident), _name_teams(recorded) + waiting, "quarter")
+        given_up = f"; {incident.cancelled_count:,} given up unserved" if incident.cancelled_count else ""
+        note = _name_teams(recorded) + wording.count_waiting(incident) + given_up
+        yield make_tile("waited", "Waited", _count_late(incident), note, "quarter")
         title = "Median delay of late requests"
     yield make_tile("median", title, wording.format_delay(incident), f"the longest {longest}", "quarter")
     states = [sent.state for sent in deliveries]

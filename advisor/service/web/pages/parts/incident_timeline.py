@@ -8,7 +8,7 @@ from flask import url_for
 
 from advisor.model.formatting import capitalise, format_age
 from advisor.model.handover import USUAL_HANDOVER_SECONDS
-from advisor.model.incident import Incident, Request
+from advisor.model.incident import Incident
 from advisor.model.phase import IncidentPhase
 from advisor.model.signal import Window
 from advisor.report.charts import Mark
@@ -21,8 +21,6 @@ from advisor.service.web.pages.components import use_arrows
 
 _HEADS: Final = ("time", "event", "what happened", "advice at that time")
 _NOTICES: Final = {"new": "The begin", "worse": "A further action", "resolved": "The end", "past": "The incident"}
-_SAME_TIME_SECONDS: Final = 0.01
-"""Stored times are rounded."""
 _SIGHTING_SECONDS: Final = 900.0
 """A change of settings may be dated by the report that first showed it."""
 _AROUND_SECONDS: Final = 300.0
@@ -37,32 +35,31 @@ def mark_phases(incident: Incident) -> list[Mark]:
     ]
 
 
-def make_timeline(
-    recorded: RecordedIncident, requests: Sequence[Request], changes: Sequence[Change], deliveries: Sequence[Delivery]
-) -> Table:
-    """Build a row for each event; ``requests`` are the late ones that the record has kept."""
+def make_timeline(recorded: RecordedIncident, changes: Sequence[Change], deliveries: Sequence[Delivery]) -> Table:
+    """Build a row for each event."""
     incident = recorded.incident
     events = [*_list_rollouts(recorded, changes), *_list_phases(incident)]
     for sent in deliveries:
         text = f"{_NOTICES.get(sent.kind, sent.kind)}, to {sent.receiver}: {sent.state.value}."
         events.append((sent.time, ("Notice", text, "")))
     if incident.until is not None:
-        events.append((incident.until, ("End", _describe_end(recorded, requests), "")))
+        events.append((incident.until, ("End", _describe_end(recorded), "")))
     rows = [(make_time_span(time), *cells) for time, cells in sorted(events, key=itemgetter(0))]
     return Table("Timeline", _HEADS, rows)
 
 
-def _describe_end(recorded: RecordedIncident, requests: Sequence[Request]) -> str:
-    """Say how an incident ended. The record keeps only the longest waits, which need not include the last one."""
+def _describe_end(recorded: RecordedIncident) -> str:
+    """Say how an incident ended. A backlog also ends when users give up, which must not read as a recovery."""
     if recorded.ending is not Ending.OVER:
         return "The end was not observed."
-    end = recorded.incident.last_late
-    last = [late for late in requests if late.turns and late.turns[-1][1] >= end - _SAME_TIME_SECONDS]
-    if not last:
+    incident = recorded.incident
+    if not incident.cancelled_count:
         return "No request was late any more."
-    if all(late.is_cancelled for late in last):
-        return "The last late request was given up: its object was deleted or changed before the operator served it."
-    return "The last late request was served."
+    verb = "was" if incident.cancelled_count == 1 else "were"
+    return (
+        f"No request was late any more, but {incident.cancelled_count:,} of {incident.request_count:,} {verb} never "
+        "served: a request is given up when its object is deleted or changed."
+    )
 
 
 def _list_phases(incident: Incident) -> Iterator[tuple[float, Row]]:
