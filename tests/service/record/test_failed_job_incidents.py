@@ -109,6 +109,15 @@ def test_page_lists_all_failed_jobs_by_team_from_the_record_alone():
     assert "script" not in page.tags()
 
 
+@pytest.mark.parametrize(("hours_later", "is_linked"), [(1, True), (25, False)])
+def test_list_of_operators_links_to_the_failed_jobs_of_the_last_day(hours_later, is_linked):
+    world = follow([fail_job("team-a/train", 100)], until_seconds=200).world
+    world.now += 3600 * hours_later
+    world.analysed("eu", world.now)
+    page = ParsedPage(world.client().get("/").text)
+    assert ("/incidents/1" in page.hrefs()) == ("failed 1 RayJob" in page.text) == is_linked
+
+
 @pytest.mark.parametrize("address", ["/objects?q=train", "/objects/team-a/rayjob/train"])
 def test_deleted_job_is_found_with_the_command_for_its_true_result(address):
     job, other = fail_job("team-a/train", 100), fail_job("team-a/train-2", 100)

@@ -47,13 +47,13 @@ def describe_driver(key: KeyPast) -> Line:
         return ""
     driver = f", written by {', '.join(key.writers)}" if key.writers else ""
     driver = f", in a loop: {key.loop}" if key.loop else driver
+    # Its share of the whole period can be tiny, which would not explain why it is called hot.
+    peak = max(filter(None, key.shares), default=0.0)
+    at_peak = f"; its share reached {peak:.0%}" if peak > (key.busy_share or 0.0) else ""
     if key.hot_since is None:
-        # Its share of the whole period can be tiny, which would not explain why it was hot.
-        peak = max(filter(None, key.shares), default=0.0)
-        at_peak = f"; its share reached {peak:.0%}" if peak > (key.busy_share or 0.0) else ""
         return f"Was a hot key for {format_age(key.hot_seconds)}{driver}{at_peak}"
     since = " since before " if key.hot_throughout else " since "
-    return Span("Hot key", "stale"), since, make_minute_span(key.hot_since), driver
+    return Span("Hot key", "stale"), since, make_minute_span(key.hot_since), driver + at_peak
 
 
 def round_shares(shares: Sequence[float]) -> list[int]:
@@ -86,7 +86,8 @@ def make_key_table(history: KeyHistory, operator: str, span: TimeRange) -> Table
     if (rest := round(1.0 - sum(key.busy_share or 0.0 for key in shown), 4)) > 0.0:
         name, why = ("all other keys", "") if shown else ("all keys", "None stands out")
         rows.append((name, _draw_share(rest, "rest"), format_share(rest), why))
-    return Table("Keys", ("key", *_SHARE_HEADS, "why"), rows, (2,), style="bars")
+    heads = ("key", f"reconcile time in {format_age(history.window.seconds)}", "share", "why")
+    return Table("Keys", heads, rows, (2,), style="bars")
 
 
 def make_team_table(history: KeyHistory, operator: str) -> Table:

@@ -10,13 +10,16 @@ from msgspec.structs import replace
 from advisor.model.advice import DAY_SECONDS
 from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, format_age
+from advisor.model.harm import FAILED_JOB
 from advisor.model.incident import Delay, DelayOrigin
 from advisor.model.signal import Window
 from advisor.report.document_model import Chart, Line, Row, Span
 from advisor.report.rendering.html_renderer import render_line
 from advisor.report.rendering.markup import Markup, element
 from advisor.report.report_wording import format_preparation, format_setting_changes
+from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.incident_wording import format_share
+from advisor.service.record.values import RecordedIncident
 from advisor.service.state.collecting import COLLECTING, find_collecting
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds
 from advisor.service.state.service_state import Service
@@ -34,6 +37,7 @@ from advisor.service.web.pages.parts.incident_bars import draw_last_day
 from advisor.service.web.pages.parts.present_state import PresentState, describe_present
 
 _TREND_REPORTS: Final = 24
+_MAX_INCIDENTS: Final = 20
 _MIN_POINTS: Final = 2
 _MAX_OPERATORS: Final = 10_000
 _INVISIBLE_SHARE: Final = 0.01
@@ -77,6 +81,7 @@ class Trend(NamedTuple):
     line: Markup
     since: float | None
     delay: Delay | None = None  # of the last day
+    with_failed_jobs: RecordedIncident | None = None  # the latest such incident of that day
 
     @property
     def waits(self) -> list[float | None]:
@@ -148,11 +153,14 @@ class FleetRows:
         return known.cells
 
     def _make_trend(self, operator: str, report_id: int, reports: Sequence[RecentVerdict]) -> Trend:
-        last = self._service.store.record.list_incidents(operator, limit=1)
+        record, now = self._service.store.record, self._service.clock()
+        day = Window(now - DAY_SECONDS, now)
+        last = record.list_incidents(operator, limit=1)
         line = draw_sparkline([report.queue_wait_seconds for report in reports])
-        now, objective = self._service.clock(), self._service.options().objective
-        delay = self._service.store.record.read_share(operator, Window(now - DAY_SECONDS, now), objective)
-        return Trend(report_id, reports, line, last[0].incident.since if last else None, delay)
+        delay = record.read_share(operator, day, self._service.options().objective)
+        with_failed_jobs = filter(_has_failed_jobs, record.list_incidents(operator, day, limit=_MAX_INCIDENTS))
+        since = last[0].incident.since if last else None
+        return Trend(report_id, reports, line, since, delay, next(with_failed_jobs, None))
 
     def _describe(self, status: OperatorStatus, *, is_outdated: bool) -> PresentState:
         """Return the present state; cached, since that of a problem needs the whole report."""
@@ -181,6 +189,8 @@ class FleetRows:
         elif status.incident is not None:
             address = url_for("pages.incident", number=status.incident.id)
             finding = (state.headline, *_note(Span(f"incident {status.incident.id}", href=address)))
+        if status.incident is None and trend.with_failed_jobs is not None:
+            finding += _note(_link_failed_jobs(trend.with_failed_jobs))
         if outdated is None and verdict.blocked:
             finding += _note(link_blocked(status.operator, verdict))
         return [
@@ -193,6 +203,16 @@ class FleetRows:
             UNKNOWN if outdated else format_seconds(verdict.queue_wait_seconds_now),
             Chart(lambda: trend.line),
         ]
+
+
+def _has_failed_jobs(recorded: RecordedIncident) -> bool:
+    return any(harms.kind == FAILED_JOB for harms in recorded.incident.harms)
+
+
+def _link_failed_jobs(recorded: RecordedIncident) -> Span:
+    """Link to an incident that is over. Its jobs stay failed, so somebody still has to look at them."""
+    worst = describe_harms(recorded.incident)[0]
+    return Span(f"incident {recorded.id}: {worst.impact}", href=url_for("pages.incident", number=recorded.id))
 
 
 def _link_advice(row: ReportRow) -> Line:
