@@ -32,6 +32,7 @@ class Arrival:
     makes_job: bool = False  # whether a Kubernetes Job submits the RayJob (K8sJobMode), which is one more write
     is_shut_down: bool = False  # whether the end of the RayJob deletes its cluster (shutdownAfterJobFinishes)
     fails: bool = False  # whether the RayJob's program fails at its end, which is the same work for the operator
+    has_submitter_deadline: bool = False  # whether KubeRay fails the RayJob if it looks too long after the job's end
 
 
 @dataclass(frozen=True, slots=True)

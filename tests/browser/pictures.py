@@ -1,26 +1,35 @@
 """Screenshots for README and docs: of the demo, and of the pages that the walkthroughs write.
 
 ``make pictures`` writes them to docs/pictures; ``python -m tests.browser.pictures NAME...`` writes only those.
-The demo is live, so its details differ between runs.
+The demo's clock stands still for each picture, so a picture changes only with its page or the demo's history.
 """
 
-import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from playwright.sync_api import Page
+
+from advisor.cli.serving.demo_history import STORED_START
+from advisor.cli.serving.live_demo import OPENING_SECONDS, STORY, LiveDemo
+from advisor.cli.serving.past_service import FixedClock
 from fakes.paths import ROOT
-from fakes.waiting import HANG_SECONDS, until
 from tests.browser.chromium import Watch, launch_chromium, open_page
 from tests.docs.examples import run_section
-from tests.served import read_port
 
 PICTURES: Final = ROOT / "docs" / "pictures"
 _WALKTHROUGHS: Final = ROOT / "docs" / "walkthroughs"
 LARGEST_BYTES: Final = 200_000
-_DEMO: Final = (sys.executable, "-c", "from advisor.cli import main; main()", "demo", "--listen-port", "0")
+_STORY_START: Final = STORED_START + (13 * 24 + 10) * 3600.0
+"""A working day at ten in the morning."""
+
+
+def _get_end(chapter: str) -> float:
+    """Return the time of the story just before a chapter ends."""
+    return STORY.get_begin(STORY.get_number(chapter) + 1) - 1.0
 
 
 class Picture(NamedTuple):
@@ -30,14 +39,16 @@ class Picture(NamedTuple):
     width: int
     height: int
     walkthrough: str = ""
+    story_seconds: float = OPENING_SECONDS  # the moment of the demo that is shown
 
 
 SHOWN: Final = {
-    "page-fleet.png": Picture("/", 1440, 630),
-    "page-overview.png": Picture("/operators/kuberay", 1440, 940),
+    "page-fleet.png": Picture("/", 1440, 670),
+    "page-overview.png": Picture("/operators/kuberay", 1440, 960),
+    "page-failed-jobs.png": Picture("/incidents/3", 1440, 958, story_seconds=_get_end("fixed")),
     "page-incident.png": Picture("/incidents/2", 1440, 836),
-    "page-queues.png": Picture("/queues/kuberay", 1440, 950),
-    "page-advisory.png": Picture("/advisory/kuberay-staging", 1440, 950),
+    "page-queues.png": Picture("/queues/kuberay", 1440, 916, story_seconds=_get_end("hot key")),
+    "page-advisory.png": Picture("/advisory/kuberay", 1440, 630, story_seconds=_get_end("stream")),
     "page-changes.png": Picture("/changes/kuberay", 1440, 690),
     "outage.png": Picture("outage.html", 1200, 700, "night"),
     "new-finding.png": Picture("report.html", 1200, 480, "new-finding"),
@@ -45,37 +56,44 @@ SHOWN: Final = {
 
 
 def main(names: Sequence[str]) -> int:
-    wanted = {name: SHOWN[name] for name in names or SHOWN}
     PICTURES.mkdir(parents=True, exist_ok=True)
-    if of_demo := [name for name, picture in wanted.items() if not picture.walkthrough]:
-        _take_of_demo(of_demo)
-    for walkthrough in sorted({picture.walkthrough for picture in wanted.values()} - {""}):
-        with tempfile.TemporaryDirectory() as folder:
-            run_section((_WALKTHROUGHS / f"{walkthrough}.md").read_text(encoding="utf-8"), Path(folder))
-            _take([name for name in wanted if SHOWN[name].walkthrough == walkthrough], f"{Path(folder).as_uri()}/")
+    with launch_chromium() as browser, open_page(browser, Watch(), timezone_id="UTC", color_scheme="light") as page:
+        for name in names or SHOWN:
+            picture = SHOWN[name]
+            source = _run_walkthrough(picture.walkthrough) if picture.walkthrough else _open_demo(picture.story_seconds)
+            with source as address:
+                _take(page, name, address)
     return 0
 
 
-def _take_of_demo(names: Sequence[str]) -> None:
+@contextmanager
+def _open_demo(story_seconds: float) -> Iterator[str]:
+    """Serve the demo's history up to a time of its story, and yield the address."""
+    demo = LiveDemo(0, FixedClock(_STORY_START + story_seconds), story_seconds)
+    try:
+        demo.open()
+        yield demo.address.removesuffix("/")
+    finally:
+        demo.end()
+
+
+@contextmanager
+def _run_walkthrough(walkthrough: str) -> Iterator[str]:
+    """Run a walkthrough's commands, and yield the address of their folder."""
     with tempfile.TemporaryDirectory() as folder:
-        log = Path(folder) / "told"
-        with log.open("w") as file, subprocess.Popen(_DEMO, stderr=file, cwd=folder) as process:
-            try:
-                until(lambda: "simulated operators are live" in log.read_text(), 3 * HANG_SECONDS)
-                _take(names, f"http://127.0.0.1:{read_port(log)}")
-            finally:
-                process.terminate()
+        run_section((_WALKTHROUGHS / f"{walkthrough}.md").read_text(encoding="utf-8"), Path(folder))
+        yield f"{Path(folder).as_uri()}/"
 
 
-def _take(names: Sequence[str], address: str) -> None:
-    with launch_chromium() as browser, open_page(browser, Watch(), timezone_id="UTC", color_scheme="light") as page:
-        for name in names:
-            picture = SHOWN[name]
-            page.set_viewport_size({"width": picture.width, "height": picture.height})
-            page.goto(address + picture.path)
-            page.wait_for_load_state("networkidle")
-            page.screenshot(path=PICTURES / name)
-            sys.stderr.write(f"{name}: {(PICTURES / name).stat().st_size} bytes\n")
+def _take(page: Page, name: str, address: str) -> None:
+    picture = SHOWN[name]
+    page.set_viewport_size({"width": picture.width, "height": picture.height})
+    page.clock.set_fixed_time(_STORY_START + picture.story_seconds)
+    page.goto(address + picture.path)
+    page.wait_for_load_state("networkidle")
+    page.screenshot(path=PICTURES / name)
+    page.goto("about:blank")  # or the page would ask a demo that has ended for news
+    sys.stderr.write(f"{name}: {(PICTURES / name).stat().st_size} bytes\n")
 
 
 if __name__ == "__main__":

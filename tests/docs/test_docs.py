@@ -94,6 +94,12 @@ def test_each_exit_code_is_documented() -> None:
     assert rows == {0, FOUND, entry.INTERRUPTED, entry.READER_LEFT, entry.TERMINATED, *tree}
 
 
+def test_the_readme_has_the_measured_numbers_of_failed_jobs() -> None:
+    quoted = re.findall(r"\*\*(\d+ of \d+)\*\*", (ROOT / "README.md").read_text(encoding="utf-8"))
+    measured = re.findall(r"\| (\d+ of \d+) \|", read_section("accuracy", "failures-by-a-late-operator"))
+    assert quoted[:2] == measured != []
+
+
 def test_the_readme_shows_demo_and_test() -> None:
     found = re.findall(r"^make ([a-z-]+)", (ROOT / "README.md").read_text(encoding="utf-8"), re.MULTILINE)
     assert {"demo", "test"} <= set(found)

@@ -3,7 +3,7 @@ from dataclasses import replace
 import pytest
 
 from advisor.simulator.parameters import Faults
-from advisor.simulator.workload import Arrival, Deletion, Existing, Workload
+from advisor.simulator.workload import Arrival, Deletion, Existing, Restart, Workload
 from advisor.simulator.world.cluster_owners import Phase
 from tests.simulator.worlds import SETTINGS, arrivals, controller, existing, requests, run, started, world
 
@@ -37,6 +37,18 @@ def test_submitter_job_is_created_and_cluster_deleted_on_shutdown() -> None:
     assert requests(result, "POST", "Job") == 1
     assert requests(result, "DELETE", "RayCluster") == 1
     assert simulation.clusters.by_key == {}
+
+
+@pytest.mark.parametrize(
+    ("down_seconds", "has_deadline", "state"),
+    [(60.0, True, "Failed"), (25.0, True, "Complete"), (60.0, False, "Complete")],
+)
+def test_successful_job_fails_if_the_operator_misses_its_submitters_deadline(down_seconds, has_deadline, state) -> None:
+    arrival = Arrival(0.0, "a/job", 2, kind="RayJob", run_seconds=20.0, has_submitter_deadline=has_deadline)
+    outage = Restart(15.0, down_seconds, None)
+    simulation = started(Workload(arrivals=(arrival,), restarts=(outage,), duration_seconds=100.0))
+    simulation.advance(None)
+    assert simulation.jobs.by_key["a/job"].state.shown == state
 
 
 def test_slow_dashboards_saturate_workers_and_more_workers_help() -> None:

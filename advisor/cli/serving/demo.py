@@ -131,7 +131,7 @@ def _introduce(live: "LiveDemo", *, opens: bool) -> None:
     click.echo(
         f"serving {live.address}; Ctrl-C ends it\n"
         f"three simulated operators are live, with a history of {live.seconds / 60:.0f} minutes\n"
-        f"  {overview}  start here: past incidents, changes that helped or did harm, and a hot object\n"
+        f"  {overview}  start here: an outage that failed jobs, changes that helped or did harm, and a hot object\n"
         f"  {live.address}advisory/{QUIET}  a recommendation that is still to be applied\n"
         f"  {live.address}advisory/{NEW}  a first day: what a quiet operator can take, and how to prepare it\n"
         f"  {live.address}mcp  the tools for an agent: `kuberay-advisor docs agents`",

@@ -104,11 +104,14 @@ class DemoService:
 
 
 class LiveDemo(DemoService):
-    """The demo in real time: call `open` once, and then `tick` several times a second."""
+    """The demo in real time: call `open` once, and then `tick` several times a second.
 
-    def __init__(self, port: int, clock: Clock | None = None) -> None:
+    It opens within a minute after `story_seconds` of the story.
+    """
+
+    def __init__(self, port: int, clock: Clock | None = None, story_seconds: float = OPENING_SECONDS) -> None:
         clock = clock or Clock()
-        minutes_later = int((clock.wall() - OPENING_SECONDS - STORED_START) // 60)
+        minutes_later = int((clock.wall() - story_seconds - STORED_START) // 60)
         super().__init__(STORED_START + 60.0 * minutes_later, clock, {"listen.port": port})
         self._history = read_history(minutes_later, self.name_addresses())
         self._next_step = next(self._history, None)

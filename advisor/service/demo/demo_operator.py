@@ -16,7 +16,7 @@ from advisor.analysis.inputs.simulated_operator import (
 from advisor.model.inputs.source_data import Selection
 from advisor.model.signal import Window
 from advisor.service.demo.ordinary_life import EXISTING, TEAMS, OrdinaryLife, Rates
-from advisor.service.demo.story import FULL_NAMESPACE, PAST_BURST, START, Chapter, Story
+from advisor.service.demo.story import FULL_NAMESPACE, PAST_BURST, START, SWEEP_NAMESPACE, Chapter, Story
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import Family, SimulatedOperator
 from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
@@ -253,6 +253,23 @@ def _operator(
     )
 
 
+def _make_sweep(run_seconds: Sequence[float], at_seconds: float, round_number: int) -> list[Arrival]:
+    """Return RayJobs with submitters, which all succeed in Ray. Each round of the story has other names."""
+    return [
+        Arrival(
+            at_seconds,
+            f"{SWEEP_NAMESPACE}/trial-{number}",
+            workers=1,
+            kind="RayJob",
+            run_seconds=seconds,
+            makes_job=True,
+            is_shut_down=True,
+            has_submitter_deadline=True,
+        )
+        for number, seconds in enumerate(run_seconds, start=round_number * len(run_seconds) + 1)
+    ]
+
+
 class _StoryWorkload:
     """Adds the load of each chapter when it begins."""
 
@@ -273,6 +290,9 @@ class _StoryWorkload:
             Deletion(end if chapter.is_over_quota else arrival.at_seconds + chapter.life_seconds, arrival.key)
             for arrival in arrivals
         ]
+        sweep = _make_sweep(chapter.sweep_run_seconds, begin, number // len(self._story.chapters))
+        arrivals += sweep
+        deletions += [Deletion(begin + self._story.seconds, job.key, job.kind) for job in sweep]
         writer = Writer((_HOT_KEY,), chapter.writes_per_second, fault, end)
         settings = self._settings(chapter)
         restart = Restart(begin, chapter.down_seconds or _DOWN_SECONDS, settings)

@@ -18,6 +18,8 @@ START: Final = OperatorSettings(concurrency=1, qps=100.0, burst=200)
 """KubeRay's defaults, with which the operator starts."""
 FULL_NAMESPACE: Final = "research"
 """The namespace whose quota of Pods is used up."""
+SWEEP_NAMESPACE: Final = "tuning"
+"""The namespace whose RayJobs end while the operator is down."""
 LIFE_SECONDS: Final = 30.0
 """A chapter's RayClusters are usually deleted after this time."""
 _STREAM_PER_SECOND: Final = 2.6
@@ -40,6 +42,9 @@ _CALM_SECONDS: Final = 45.0
 _TRIAL_SECONDS: Final = 105.0
 """The calm time after which a burst is known to be whole, and so counts as a trial of its settings."""
 _CRASH_SECONDS: Final = 105.0
+_SWEEP_RUN_SECONDS: Final = tuple(180.0 + 6.0 * number for number in range(16))
+"""Jobs that are submitted two chapters before the crash, and succeed one after the other while the operator is down.
+KubeRay fails those that end more than 30 s before it runs again."""
 CLOSING_CHAPTER: Final = "stuck clusters"
 """The chapter in which the demo opens; earlier chapters are its stored history."""
 PERIODS: Final = 2
@@ -58,7 +63,7 @@ class Chapter:
 
     `slow_factor` lengthens requests to the API server. `writes_per_second` are those of a client that changes an
     annotation of one RayCluster. With `is_over_quota` the new clusters get no Pods, and are deleted at the end of the
-    chapter.
+    chapter. At its beginning, one team submits a sweep: a RayJob for each of the `sweep_run_seconds`.
     """
 
     name: str
@@ -77,6 +82,7 @@ class Chapter:
     slow_factor: float = 1.0
     writes_per_second: float = 0.0
     is_over_quota: bool = False
+    sweep_run_seconds: tuple[float, ...] = ()
 
     @property
     def is_fault(self) -> bool:
@@ -147,6 +153,7 @@ CHAPTERS: Final = (
         expected=FindingCode.HOT_KEY,
         clusters_per_second=0.0,
         writes_per_second=60.0,
+        sweep_run_seconds=_SWEEP_RUN_SECONDS,
     ),
     Chapter(
         name="API server slow",
@@ -159,7 +166,7 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="crash",
-        title="The operator has crashed in the middle of a backlog, and stays down.",
+        title="The operator has crashed in the middle of a backlog, and stays down while a sweep of RayJobs succeeds.",
         pause_seconds=USUAL_HANDOVER_SECONDS,  # until then it may be an ordinary restart
         seconds=_CRASH_SECONDS,
         down_seconds=_CRASH_SECONDS,
@@ -168,7 +175,7 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="fixed",
-        title="The operator runs again, and the API server has recovered.",
+        title="The API server has recovered. The operator runs again, and fails the jobs whose end it has missed.",
         pause_seconds=_DRAIN_SECONDS,
         seconds=90.0 + _CALM_SECONDS,  # its backlog has to drain first
         calm_seconds=_CALM_SECONDS,

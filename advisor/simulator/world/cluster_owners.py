@@ -6,6 +6,7 @@ from enum import IntEnum
 from functools import partial
 from typing import Any, Generic, NamedTuple, Protocol, Self, TypeVar
 
+from advisor.knowledge.deadlines import SUBMITTER_TIMEOUT_SECONDS
 from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
 from advisor.simulator.parameters import WorldParameters
 from advisor.simulator.queueing.outcome import ReconcileOutcome
@@ -45,6 +46,11 @@ class Owner(Generic[_T]):
         self.is_gone = False
         self.cluster: Cluster | None = None
         self.service_created = False
+
+    @property
+    def missed_end_ns(self) -> int | None:
+        """The end of its submitter, if the operator has failed it for looking too late."""
+        return None
 
     @property
     def seen_cluster(self) -> Cluster | None:
@@ -183,7 +189,9 @@ class Owners(Generic[_T]):
     def _show(self, owner: Owner[_T], event: str) -> None:
         engine = self._engine
         if engine.observer is not None:
-            engine.observer.objects.write_owner(engine.now_ns, event, self.kind, owner.key, owner.state.shown)
+            engine.observer.objects.write_owner(
+                engine.now_ns, event, self.kind, owner.key, owner.state.shown, missed_end_ns=owner.missed_end_ns
+            )
 
     def _change(self, owner: Owner[_T], state: _T, *, wakes: bool) -> None:
         owner.version += 1
@@ -235,6 +243,7 @@ class JobState(NamedTuple):
     is_known: bool = False  # whether it has a job status from the dashboard
     cluster: ClusterStatus = NO_STATUS  # its copy of the cluster's status
     has_failed: bool = False
+    has_passed_deadline: bool = False  # whether it has failed because the operator looked too late
 
     @property
     def shown(self) -> str | None:
@@ -258,6 +267,18 @@ class Job(Owner[JobState]):
         self.is_shut_down = False
         self.fails = False
         self.job_created = False
+        self.has_submitter_deadline = False
+
+    @property
+    def missed_end_ns(self) -> int | None:
+        """The end of its submitter, if the operator has failed it for looking too late."""
+        return self.ends_ns if self.state.has_passed_deadline else None
+
+    def is_past_deadline(self, now_ns: int) -> bool:
+        """Whether KubeRay fails it now, without asking Ray for its result."""
+        if not self.has_submitter_deadline or self.ends_ns is None:
+            return False
+        return now_ns > self.ends_ns + to_ns(SUBMITTER_TIMEOUT_SECONDS)
 
 
 class RayJobs(Owners[JobState]):
@@ -279,6 +300,7 @@ class RayJobs(Owners[JobState]):
         job.makes_job = arrival.makes_job
         job.is_shut_down = arrival.is_shut_down
         job.fails = arrival.fails
+        job.has_submitter_deadline = arrival.has_submitter_deadline
         self.create(job)
 
     def exist(self, existing: Existing) -> None:
@@ -335,9 +357,19 @@ class RayJobs(Owners[JobState]):
             self.events.record(job.key, "job")
         if job.run_ns is not None:
             job.ends_ns = self._engine.now_ns + job.run_ns
+            if job.has_submitter_deadline:
+                self._engine.at(job.ends_ns, self._end_submitter, job)
         return state._replace(phase=Phase.RUNNING)
 
+    def _end_submitter(self, job: Job) -> None:
+        engine = self._engine
+        is_current = job.ends_ns == engine.now_ns  # a conflict makes the operator submit the job again, and end later
+        if is_current and not job.is_gone and engine.observer is not None:
+            engine.observer.objects.write_submitter_end(engine.now_ns, job.key)
+
     def _poll(self, job: Job, state: JobState) -> _Step:
+        if job.is_past_deadline(self._engine.now_ns):
+            return state._replace(phase=Phase.COMPLETE, has_failed=True, has_passed_deadline=True)
         cluster = job.seen_cluster
         if cluster is None and not (yield from self.create_cluster(job)):
             return None

@@ -8,7 +8,9 @@ from typing import NamedTuple
 
 import msgspec
 
+from advisor.knowledge.deadlines import SUBMITTER_DEADLINE, SUBMITTER_TIMEOUT_SECONDS
 from advisor.knowledge.logs import LOGGERS, RECONCILE_ID_FIELD, SOURCE_STARTED_MESSAGE
+from advisor.model.reason import Statement, StatementSource
 from advisor.simulator.workload import OWNED_SUFFIX
 
 # Characters of generated names in Kubernetes (apimachinery pkg/util/rand).
@@ -69,6 +71,10 @@ class Stamps:
     def unix_seconds(self, now_ns: int) -> float:
         """Return a Unix time in seconds, truncated to milliseconds."""
         return (self._start_ms + now_ns // 1_000_000) / 1000.0
+
+    def whole_unix_seconds(self, now_ns: int) -> float:
+        """Return a Unix time as Kubernetes objects have it: in whole seconds."""
+        return self.unix_seconds(now_ns) // 1.0
 
     def text(self, now_ns: int) -> str:
         """Return a time as in the operator's log: ISO 8601 with milliseconds."""
@@ -180,6 +186,24 @@ class KnownOwner:
     uid: str
     created_ns: int
     state: str | None = None
+    failure: Statement | None = None
+
+
+def _state_passed_deadline(stamps: Stamps, submitter_end_ns: int, now_ns: int) -> Statement:
+    """Return the status with which KubeRay fails a RayJob whose result it has not read in time."""
+    ended = stamps.second_text(submitter_end_ns).replace("T", " ").removesuffix("Z")
+    message = (
+        f"{SUBMITTER_DEADLINE.message_start} {ended} "
+        f"but the ray job did not reach terminal state within {SUBMITTER_TIMEOUT_SECONDS:g}s"
+    )
+    failed_at = stamps.whole_unix_seconds(now_ns)
+    return Statement(
+        source=StatementSource.STATUS,
+        reason="JobDeploymentStatusTransitionGracePeriodExceeded",
+        message=message,
+        since=failed_at,
+        at=failed_at,
+    )
 
 
 @dataclass(slots=True)
@@ -268,21 +292,41 @@ class ObjectLines:
         }
         self._write(now_ns, event, "Pod", f"{namespace}/{known.name}", fields, known.created_ns)
 
-    def write_owner(self, now_ns: int, event: str, kind: str, key: str, state: str | None) -> None:
-        """Record a change of a RayJob or RayService."""
+    def write_owner(
+        self, now_ns: int, event: str, kind: str, key: str, state: str | None, *, missed_end_ns: int | None = None
+    ) -> None:
+        """Record a change of a RayJob or RayService.
+
+        ``missed_end_ns`` is the end of a RayJob's submitter, if KubeRay has failed that job at its deadline.
+        """
         known = self.owners.get((kind, key))
         if known is None:
             if event not in _FIRST_EVENTS:
                 return
             known = self.owners[kind, key] = KnownOwner(self._uid(), now_ns)
+        if missed_end_ns is not None and known.failure is None:
+            known.failure = _state_passed_deadline(self.stamps, missed_end_ns, now_ns)
         known.state = state
         if event == "DELETED":
             del self.owners[kind, key]
         fields: dict[str, object] = {"state": state}
         if self.has_details:
             has_cluster = bool(state) or f"{key}{OWNED_SUFFIX}" in self.clusters or event == "EXISTING"
-            fields["details"] = {"cluster": f"{key.rpartition('/')[2]}{OWNED_SUFFIX}" if has_cluster else ""}
+            details = {"cluster": f"{key.rpartition('/')[2]}{OWNED_SUFFIX}" if has_cluster else ""}
+            if known.failure is not None:
+                details["passed_deadline"] = SUBMITTER_DEADLINE.name
+                fields["statements"] = [known.failure]
+            fields["details"] = details
         self._write(now_ns, event, kind, key, fields, known.created_ns)
+
+    def write_submitter_end(self, now_ns: int, key: str) -> None:
+        """Record that the Kubernetes Job which has submitted a RayJob is complete."""
+        if self.has_details:
+            fields = {
+                "owner": f"RayJob/{key.rpartition('/')[2]}",
+                "submitter_end": {"time": self.stamps.whole_unix_seconds(now_ns)},
+            }
+            self._write(now_ns, "MODIFIED", "Job", key, fields, self.owners["RayJob", key].created_ns)
 
     def _uid(self) -> str:
         self._objects += 1

@@ -111,6 +111,7 @@ def test_demo_serves_its_first_report_and_can_be_stopped_during_the_replay(tmp_p
         port = read_port(log)
         assert json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"]
         assert len(json.loads(get(port, "/api/v1/operators/kuberay/incidents")[1])["incidents"]) == 3
+        assert "RayJobs that may have succeeded" in get(port, "/")[1]
         for name in ("kuberay", "kuberay-staging", "kuberay-new"):
             status, text = get(port, f"/operators/{name}")
             assert status == 200

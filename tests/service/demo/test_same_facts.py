@@ -93,7 +93,12 @@ def _list_conclusions(demo: DemoService) -> dict:
         conclusions[name, "headline"] = store.latest(name).verdict.verdict
         incidents = [recorded.incident for recorded in store.record.list_incidents(name)]
         conclusions[name, "incidents"] = [
-            (round(incident.since), incident.request_count, [phase.cause for phase in incident.phases])
+            (
+                round(incident.since),
+                incident.request_count,
+                [phase.cause for phase in incident.phases],
+                [(harms.kind, harms.count) for harms in incident.harms],
+            )
             for incident in incidents
         ]
         conclusions[name, "changes"] = [(change.setting, change.before, change.after) for change in store.changes(name)]
