@@ -22,6 +22,7 @@ _LABEL_TABLES: Final = (
     ("service", "changes-of-settings"),
     ("service", "notifications"),
     ("why", "links"),
+    ("why", "a-failed-rayjob"),
 )
 """Page and anchor of each section whose first table has a label in its first column."""
 _MAX_QUOTED_SECTIONS: Final = 3

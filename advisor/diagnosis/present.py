@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from advisor.diagnosis.candidates import Support
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import (
     Diagnosis,
@@ -131,8 +132,10 @@ def diagnose_observation(
         main_index = _prefer_episode_with_warning(main_index, rated_diagnoses)
     verdict = rated_diagnoses[main_index]
 
+    # A release's low defaults alone do not make a pasted text a question about the operator's speed.
+    has_suspicion = any(candidate.support is not Support.SETTING for candidate in verdict.supported)
     has_nothing_to_report = (
-        not grounds.reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates
+        not grounds.reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not has_suspicion
     )
     has_ongoing_incident = bool(explained_incidents) and explained_incidents[-1].incident.until is None
     if all_clear and has_nothing_to_report:

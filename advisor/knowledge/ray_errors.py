@@ -27,6 +27,8 @@ CHECK_CLUSTER_DOMAIN: Final = (
     f"{OPERATOR_ENVIRONMENT}."
 )
 """ray-project/kuberay, ray-operator/controllers/ray/utils/util.go."""
+PROGRAM_EXIT: Final = re.compile("entrypoint command failed|due to an application error")
+"""Ray's words for a command that ran and exited with an error (python/ray/dashboard/modules/job/job_supervisor.py)."""
 _RAY_LOGS: Final = "/tmp/ray/session_latest/logs"  # noqa: S108 - a path in Ray's Pods
 _OWN_GCS: Final = (
     "the head cannot reach its own GCS",
@@ -74,6 +76,13 @@ ERRORS: Final = {
             "the versions of Ray or Python differ from the head's",
             "Use the same Ray and Python in the head, the workers, the submitter and any client.",
             ends_job=True,
+        ),
+        # Ray raises this as an AuthenticationError, with a hint about tokens (ray-project/ray, issue 60860).
+        KnownError(
+            r"WrongClusterID|accessing GCS after it has restarted",
+            "the GCS on Ray's head has restarted, and this process still has the ID of the earlier cluster",
+            f"Restart this process, and find out why the head restarted: gcs_server.out in its {_RAY_LOGS} says more. "
+            "Tokens have no part in this error.",
         ),
         # Only `ray start --head` goes on like this.
         KnownError(r"no authentication token was found\. Run `ray get-auth-token --generate`", *_HEAD_WITHOUT_TOKEN),

@@ -224,6 +224,7 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     is_suspend_removed: bool = False  # a RayCluster is suspended by its status, and its spec lacks the field
     template_digests: tuple[str, ...] = ()  # of a RayCluster's Pod templates, in the order of its groups
     passed_deadline: str = ""  # for which KubeRay has failed a RayJob's present attempt without asking Ray
+    has_own_submitter: bool = False  # a RayJob's submitter runs a command of the user's, not KubeRay's `ray job`
 
 
 class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):

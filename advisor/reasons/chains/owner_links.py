@@ -3,7 +3,6 @@
 They follow ray-project/kuberay, ray-operator/controllers/ray: rayjob_controller.go and rayservice_controller.go.
 """
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
@@ -175,8 +174,7 @@ def _make_job_link(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> D
     detail = f"Ray reports {details.work_state}" if details.work_state else "Ray has the job"
     if state is LinkState.FAILED and details.work_state != "FAILED":
         detail = "KubeRay reports that the job has failed"
-    # Ray's words for a command that ran and exited with an error (python/ray/dashboard/modules/job/job_supervisor.py).
-    has_exited = re.search("entrypoint command failed|due to an application error", details.work_message) is not None
+    has_exited = PROGRAM_EXIT.search(details.work_message) is not None
     fix = f"Read the job's output{', and correct the program' if has_exited else ': it says why'}."
     command = _format_submitter_log(snapshot, job)
     return DraftLink(LinkKind.JOB, state, detail, message=details.work_message, fix=fix, command=command)
@@ -258,7 +256,8 @@ def _list_ended_links(snapshot: Snapshot, job: ObjectChange) -> Iterator[DraftLi
     if link_kind is LinkKind.OBJECT and not job.ready and (cluster := snapshot.get_cluster(job)) is not None:
         yield from list_cluster_links(snapshot, cluster)
     detail = f"KubeRay ended it: {stated.reason or 'Failed'}" if hold.match.is_vague else meaning
-    command = failed.command if link_kind is LinkKind.SUBMITTER else command
+    if link_kind is LinkKind.SUBMITTER and not get_details(job).has_own_submitter:
+        command = failed.command
     subject = job.id if link_kind is LinkKind.OBJECT else None
     failed = replace(failed, kind=link_kind, reason=None if hold.match.kind.is_vague else hold.match.kind)
     yield replace(failed, detail=detail, subject=subject, fix=fix, command=command, owner=owner)

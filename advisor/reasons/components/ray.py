@@ -22,6 +22,7 @@ from advisor.reasons.component import (
     Stage,
     Wording,
 )
+from advisor.reasons.components.rayjob import FAILED_IN_RAY
 
 _ANY_ERROR: Final = KnownError(
     "", "", "Correct what this error names; the lines before it in the log show where it arose."
@@ -113,7 +114,7 @@ def _list_error_patterns(errors: Sequence[KnownError]) -> Iterator[Pattern]:
         if error.text:
             yield make(Kind.AUTOSCALER_FAILS, on="ray RoundFailed", usual_seconds=_ROUNDS_SECONDS)
         if error.ends_job:
-            yield make(Kind.RAY_ERROR, on="status AppFailed", link=LinkKind.JOB, commands=_JOB_LOGS)
+            yield make(Kind.RAY_ERROR, on=FAILED_IN_RAY, link=LinkKind.JOB, commands=_JOB_LOGS)
 
 
 def _list_autoscaler_error_patterns() -> Iterator[Pattern]:

@@ -69,6 +69,7 @@ class Ending(NamedTuple):
     has_dashboard_failed: bool = False  # in the operator's last request for the job's status
     submission_mode: str = ""
     cluster: str = ""
+    has_own_submitter: bool | None = None  # None if the RayJob's spec was not read
 
     @property
     def is_overdue(self) -> bool:
@@ -109,12 +110,13 @@ def read_ending(job: ObjectChange, failure: Statement) -> Ending | None:
     logged = stated.get(RayReason.JOB_RESULT)
     ending = Ending(
         deadline,
-        result=None if logged is None else _parse_result(logged.message),
+        result=None if logged is None else parse_result(logged.message),
         result_quote="" if logged is None else logged.message,
         has_submitter_failed=RayReason.SUBMITTER_FAILED in stated,
         has_dashboard_failed=details.is_status_check_failing,
         submission_mode=details.submission_mode,
         cluster=details.cluster,
+        has_own_submitter=None if details.plan is None else details.has_own_submitter,
     )
     submitter = stated.get(RayReason.SUBMITTER_ENDED) or stated.get(RayReason.SUBMITTER_FAILED)
     if deadline is SUBMITTER_DEADLINE:
@@ -133,7 +135,8 @@ def read_ending(job: ObjectChange, failure: Statement) -> Ending | None:
     )
 
 
-def _parse_result(line: str) -> JobResult | None:
+def parse_result(line: str) -> JobResult | None:
+    """Return the result that a line of a submitter's log states; None for any other line."""
     found = RESULT_LINE.match(line)
     return None if found is None else _RESULT_BY_VERB.get(found["verb"], JobResult.RUNNING)
 

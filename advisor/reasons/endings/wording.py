@@ -10,17 +10,24 @@ from typing import Final
 
 from msgspec import structs
 
-from advisor.knowledge.deadlines import SUBMITTER_CONTAINER, SUBMITTER_DEADLINE, SUBMITTER_MODES
+from advisor.knowledge.deadlines import SUBMITTER_DEADLINE, SUBMITTER_MODES
 from advisor.model.chain import LinkKind
 from advisor.model.formatting import format_age
 from advisor.model.reason import Owner, Statement
 from advisor.reasons.component import Pattern
-from advisor.reasons.components.rayjob import CHECK_OPERATOR, READ_RESULT, SUBMITTER_LOG, SUBMITTER_TIMEOUT
+from advisor.reasons.components.rayjob import (
+    CHECK_OPERATOR,
+    HEAD_SELECTOR,
+    READ_RESULT,
+    SIDECAR_LOG,
+    SUBMITTER_LOG,
+    SUBMITTER_TIMEOUT,
+    WEIGH_RESULT,
+)
 from advisor.reasons.endings.evidence import Ending, JobResult
 from advisor.reasons.matching import Match
 
-_HEAD: Final = "--selector ray.io/node-type=head,ray.io/cluster={cluster} --namespace {namespace}"
-_SIDECAR_LOG: Final = f"kubectl logs {_HEAD} --container {SUBMITTER_CONTAINER} --tail 50"
+_READ_LOG: Final = "Before you run the job again, read its true result at the end of the submitter's log"
 _ASK_RAY: Final = (
     "Before you run the job again, see its true result with `ray job list` in its head Pod, if that exists."
 )
@@ -66,12 +73,13 @@ def _choose_words(usual: Pattern, ending: Ending) -> Pattern | None:
     if ending.result is not None or ending.is_overdue or ending.has_dashboard_failed:
         return _describe_unread_result(usual, ending)
     if ending.deadline is SUBMITTER_DEADLINE:
-        return usual
+        return replace(usual, fix=f"{_advise_check(ending)} {WEIGH_RESULT}")
     meaning = (
         "its submitter ended before activeDeadlineSeconds passed, so the job may have succeeded: either it still ran "
         "then, or KubeRay did not read its result in time"
     )
-    return replace(usual, meaning=meaning, fix=f"{READ_RESULT} If it is RUNNING, the job needs a longer deadline.")
+    fix = f"{_advise_check(ending)} If the result is RUNNING, the job needs a longer deadline."
+    return replace(usual, meaning=meaning, fix=fix)
 
 
 def _describe_early_submitter(usual: Pattern) -> Pattern:
@@ -105,12 +113,24 @@ def _describe_unread_result(usual: Pattern, ending: Ending) -> Pattern:
     return replace(usual, meaning=meaning, fix=fix, owner=Owner.PLATFORM, link=LinkKind.OPERATOR)
 
 
+def _has_result_in_log(ending: Ending) -> bool:
+    """Whether the job has a submitter that prints Ray's result, as far as is known."""
+    return ending.submission_mode in SUBMITTER_MODES and not ending.has_own_submitter
+
+
 def _advise_check(ending: Ending) -> str:
-    return READ_RESULT if ending.submission_mode in SUBMITTER_MODES else _ASK_RAY
+    if not _has_result_in_log(ending):
+        return _ASK_RAY
+    if ending.submission_mode == "SidecarMode":
+        return f"{_READ_LOG}, if the head Pod still exists."
+    if ending.has_own_submitter is None:
+        return READ_RESULT
+    return f"{_READ_LOG}, if its Pod still exists."
 
 
 def _choose_command(ending: Ending) -> str:
-    """Return the command that shows the true result; without a submitter, the one that finds the head."""
+    """Return the command that shows the true result; if no log has that, the one that finds the head."""
     if ending.submission_mode == "SidecarMode":
-        return _SIDECAR_LOG
-    return SUBMITTER_LOG if ending.submission_mode in SUBMITTER_MODES else f"kubectl get pods {_HEAD}"
+        return SIDECAR_LOG
+    is_log_telling = _has_result_in_log(ending) or ending.result_quote or ending.has_submitter_failed
+    return SUBMITTER_LOG if is_log_telling else f"kubectl get pods {HEAD_SELECTOR}"

@@ -1,14 +1,12 @@
 """Puts into words what a late operator has done to objects, the same for reports, pages and notices."""
 
+import shlex
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final, NamedTuple
 
-from advisor.knowledge.deadlines import SUBMITTER_CONTAINER
 from advisor.model.formatting import format_age
 from advisor.model.harm import FAILED_JOB, STARVED, Harm, HarmCount
 from advisor.model.incident import Incident
-from advisor.model.reason import ObjectId
-from advisor.reasons.chains.draft_link import format_kubectl
 
 _UNNOTICED: Final = {
     "RayJob": "that a job without a submitter has ended, so its RayCluster stays",
@@ -33,13 +31,13 @@ def describe_harms(incident: Incident) -> list[HarmText]:
 
 
 def format_result_command(failed: Harm) -> str:
-    """Return the command that shows Ray's result of a failed job; "" if a retry has deleted the submitter's log."""
+    """Return the command that looks for Ray's result of a failed job; "" if a retry has deleted the submitter's log.
+
+    Not every submitter's log has that result, and `why` knows which lines to trust.
+    """
     if failed.is_retried:
         return ""
-    if failed.submitter_pod:
-        pod = ObjectId("Pod", failed.namespace, failed.submitter_pod)
-        return format_kubectl("logs", pod, f"--container={SUBMITTER_CONTAINER} --tail=50")
-    return format_kubectl("logs", ObjectId("Job", failed.namespace, failed.name), "--tail=50")
+    return shlex.join(("kubectl", "kuberay-advisor", "why", f"rayjob/{failed.name}", f"--namespace={failed.namespace}"))
 
 
 def _describe_failed_jobs(failed: HarmCount, _incident: Incident) -> HarmText:
@@ -50,7 +48,7 @@ def _describe_failed_jobs(failed: HarmCount, _incident: Incident) -> HarmText:
         sentences.append(f"KubeRay has started {failed.retried_count:,} again.")
     command = next(filter(None, map(format_result_command, failed.examples)), "")
     if command:
-        sentences.append("Before you run a job again, read its true result:")
+        sentences.append("Before you run a job again, look for its true result:")
     return HarmText("Failed", f"KubeRay failed {jobs} that may have succeeded", " ".join(sentences), command)
 
 

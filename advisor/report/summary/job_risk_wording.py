@@ -12,8 +12,9 @@ from advisor.model.incident import Incident
 
 LIST_FAILED_JOBS: Final = (
     "kubectl get rayjobs -A -o custom-columns=:.metadata.namespace,:.metadata.name,:.status.message"
-    " | grep 'submitter finished'"
+    " | grep -E 'submitter finished|activeDeadline'"
 )
+"""Finds the message of each of `DEADLINES`. A retry erases that message."""
 
 
 def describe_incident_risk(incident: Incident) -> str:
@@ -25,7 +26,7 @@ def describe_incident_risk(incident: Incident) -> str:
     is_present = incident.until is None and not incident.is_recovering and incident.leading_phase.endangers_jobs
     return (
         f"RayJobs {'are' if is_present else 'were'} at risk: from {major}.{minor} on, KubeRay fails even a successful "
-        f"job if its end waits over {SUBMITTER_TIMEOUT_SECONDS:g} s. To list such jobs:"
+        f"job if its end waits over {SUBMITTER_TIMEOUT_SECONDS:g} s. To list such jobs, except retried ones:"
     )
 
 

@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from advisor.knowledge.ray_errors import PROGRAM_EXIT
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import OPERATOR_KIND, ObjectId, ReasonKind, Statement, StatementSource
 from advisor.reasons.components.kubelet import COMPONENT as KUBELET
@@ -135,7 +136,8 @@ def describe_unread(lines: Sequence[tuple[str, ObjectId]]) -> tuple[int, str]:
 
     That is the last line that a sentence such as "It fails with:" introduces, else the last with an error's words.
     """
-    texts = [line.strip() for line, _ in lines if any(map(str.isalpha, line)) and not _RAY_INFO.search(line)]
+    worded = (line.strip() for line, _ in lines if any(map(str.isalpha, line)))
+    texts = [text for text in worded if not _RAY_INFO.search(text) and not PROGRAM_EXIT.search(text)]
     introduced = [
         text for before, text in pairwise(texts) if _INTRODUCTION.fullmatch(before) and _ALARMING.search(before)
     ]

@@ -30,6 +30,7 @@ from advisor.sources.logs.ray.log_lines import quote_line
 from advisor.sources.logs.ray.pasted_logs import MAX_LINES
 from advisor.sources.pastes.cancellations import find_event_hint
 from advisor.sources.pastes.head_services import add_head_services
+from advisor.sources.pastes.job_outcomes import find_job_outcome, list_unexplained_failures, states_program_exit
 from advisor.sources.pastes.kubectl.blocks import KubectlOutput
 from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
 from advisor.sources.pastes.log_lines import is_other_program
@@ -174,7 +175,7 @@ class PasteReader:
             errors.entries or has_objects or excerpt.facts != Facts() or find_known_bugs({"": self._last_lines[-1]})
         )
         cuts = list(_describe_cuts(splitter.lines_left_out, count_unsearched_lines(others, output.containers)))
-        if not (is_known or any(list_loose_messages(others, 0.0))):
+        if not (is_known or states_program_exit(others) or any(list_loose_messages(others, 0.0))):
             if cuts or not (quoted := explain_harmless_paste(others)):
                 raise _make_refusal(path, others, cuts, has_text=any(map(bytes.strip, head)))
             self._harmless += [_Harmless(path.name, *message, 1, may_explain=True) for message in quoted.items()]
@@ -258,13 +259,14 @@ class PasteReader:
                     where=format_names(self._unread_names, _MAX_NAMED), message=f"{counted} not understood{example}"
                 ),
             )
-        all_clear = self._describe_all_clear(snapshot, has_unread_error=bool(alarming))
+        outcome = find_job_outcome(snapshot.changes, self._output.other_lines)
+        all_clear = outcome.verdict or self._describe_all_clear(has_unread_error=bool(alarming))
+        remedy = outcome.remedy or self._choose_remedy()
         views = self._output.objects
         if views and not joined and all(view.subject.kind in RAY_KINDS and not view.has_status for view in views):
             all_clear = "The manifest has no status, and apart from a few contradictions its spec is not checked"
             notes.insert(0, ReadNote(where=where, message=_CHECK_MANIFEST))
         notes = [*_describe_harmless(self._harmless, joined), *self._notes, *notes]
-        remedy = self._choose_remedy()
         event_hint = find_event_hint(where, (stated for change in snapshot.changes for stated in change.statements))
         hints = tuple(filter(None, (*self._hints, event_hint)))
         if hints and find_known_bugs(signs):
@@ -284,10 +286,8 @@ class PasteReader:
         described = {view.subject.kind for view in self._output.objects if view.has_status and not view.has_ages}
         return _ASK_CLUSTER if "Pod" in described and described & RAY_KINDS else ""
 
-    def _describe_all_clear(self, snapshot: PastedState, *, has_unread_error: bool) -> str:
+    def _describe_all_clear(self, *, has_unread_error: bool) -> str:
         """Return what to say if neither a reason nor a figure shows a cause."""
-        if any(stated.reason == "AppFailed" for change in snapshot.changes for stated in change.statements):
-            return "A job was submitted, and failed within Ray; its output says why"
         if self._longest_wait_seconds:
             wait = format_value(self._longest_wait_seconds, Unit.SECONDS)
             return f"Requests waited up to {wait} in the client's own limiter, which alone does not show a cause"
@@ -445,6 +445,8 @@ def _describe_objects(snapshot: PastedState, reasons: Sequence[Reason]) -> Itera
             yield f"{_YOUNG_JOB}: {_quote(pending[0].text)}"
     elif pasted.lacks_cause(reasons):
         yield from islice(_describe_unquoted(snapshot, reasons), _MAX_NAMED)
+    if reasons and (failed := [job.name for job in list_unexplained_failures(snapshot.changes)]):
+        yield f"failed RayJobs whose rows do not say why: {format_names(failed, _MAX_NAMED)}"
     if snapshot.unknown and all(reason.is_vague for reason in reasons):
         yield f"not understood: {format_names(snapshot.unknown, _MAX_NAMED)}"
     troubled = [change.name for change in snapshot.unrelated if change.kind == "Pod" and change.statements]

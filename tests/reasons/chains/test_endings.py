@@ -18,6 +18,7 @@ SUCCEEDED = "2026-01-01 02:53:20,120\tSUCC cli.py:65 -- Job 'train-q4w8z' succee
 FAILED = "2026-01-01 02:53:20,120\tERR cli.py:73 -- Job 'train-q4w8z' failed"
 STOPPED = "2026-01-01 02:53:20,120\tWARN cli.py:69 -- Job 'train-q4w8z' was stopped"
 RUNNING = "2026-01-01 02:53:20,120\tINFO cli.py:90 -- Status for job 'train-q4w8z': RUNNING"
+LIGHT_WEIGHT = {"submitterPodTemplate": {"spec": {"containers": [{"command": ["/submitter"]}]}}}
 
 
 def format_clock(age, zone_hours=0):
@@ -163,6 +164,30 @@ def test_active_deadline_is_the_operators_only_after_the_jobs_end(
 def test_job_may_have_met_its_active_deadline_if_nobody_looked_then(overdue_seconds, ray, pods, is_open):
     reason = paste(expired_job(deadline_age=END_AGE, overdue_seconds=overdue_seconds, ray=ray), *pods)
     assert ("may have succeeded" in reason.summary) == is_open
+
+
+def test_light_weight_submitters_word_is_not_taken_for_rays(namespace):
+    write_log(namespace, "train-abcde", (END_AGE, "SUCC -- Job 'train-q4w8z' succeeded"))
+    cause = namespace.explain(timed_out_job(after_seconds=240, spec=LIGHT_WEIGHT), ended_submitter()).cause
+    assert "may have succeeded" in cause.summary
+    assert "node-type=head" in cause.next_step
+
+
+@pytest.mark.parametrize("after_seconds", [33, 240])
+@pytest.mark.parametrize(
+    ("spec", "words"),
+    [
+        pytest.param({"entrypoint": "python main.py"}, "if its Pod still exists", id="default"),
+        pytest.param({"submitterPodTemplate": {"spec": {"containers": [{}]}}}, "if its Pod still exists", id="image"),
+        pytest.param({"submissionMode": "SidecarMode"}, "if the head Pod still exists", id="sidecar"),
+        pytest.param(LIGHT_WEIGHT, "ray job list", id="own command"),
+        pytest.param(None, "light-weight submitter", id="no spec"),
+    ],
+)
+def test_result_is_promised_only_where_it_can_be(spec, words, after_seconds):
+    fix = paste(timed_out_job(after_seconds=after_seconds, spec=spec)).fix
+    assert words in fix
+    assert ("submitter's log" in fix) == (spec is not LIGHT_WEIGHT)
 
 
 def test_job_without_a_submitter_is_not_sent_to_a_submitters_log():

@@ -105,7 +105,7 @@ def test_page_lists_all_failed_jobs_by_team_from_the_record_alone():
     names = [job.name for job in jobs]
     assert [row[0] for row in page.rows if row[0] in names] == names
     assert page.text.index("team-b (8)") < page.text.index("team-a (2)")
-    assert page.text.count("kubectl logs") == len(jobs) - 1
+    assert page.text.count("kuberay-advisor why") == len(jobs) - 1
     assert "script" not in page.tags()
 
 
@@ -126,12 +126,9 @@ def test_deleted_job_is_found_with_the_command_for_its_true_result(address):
     assert other.name not in text
 
 
-@pytest.mark.parametrize(
-    ("pod", "source"), [("", ["job/a; b"]), ("head", ["pod/head", "--container=ray-job-submitter"])]
-)
-def test_true_result_is_read_from_the_submitters_log(pod, source):
-    words = shlex.split(format_result_command(fail_job("team/a; b", 100, submitter_pod=pod)))
-    assert {"kubectl", "logs", "--namespace=team", *source} <= set(words)
+def test_command_for_the_true_result_asks_why_about_that_job():
+    words = shlex.split(format_result_command(fail_job("team/a; b", 100)))
+    assert words[-3:] == ["why", "rayjob/a; b", "--namespace=team"]
 
 
 @pytest.mark.parametrize(("is_from_metrics", "endangers_jobs"), [(True, True), (True, False), (False, True)])

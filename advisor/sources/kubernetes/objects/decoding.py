@@ -336,6 +336,7 @@ def _read_details(
         queue=(item.metadata.labels or {}).get(QUEUE_LABEL, ""),
         other_manager="" if spec.managed_by == KUBERAY_CONTROLLER else spec.managed_by or "",
         submission_mode=_intern(spec.submission_mode or ""),
+        has_own_submitter=spec.has_own_submitter,
         workers=sum(group.pods for group in scaling.groups[1:]) if scaling and has_groups else None,
         scaling=scaling,
         written_at=written_at,

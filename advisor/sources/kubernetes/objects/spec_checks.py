@@ -9,6 +9,8 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+import msgspec
+
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.ray_state import HEAD_GROUP, NodeGroup, Scaling
 from advisor.model.reason import SpecCheck, Statement, StatementSource
@@ -24,6 +26,18 @@ _DETECTED: Final = frozenset({"CPU", "memory"})
 _MAX_STATEMENTS: Final = 5
 
 
+class _SubmitterContainer(msgspec.Struct):
+    command: list[Any] | None = None
+
+
+class _SubmitterPodSpec(msgspec.Struct):
+    containers: list[_SubmitterContainer] | None = None
+
+
+class _SubmitterTemplate(msgspec.Struct):
+    spec: _SubmitterPodSpec | None = None
+
+
 class RaySpec(JobSpec, rename="camel"):
     """What is read of the spec of a RayCluster, a RayJob or a RayService."""
 
@@ -37,6 +51,13 @@ class RaySpec(JobSpec, rename="camel"):
     entrypoint_resources: str | None = None
     backoff_limit: int | None = None
     serve_service: dict[str, Any] | None = None
+    submitter_pod_template: _SubmitterTemplate | None = None
+
+    @property
+    def has_own_submitter(self) -> bool:
+        """Whether the submitter has a command. KubeRay gives its own only to a first container that has none."""
+        pod = (self.submitter_pod_template or _SubmitterTemplate()).spec
+        return bool(pod and pod.containers and pod.containers[0].command)
 
 
 def check_spec(kind: str, name: str, spec: RaySpec, status: RayStatus | None) -> list[Statement]:

@@ -149,8 +149,9 @@ def _list_job_statements(change: ObjectChange) -> Iterator[Statement]:
     details, source = change.details, StatementSource.STATUS
     if not details or any(statement.source is source for statement in change.statements):
         return
-    if details.work_state == "FAILED":  # KubeRay fails a RayJob only after its submitter has ended, and from 1.1 on
-        yield Statement(source=source, reason="AppFailed", message=details.work_message)
+    # KubeRay fails a RayJob only after its submitter has ended, and from 1.1 on. FAILED alone may be KubeRay's word.
+    if details.work_state == "FAILED" and (change.state or details.work_message):
+        yield Statement(source=source, reason="FAILED", message=details.work_message)
     elif details.work_state == "PENDING" and change.state in (None, "Running"):
         yield Statement(source=source, reason="PENDING", message=details.work_message, since=details.reached_at)
 

@@ -40,6 +40,7 @@ _NAMED: Final = re.compile(rf"(?:(?P<kind>[a-z.0-9-]+)/)?(?P<name>{NAME})")
 _JOB_STATE: Final = re.compile(
     r"Initializing|Running|Complete|Suspend(?:ed|ing)|Retrying|Waiting|(?:Validation)?Failed\w*|WaitFor\w+"
 )
+_FAILED_STEP: Final = re.compile(r"ValidationFailed|Failed\w+|WaitFor\w+")
 _JOB_STATUSES: Final = frozenset({"PENDING", "RUNNING", "STOPPED", "SUCCEEDED", "FAILED"})
 _CLUSTER_STATES: Final = frozenset({"ready", "suspended", "failed", "unhealthy"})
 _STARTING: Final = re.compile(r"Pending|ContainerCreating|PodInitializing|Init:\d+/\d+")
@@ -170,15 +171,16 @@ def _get_pod_statement(row: re.Match[str], *, is_ready: bool) -> Statement | Non
 
 
 def _read_job(row: _Row) -> dict[str, Any]:
+    """The state Failed is no statement: a row lacks its reason, and KubeRay may have written the FAILED beside it."""
     state = next((cell for cell in row.cells if _JOB_STATE.fullmatch(cell)), None)
     status = next((cell for cell in row.cells if cell in _JOB_STATUSES), None)
     statements = []
     if state is None and status is None:
         statements.append(_state("NotReady", "the RayJob has no status", row.created))
-    elif state is not None and status is None and state.startswith(("Failed", "Validation", "WaitFor")):
+    elif state is not None and status is None and _FAILED_STEP.fullmatch(state):
         statements.append(_state(state))
-    elif status == "FAILED":
-        statements.append(_state("AppFailed"))
+    elif status == "FAILED" and state not in (None, "Failed"):
+        statements.append(_state(status))
     return {"state": state, "ready": status is not None, "statements": tuple(statements)}
 
 
