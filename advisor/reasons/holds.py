@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from advisor.knowledge.logs import ALREADY_EXISTS_TEXT
 from advisor.model import kill_loop
@@ -384,6 +384,8 @@ def _has_pod_passed(pod: ObjectChange, event: Statement, match: Match) -> bool:
     awaits_gate = any(statement.reason == "ReadinessGatesNotReady" for statement in pod.statements)
     if pod.ready or (awaits_gate and match.component == kubelet.COMPONENT.name and match.stage is not Stage.REMOVAL):
         return True
+    if match.kind is ReasonKind.PROBE_FAILS and _has_container_recovered(pod, event.about):
+        return True
     if match.stage is Stage.PROBE_KILL and event.is_normal:
         exits = [statement.at or 0.0 for statement in pod.statements if statement.exit_code is not None]
         return at < max(exits, default=-math.inf) - _KILL_SECONDS
@@ -394,6 +396,14 @@ def _has_pod_passed(pod: ObjectChange, event: Statement, match: Match) -> bool:
     # Without a status, a probe that stopped failing soon has succeeded.
     has_stopped = match.kind is ReasonKind.PROBE_FAILS and pod.ready is None and pod.t - at > _PROBE_SECONDS
     return has_stopped and pod.phase is None and event.since is not None and at - event.since < _PROBE_SECONDS
+
+
+def _has_container_recovered(pod: ObjectChange, container: str) -> bool:
+    """Whether a container is ready in a Pod that is not; without its name, as in a paste, whether all that run are."""
+    unready = pod.unready_containers
+    if unready is UNSET:
+        return False
+    return container not in unready if container else not unready
 
 
 def _supersedes(newer: _Pair, older: _Pair) -> bool:

@@ -41,6 +41,7 @@ from advisor.reasons.holds import (
 from advisor.reasons.matching import match_statement
 from advisor.reasons.operator_kills import BACKOFF_SECONDS, OperatorKills
 from advisor.reasons.ranking import rank_hold
+from advisor.reasons.sequences.early_sidecars import EarlySidecars
 from advisor.reasons.sequences.intermittence import Intermittence, mark_intermittent
 from advisor.reasons.sequences.loops import Loops
 from advisor.reasons.sequences.retries import Retries
@@ -115,6 +116,7 @@ class Judge:
         self._retries = Retries()
         self._intermittence = Intermittence()
         self._admissions = Admissions()
+        self._sidecars = EarlySidecars()
         self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
 
     def add_change(self, change: ObjectChange, fallback: ObjectId | None = None) -> None:
@@ -122,6 +124,7 @@ class Judge:
         subject = change.id
         self._retries.add(change)
         self.loops.add_change(change)
+        self._sidecars.add_change(change)
         if change.kind == OPERATOR_KIND:
             self.kills.add_change(change, self.operator_container)
         held = self._follow(subject, change) or fallback
@@ -326,10 +329,14 @@ class Judge:
 
     def _list_stated(self, now: float, get_usual: _UsualSeconds) -> Iterator[tuple[ObjectId, Hold, bool]]:
         explained: set[Hold] = set()
+        sidecar_ends = {cluster: end for cluster, end in self._sidecars.list_ends() if self._is_awaited(cluster)}
+        yield from ((cluster, end, True) for cluster, end in sidecar_ends.items())
         for held, holds in self._holds.values():
             known = self._objects.get(held, _RayObject())
             owner = self._objects.get(self.get_top(held), known)
             for hold in _choose_for_pod(holds, now, get_usual):
+                if held in sidecar_ends and _is_head_unreadiness(hold):
+                    continue
                 if hold.match.kind is ReasonKind.OPERATOR_CRASHES and (cause := self._find_crash_cause(hold)):
                     explained.add(cause)
                     hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
@@ -346,6 +353,11 @@ class Judge:
         for hold in self._logged.values():
             if hold not in explained:
                 yield hold.subject, hold, now < hold.expires
+
+    def _is_awaited(self, cluster: ObjectId) -> bool:
+        """Whether a RayJob waits for this RayCluster to be ready for the first time."""
+        known, owner = self._objects.get(cluster), self._objects.get(self.get_top(cluster))
+        return known is not None and owner is not None and known.state != "ready" and owner.state == "Initializing"
 
     def _add_circumstance(self, held: ObjectId, hold: Hold, now: float, get_usual: _UsualSeconds) -> Hold:
         """Return a hold with what the rest of the input shows about the premise of its fix."""
@@ -530,6 +542,12 @@ def _is_outdated(hold: Hold, known: _RayObject) -> bool:
         return False  # a new Pod is only one more that got through
     is_event = statement.source is StatementSource.EVENT and hold.subject.kind in RAY_KINDS
     return is_event and (statement.at or 0.0) + SKEW_SECONDS < known.progress
+
+
+def _is_head_unreadiness(hold: Hold) -> bool:
+    """Whether a hold says no more than that a head is not ready, or that its probes have failed."""
+    is_probe = hold.role == "head" and hold.match.kind is ReasonKind.PROBE_FAILS
+    return is_probe or hold.statement.about == HEAD_CONDITION
 
 
 def _awaits_replica(hold: Hold, top: ObjectId, owner: _RayObject) -> bool:

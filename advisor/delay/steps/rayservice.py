@@ -17,7 +17,7 @@ from advisor.delay.steps.behaviour import Behaviour
 from advisor.delay.steps.owed import OperatorStep, Owed, get_details, get_spec_time, owe_cleanup, owe_start
 from advisor.model.inputs.source_data import ObjectChange
 
-_FINALIZER: Final = "ray.io/rayservice-finalizer"
+SERVICE_FINALIZER: Final = "ray.io/rayservice-finalizer"
 
 
 def list_service_steps(service: ObjectChange, family: Family, behaviour: Behaviour) -> Iterator[Owed]:
@@ -28,7 +28,7 @@ def list_service_steps(service: ObjectChange, family: Family, behaviour: Behavio
     """
     deletion = service.deletion
     if deletion is not None:
-        if _FINALIZER in deletion.message:
+        if SERVICE_FINALIZER in deletion.message:
             yield owe_cleanup(_find_deletion_step(family), service, deletion.since)
         return
     has_timed_out = any(statement.reason == "InitializingTimeout" for statement in service.statements)

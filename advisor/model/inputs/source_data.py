@@ -258,6 +258,8 @@ class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     """Unix time at which Ray's container in a Pod has ended for good."""
     submitter_end: SubmitterEnd | msgspec.UnsetType = msgspec.UNSET
     """Of a RayJob's submitter Job, or of a head Pod that has the submitter as a sidecar."""
+    unready_containers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Of a Pod that is not ready although one of its containers is: those that are neither ready nor completed."""
 
     @property
     def id(self) -> ObjectId:

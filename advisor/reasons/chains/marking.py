@@ -294,7 +294,8 @@ def _list_unreached(top: ObjectChange, links: Sequence[DraftLink]) -> Iterator[L
     reached = max((order.index(link.kind) for link in links if link.kind in order), default=-1)
     if (
         links[-1].kind is LinkKind.OBJECT
-        or (top.state in FINISHED_STATES and links[-1].kind is LinkKind.HEAD)
+        or top.deletion is not None
+        or any(_is_past_submission(top, link) for link in links)
         or _has_failed_after_submitter(top, links)
         or all(link.state is LinkState.DONE for link in links)
     ):
@@ -302,6 +303,14 @@ def _list_unreached(top: ObjectChange, links: Sequence[DraftLink]) -> Iterator[L
     is_unknown = all(link.state in (LinkState.DONE, LinkState.UNKNOWN) for link in links)
     for kind in order[reached + 1 :]:
         yield Link(kind=kind, state=LinkState.UNKNOWN if is_unknown else LinkState.NOT_REACHED)
+
+
+def _is_past_submission(top: ObjectChange, link: DraftLink) -> bool:
+    """Whether a link marks the head although the job was submitted: the head was lost, or its sidecar has ended."""
+    if link.kind is not LinkKind.HEAD:
+        return False
+    has_failed = top.state in FINISHED_STATES and link.state is LinkState.FAILED
+    return has_failed or any(hold.role == "submitter" for hold in link.holds)
 
 
 def _has_failed_after_submitter(top: ObjectChange, links: Sequence[DraftLink]) -> bool:

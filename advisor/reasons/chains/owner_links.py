@@ -10,6 +10,8 @@ from typing import Final
 from advisor.delay.steps import OperatorStep
 from advisor.delay.steps.owed import get_details
 from advisor.delay.steps.rayjob import UNSUBMITTED_STATES
+from advisor.delay.steps.rayservice import SERVICE_FINALIZER
+from advisor.knowledge.ray_errors import PROGRAM_EXIT
 from advisor.model.chain import LinkKind, LinkState
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import FINISHED_STATES, ObjectId, ReasonKind, StatementSource
@@ -41,6 +43,8 @@ _OPERATOR_TURNS: Final = {
     "Retrying": "it has not finished deleting the RayCluster and the submitter of the failed attempt",
 }
 """The words for what the operator owes, by the state of a RayJob that is not suspended."""
+_AWAITING_FINALIZERS: Final = frozenset({SERVICE_FINALIZER, "foregroundDeletion"})
+"""These stay until the RayClusters that their object owns are gone."""
 _SUBMIT_USUAL_SECONDS: Final = 120.0
 _DASHBOARD: Final = f"the operator is behind or cannot reach Ray's dashboard, which `{ANALYZE_COMMAND}` shows"
 _SUBMITTER_FIX: Final = f"Read the submitter's log. If it has submitted the job, {_DASHBOARD}."
@@ -52,7 +56,7 @@ _FAILED_ATTEMPT: Final = (Stage.CONFIG, Stage.MEMORY, Stage.PROGRAM, Stage.EXIT)
 def list_links(snapshot: Snapshot, top: ObjectChange) -> list[DraftLink]:
     """Return the links that a Ray object has reached."""
     if (own := find_object_link(snapshot, top)) is not None:
-        return [own]
+        return _follow_deletion(snapshot, top, own)
     if top.state in FINISHED_STATES:
         return list(_list_ended_links(snapshot, top))
     links = list(filter(None, [find_queue_link(snapshot, top)]))
@@ -75,6 +79,17 @@ def list_links(snapshot: Snapshot, top: ObjectChange) -> list[DraftLink]:
         return [*links, *_list_job_links(snapshot, top)] if is_reached else links
     has_head = any(link.kind is LinkKind.HEAD and link.state is LinkState.DONE for link in links)
     return [*links, _make_serve_link(snapshot, top)] if has_head or top.ready else links
+
+
+def _follow_deletion(snapshot: Snapshot, top: ObjectChange, own: DraftLink) -> list[DraftLink]:
+    """Return an object's own link; if its deletion only waits for that of a RayCluster, also that RayCluster's."""
+    if top.deletion is None or not _AWAITING_FINALIZERS.issuperset(top.deletion.message.split(", ")):
+        return [own]
+    leaving = next((cluster for cluster in snapshot.get_clusters(top) if cluster.deletion), None)
+    if leaving is None or (link := find_object_link(snapshot, leaving)) is None:
+        return [own]
+    detail = "it is being deleted, and waits until its RayClusters are gone"
+    return [DraftLink(LinkKind.OBJECT, LinkState.DONE, detail, top.id), replace(link, kind=LinkKind.CLUSTER)]
 
 
 def _are_done(links: Sequence[DraftLink]) -> bool:

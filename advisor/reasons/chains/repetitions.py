@@ -18,7 +18,7 @@ _MANY_NAMES: Final = 10
 
 def add_repeated_links(snapshot: Snapshot, top: ObjectChange, links: Sequence[DraftLink]) -> list[DraftLink]:
     """Return the links of an object with its loops. Without a log, only the state shows repeated deletions."""
-    if top.state in FINISHED_STATES or links[-1].kind is LinkKind.OBJECT:
+    if top.state in FINISHED_STATES or top.deletion is not None or links[-1].kind is LinkKind.OBJECT:
         return list(links)
     cluster = snapshot.get_cluster(top)
     holds = snapshot.list_holds(top) + (snapshot.list_holds(cluster) if cluster and cluster is not top else [])

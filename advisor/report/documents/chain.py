@@ -6,6 +6,7 @@ from typing import Final
 
 from advisor.model.chain import CHAIN_PHASES, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_since, format_value
+from advisor.model.reason import ReasonKind
 from advisor.model.signal import Unit
 from advisor.report.document_model import Block, Bullets, Code, Document, Headline, Paragraph, Section, Span, Table
 
@@ -40,6 +41,8 @@ def describe_outcome(chain: Chain) -> str:
         return f"{'is blocked' if chain.state is ChainState.BLOCKED else 'waits'} within Ray: {cause.summary}"
     if chain.state is ChainState.UNKNOWN:
         return f"{_VERBS[chain.state]}: {cause.summary}"
+    if cause.link is LinkKind.OBJECT and cause.reason is ReasonKind.FINALIZER_STAYS:
+        return f"is not gone yet: {cause.summary}"
     if cause.link is LinkKind.OBJECT:
         return f"{'has failed' if chain.state is ChainState.FAILED else 'does not start'}: {cause.summary}"
     return f"{_VERBS[chain.state]} {_LINK_NAMES.get(cause.link, f'the {cause.link}')}: {cause.summary}"

@@ -171,6 +171,7 @@ class ObservedObject:
     pod_start: PodStart | None = None
     ended_at: float | None = None  # as in `ObjectChange`
     submitter_end: SubmitterEnd | None = None  # likewise
+    unready_containers: tuple[str, ...] | None = None  # likewise
     statements: tuple[Statement, ...] = ()
     details: RayDetails | None = None  # for Ray kinds and Workloads
     process: OperatorProcess | None = None  # for the operator's Pods
@@ -244,6 +245,7 @@ def as_object_change(
         group=obj.labels.get(GROUP_LABEL, UNSET) if is_pod else UNSET,
         ended_at=obj.ended_at or UNSET,
         submitter_end=obj.submitter_end or UNSET,
+        unready_containers=UNSET if obj.unready_containers is None else obj.unready_containers,
     )
 
 

@@ -114,7 +114,7 @@ class RaySnapshot:
                     yield cluster, partial(self._read_driver, submitters[job.name], "")
 
     def _list_result_reads(self) -> Iterator[tuple[ObservedObject, Callable[[], list[Statement]]]]:
-        """Yield a read of Ray's result for the newest RayJobs that KubeRay has failed without asking Ray."""
+        """Yield a read of Ray's result for the newest RayJobs whose submitter has ended without KubeRay asking Ray."""
         oldest_first = sorted(self._objects, key=lambda obj: obj.created or 0.0)
         pods = [obj for obj in oldest_first if obj.kind == PODS.name]
         heads = {pod.labels.get(CLUSTER_LABEL): pod for pod in pods if pod.node_type == "head"}
@@ -125,6 +125,10 @@ class RaySnapshot:
                 pod, container = heads.get(job.details.cluster), SUBMITTER_CONTAINER
             if pod is not None:
                 yield job, partial(self._read_result, pod, container)
+        starting = (job.details.cluster for job in oldest_first if job.details and job.state == "Initializing")
+        ended = [head for cluster in starting if (head := heads.get(cluster)) and head.submitter_end]
+        for head in ended[-_MAX_RESULT_LOGS:]:
+            yield head, partial(self._read_result, head, SUBMITTER_CONTAINER)
 
     def _read_result(self, pod: ObservedObject, container: str) -> list[Statement]:
         try:

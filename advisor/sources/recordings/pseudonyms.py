@@ -216,6 +216,8 @@ class Pseudonyms:
             group=change.group and self.get(change.group),
             submitter_end=submitter and msgspec.structs.replace(submitter, pod=self.get(submitter.pod)),
         )
+        if change.unready_containers:
+            clean = msgspec.structs.replace(clean, unready_containers=tuple(map(self._word, change.unready_containers)))
         # After the names above, which are then replaced in messages too.
         statements = tuple(map(self._statement, change.statements))
         details = self._details(change.details) if change.details else msgspec.UNSET

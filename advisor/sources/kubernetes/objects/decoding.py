@@ -374,6 +374,7 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
                 "ready": pod.is_ready,
                 "ended_at": _find_end(item.spec, pod),
                 "submitter_end": pod.find_submitter_end(item.metadata.name) if is_head else None,
+                "unready_containers": pod.list_unready_containers(),
                 "pod_start": None if created is None else pod.times(created.timestamp(), is_head=is_head),
             }
         case _RayObject(status=RayStatus() as ray):

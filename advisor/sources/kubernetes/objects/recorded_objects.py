@@ -73,6 +73,7 @@ def _make_observed(change: ObjectChange, version: int, created: float | None, st
         pod_start=start,
         ended_at=change.ended_at or None,
         submitter_end=change.submitter_end or None,
+        unready_containers=None if change.unready_containers is msgspec.UNSET else change.unready_containers,
         statements=change.statements,
         details=change.details or None,
     )

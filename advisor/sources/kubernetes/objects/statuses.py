@@ -108,6 +108,12 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
     restart_count: int = 0
     ready: bool = False
 
+    @property
+    def has_completed(self) -> bool:
+        """Whether the container has ended with success."""
+        ended = (self.state or _State()).terminated
+        return ended is not None and ended.exit_code == 0
+
     def as_statement(
         self, unready_since: float | None, *, is_awaited: bool, is_operator: bool = False
     ) -> Statement | None:
@@ -158,6 +164,13 @@ class PodStatus(_Conditions, rename="camel"):
     def is_ready(self) -> bool:
         """Whether the Pod is ready."""
         return self.get_condition("Ready", "True") is not None
+
+    def list_unready_containers(self) -> tuple[str, ...] | None:
+        """Return the containers that are neither ready nor completed; None if the Pod is ready, or no container is."""
+        if self.is_ready or not any(status.ready for status in self.container_statuses or ()):
+            return None
+        statuses = (*(self.init_container_statuses or ()), *(self.container_statuses or ()))
+        return tuple(status.name for status in statuses if not status.ready and not status.has_completed)
 
     def get_end_time(self, container: str) -> float | None:
         """Return when a container has ended; None while it runs or waits."""
