@@ -7,7 +7,8 @@
 3. `choosing.py` chooses values for the present backlog and for the kept loads. Its `SizingMethod` says how it did so.
 4. `_rank_proposals` decides between those values, fewer workers, the way back from a change, and a preparation. The
    `Trigger`s of this analysis lead to the next `RecommendationState` (`states.py`).
-5. The state decides which values are needed from now on. The package `results` words the outcome.
+5. The state decides which values are needed from now on. The CPU for a slow liveness probe is added after that, since
+   no load needs it (`slow_probe.py`). The package `results` words the outcome.
 
 For example, a sweep is late with one worker, and ten workers are chosen. The recommendation now needs ten workers, and
 asks for them in every analysis until the operator has them, unless new data makes them needless or forbids them. If the
@@ -34,6 +35,7 @@ from advisor.advice.readiness.preparation import prepare
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice
 from advisor.advice.results.recommendation import Proposal, assign_revision, make_recommendation
 from advisor.advice.server.rows import SAME_FACTOR
+from advisor.advice.slow_probe import add_cpu_for_probe
 from advisor.advice.states import Trigger, find_next_state
 from advisor.advice.values import (
     get_values,
@@ -92,6 +94,7 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     choice = choose_values(inputs, limits, previous.choice)
     proposal = _rank_proposals(choice, last, limits, inputs)
     needed = _list_next_needed(proposal.state, proposal.advice, inputs)
+    proposal = add_cpu_for_probe(proposal, limits, inputs)
     recommendation = assign_revision(make_recommendation(proposal, needed, inputs), last, inputs)
     return Decision(recommendation, proposal.choice.predictions, proposal.choice.calibration, choice)
 

@@ -17,7 +17,7 @@ from advisor.advice.patches import Target
 from advisor.advice.search import Model
 from advisor.advice.server.rows import SAME_FACTOR
 from advisor.advice.values import list_likely_cpu_limits
-from advisor.model.advice import Capacity, Cut, Day, JobRisk, MemoryKill, RolloutTrial, Slowdown
+from advisor.model.advice import Capacity, Cut, Day, JobRisk, MemoryKill, RolloutTrial, Slowdown, SlowProbe
 from advisor.model.finding import FindingCode
 from advisor.model.incident import Objective
 from advisor.model.inputs.change import get_new_values, get_old_values, has_added_workers
@@ -59,6 +59,8 @@ class AdviceInputs:
     cut: Cut | None = None
     # The latest kill for memory, also from before this observation. It is passed on to the next analysis.
     memory_kill: MemoryKill | None = None
+    # The same for a page /metrics that was too slow for the liveness probe.
+    slow_probe: SlowProbe | None = None
     # The admission webhooks that can see Ray's Pods; None if their configurations have not been read.
     webhooks: tuple[MeasuredWebhook, ...] | None = None
     # Without the configurations: those that the API server's metrics show, each with a load and an assumed timeout.
@@ -115,6 +117,14 @@ class AdviceInputs:
         """The latest kill for memory, if the limit is known and has not risen since."""
         kill = self.memory_kill
         return kill if kill is not None and self.present.get_limit(SettingName.MEMORY) <= kill.limit_bytes else None
+
+    @property
+    def unanswered_probe(self) -> SlowProbe | None:
+        """The latest slow probe, unless the CPU limit has risen since."""
+        probe = self.slow_probe
+        if probe is None or probe.limit_cores is None:
+            return probe
+        return probe if self.present.get_limit(SettingName.CPU) <= probe.limit_cores else None
 
     @property
     def is_measuring_rollout(self) -> bool:

@@ -21,6 +21,7 @@ from advisor.model.report import Timeline
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.facts.facts_signals import FactsObservation
+from advisor.signals.operator_signals import OperatorSignals, ProbeFigures
 
 if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
@@ -169,15 +170,23 @@ def _prepare_cases(observed: Observation, whole: Window, options: Options) -> Ca
     """Return a function that makes the case of an episode."""
     everything, scrapes = observed.signals(whole), observed.scrapes
     is_hidden = not isinstance(observed, FactsObservation) and observed.is_operator_hidden
+    probes = _measure_probes(observed, everything)
 
     @cache
     def make_case(episode: Episode) -> Case:
         signals = everything if episode.window == whole else observed.signals(episode.window)
-        return Case(
-            signals, everything, episode, None if scrapes is None else len(scrapes), options.thresholds, is_hidden
-        )
+        scrape_count = None if scrapes is None else len(scrapes)
+        return Case(signals, everything, episode, scrape_count, options.thresholds, is_hidden, probes)
 
     return make_case
+
+
+def _measure_probes(observed: Observation, whole: OperatorSignals) -> tuple[ProbeFigures, ...]:
+    if isinstance(observed, FactsObservation):
+        return ()
+    from advisor.signals.probes import measure_probes  # facts load faster without
+
+    return measure_probes(observed, whole)
 
 
 def _make_cases(

@@ -20,7 +20,9 @@ from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, 
 from advisor.analysis.inputs.settings import apply_settings
 from advisor.analysis.options import Options, with_setting
 from advisor.analysis.recovery import mark_recovery
+from advisor.diagnosis.case import Case
 from advisor.diagnosis.known_incidents import KnownIncident
+from advisor.diagnosis.probes import list_slow_probes
 from advisor.model.advice import Day
 from advisor.model.incident import LoadDelay
 from advisor.model.inputs.source_data import ReadNote
@@ -90,7 +92,7 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
     report = _mark_delays(report, inputs, loaded.observed, diagnosed, past)
     inputs = _add_webhooks(inputs, loaded.observed, past)
     inputs = _add_job_risk(inputs, loaded.observed, past)
-    inputs = _add_memory_kill(inputs, loaded.reasons, loaded.observed, past)
+    inputs = _add_kills(inputs, loaded.reasons, loaded.observed, diagnosed.verdict.case, past)
     inputs = _add_usual_work(inputs, loaded.observed, diagnosed, report)
     report, inputs = _add_changes(report, inputs, loaded, options, past)
     decision = advise(inputs, Previous(None if past is None else past.changes.recommendation, standing.forecast))
@@ -156,16 +158,18 @@ def _add_job_risk(inputs: AdviceInputs, observed: "Observations", past: Past | N
     return dataclasses.replace(inputs, job_risk=risk)
 
 
-def _add_memory_kill(
-    inputs: AdviceInputs, reasons: tuple[Reason, ...], observed: "Observations", past: Past | None
+def _add_kills(
+    inputs: AdviceInputs, reasons: tuple[Reason, ...], observed: "Observations", case: Case, past: Past | None
 ) -> AdviceInputs:
-    """Add the latest kill for memory, of this observation or an earlier one."""
-    from advisor.analysis.standing.memory_kills import follow_memory_kill  # facts load faster without
+    """Add the latest kill for memory and the latest slow probe, of this observation or an earlier one."""
+    from advisor.analysis.standing.kills import follow_memory_kill, follow_slow_probe  # facts load faster without
 
     last = None if past is None else past.changes.recommendation
-    earlier = None if last is None else last.memory_kill
-    kill = follow_memory_kill(earlier, reasons, observed, inputs.findings.window.end)
-    return dataclasses.replace(inputs, memory_kill=kill)
+    earlier_kill, earlier_probe = (None, None) if last is None else (last.memory_kill, last.slow_probe)
+    now = inputs.findings.window.end
+    kill = follow_memory_kill(earlier_kill, reasons, observed, now)
+    probe = follow_slow_probe(earlier_probe, list_slow_probes(case.probes, case.thresholds), now)
+    return dataclasses.replace(inputs, memory_kill=kill, slow_probe=probe)
 
 
 def _add_inferred_webhooks(

@@ -48,7 +48,7 @@ from msgspec.structs import replace
 from advisor.delay.work import Work, count_starved, measure_work
 from advisor.knowledge.defaults import MAX_BACKOFF_SECONDS
 from advisor.model.handover import USUAL_HANDOVER_SECONDS
-from advisor.model.harm import FAILED_JOB, HARM_KINDS, Harm, count_harms
+from advisor.model.harm import FAILED_JOB, HARM_KINDS, STARVED, Harm, count_harms
 from advisor.model.incident import (
     Category,
     CategoryShare,
@@ -254,7 +254,7 @@ class Measure:
     @property
     def has_starving_objects(self) -> bool:
         """Whether the latest scrape shows running objects that get no polls."""
-        return any(harm.is_ongoing for harm in self.harms)
+        return any(harm.is_ongoing for harm in self.harms if harm.kind == STARVED)
 
     @property
     def is_behind(self) -> bool:

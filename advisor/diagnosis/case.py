@@ -31,7 +31,7 @@ from advisor.model.handover import StartKind
 from advisor.model.signal import Quality, Signal
 from advisor.model.signals import ApiServerSignals, ControllerSignals, Episode, EpisodeKind, KeyLoad
 from advisor.signals.laws import Ranges, derive_ranges
-from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.operator_signals import OperatorSignals, ProbeFigures
 
 STUCK_SECONDS = 600.0
 """A reconcile that has run for this long is taken to hang, if no reconcile of its controller is known to end. If some
@@ -68,6 +68,7 @@ class Case:
             figures from a facts file, from saved scrapes or from a log.
         thresholds: The limits at which findings are reported.
         is_operator_hidden: Whether Ray objects were observed, but none of the operator's Pod, metrics and log.
+        probes: The figures of each kill loop in the entire observation, and of the quiet operator at its end.
     """
 
     signals: OperatorSignals
@@ -76,6 +77,7 @@ class Case:
     scrapes: int | None
     thresholds: Thresholds
     is_operator_hidden: bool = False
+    probes: tuple[ProbeFigures, ...] = ()
 
     @property
     def too_few_scrapes(self) -> bool:

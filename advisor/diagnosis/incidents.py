@@ -4,14 +4,15 @@ An incident is a time in which too many requests, such as new jobs and scale-ups
 Several findings and several reasons usually hold during it. (A reason is a failure that Kubernetes or the operator
 states in words.) `explain_time` takes the first of these that applies:
 
-1. The operator seemed to be down or lost its lease, and its CPU limit starved it. This does not apply if item 3 finds a
+1. The kubelet kills the operator again and again, because its page /metrics is too slow for its probe (`probes`).
+2. The operator seemed to be down or lost its lease, and its CPU limit starved it. This does not apply if item 4 finds a
    reason that too little CPU cannot explain, which is any reason but a lost lease or an unreachable API server.
-2. The operator lost its lease, and item 3 finds no kill for memory, stated loss of the lease or missing RBAC rule.
-3. A reason stopped the operator or its writes, or drove a loop that made most of its work (`incident_reasons`). While
+3. The operator lost its lease, and item 4 finds no kill for memory, stated loss of the lease or missing RBAC rule.
+4. A reason stopped the operator or its writes, or drove a loop that made most of its work (`incident_reasons`). While
    the operator was down, only a failure of the operator itself counts.
-4. The operator answered no scrapes, and nothing says why.
-5. A new operator process was idle for so long that most of the requests became late.
-6. The finding that fits what the requests waited for (`waits`). If no finding fits, the cause is left open.
+5. The operator is killed again and again or answered no scrapes, and nothing says why.
+6. A new operator process was idle for so long that most of the requests became late.
+7. The finding that fits what the requests waited for (`waits`). If no finding fits, the cause is left open.
 
 Suppose that requests are late from 10:00 to 10:10, and the figures show both busy workers and failing reconciles. If
 Events say that a webhook was unreachable from 09:59 to 10:08, that reason held in the middle of the incident, and is
@@ -25,6 +26,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from advisor.delay.measure import Measure
+from advisor.diagnosis import probes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.causes import find_slow_part
 from advisor.diagnosis.causes.cpu import SIGNS_OF_SLOWNESS, is_starved_of_cpu
@@ -43,6 +45,7 @@ from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from advisor.reasons.kinds import PAGES
 from advisor.reasons.ranking import rate_reason
+from advisor.signals.operator_signals import ProbeFigures
 
 _EXPLAINS_LOST_LEASE: Final = (ReasonKind.OPERATOR_OOM_KILLED, ReasonKind.LEASE_LOST, ReasonKind.RBAC_DENIED)
 """If the figures show that the operator lost its lease, a stated failure of one of these kinds is still preferred as
@@ -75,7 +78,8 @@ class _Explanation(NamedTuple):
     meaning: str = ""  # what the stated failure or the lost lease means, in words
     wait: WaitCause = WaitCause(None)  # details of the wait; of a stated failure, only a loop's worker time is kept
     is_starved: bool = False  # the cause is a CPU limit so tight that the operator counts as down
-    is_silent: bool = False  # the cause is unanswered scrapes outside an outage episode; no other finding is listed
+    # The other findings of the phase, if the figures cannot give them because the operator was silent or restarting.
+    effects: tuple[FindingCode, ...] | None = None
 
 
 def explain_incidents(
@@ -223,11 +227,9 @@ def explain_time(
 ) -> tuple[IncidentPhase, Finding, Reason | None]:
     """Choose the one cause of an incident, or of a part of it.
 
-    An operator that is starved of CPU or has lost its lease comes first. Then follow a stated failure that stopped the
-    operator or its writes, an operator that is down for no stated reason, a slow start, and last the finding that fits
-    what the requests waited for.
+    The module's docstring has the order of the causes.
 
-    There are two exceptions. A lost lease yields to a stated kill for memory, loss of the lease or missing RBAC rule.
+    It has two exceptions. A lost lease yields to a stated kill for memory, loss of the lease or missing RBAC rule.
     Starvation yields to a stated failure that would be chosen without it, unless that failure is a lost lease or an
     unreachable API server, which starvation can explain.
 
@@ -275,7 +277,11 @@ def _choose_explanation(
     """
     case = diagnosis.case
     downtimes = () if measure is None else measure.downtimes
-    is_down = case.episode.is_outage or covers_most(downtimes, incident.window)
+    kill_loop = _find_kill_loop(case, incident.window)
+    if kill_loop is not None and probes.is_killed_for_page(kill_loop, case.thresholds):
+        return _Explanation(probes.describe_kills(kill_loop), is_starved=True, effects=(FindingCode.OPERATOR_FAILS,))
+
+    is_down = case.episode.is_outage or covers_most(downtimes, incident.window) or kill_loop is not None
     has_lost_lease = _has_lost_lease(incident, case, possible_causes, is_down=is_down)
     reason = choose_reason(incident, case, give_quoted_to_platform(reasons, incident), wait.finding, is_down=is_down)
 
@@ -294,10 +300,13 @@ def _choose_explanation(
         worker_time = wait.worker_time if reason.loops else None
         return _Explanation(finding, reason, reason.meaning, WaitCause(None, worker_time=worker_time))
 
+    if kill_loop is not None:
+        return _Explanation(operator_fails.describe_kill_loop(case), effects=())
+
     # If the whole episode is an outage, its diagnosis already has the finding for that, and so does `wait`.
     if is_down and not case.episode.is_outage:
         down_seconds = sum(incident.window.overlap(downtime.start, downtime.end) for downtime in downtimes)
-        return _Explanation(operator_fails.describe_silence(case, down_seconds), is_silent=True)
+        return _Explanation(operator_fails.describe_silence(case, down_seconds), effects=())
 
     if measure is not None and not is_down:
         idle_start = measure.find_delaying_start(incident)
@@ -309,6 +318,18 @@ def _choose_explanation(
         case, diagnosis.supported, diagnosis.open_causes
     )
     return _Explanation(finding, wait=wait)
+
+
+def _find_kill_loop(case: Case, window: Window) -> ProbeFigures | None:
+    """Return the figures of the kill loop that covers most of a time, or that lasts at its end."""
+    for figures in case.probes:
+        if figures.kills is None:
+            continue
+        loop = Window(figures.kills.since, figures.kills.until)
+        is_present = figures.kills.is_ongoing and loop.start < window.end
+        if is_present or covers_most([loop], window):
+            return figures
+    return None
 
 
 def _has_lost_lease(incident: Incident, case: Case, possible_causes: Sequence[Finding], *, is_down: bool) -> bool:
@@ -346,16 +367,16 @@ def _make_phase(
 ) -> IncidentPhase:
     """Return the phase of an incident for ``window``, with the chosen cause and the codes of the other findings.
 
-    The other findings are those in ``possible_causes``. None is listed if the cause is that the operator answered no
-    scrapes. If the cause is open, the phase has neither a cause nor a finding.
+    The other findings are those in ``possible_causes``, unless the explanation has its own ``effects``.
+    If the cause is open, the phase has neither a cause nor a finding.
     """
     finding = explanation.finding
     reason = explanation.reason
     wait = explanation.wait
     is_cause_open = finding.code is FindingCode.INSUFFICIENT_DATA
     slow_part = find_slow_part(diagnosis.case) if finding.code is FindingCode.API_SERVER_SLOW else None
-    listed_findings = () if explanation.is_silent else possible_causes
-    other_codes = [other.code for other in listed_findings if other.code is not finding.code]
+    listed_codes = [other.code for other in possible_causes] if explanation.effects is None else explanation.effects
+    other_codes = [code for code in listed_codes if code is not finding.code]
     kind = _find_phase_kind(explanation)
     return IncidentPhase(
         since=window.start,

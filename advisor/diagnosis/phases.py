@@ -22,9 +22,9 @@ from msgspec.structs import replace
 
 from advisor.diagnosis.causes.cpu import SIGNS_OF_SLOWNESS
 from advisor.model.finding import FindingCode
+from advisor.model.kill_loop import BACKOFF_SECONDS
 from advisor.model.phase import IncidentPhase, PhaseKind
 from advisor.model.reason import ReasonKind
-from advisor.reasons.operator_kills import BACKOFF_SECONDS
 
 LASTING_SECONDS: Final = 90.0
 """A new cause of a queue begins a new phase of an incident only if at least this much data shows it. If scrapes are

@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from advisor.diagnosis import probes
 from advisor.diagnosis.candidates import Support
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import (
@@ -153,6 +154,7 @@ def diagnose_observation(
         if _has_incident_of_loop(diagnoses[main_index], explained_incidents):
             # The figures call for more workers, but the work was a loop. They would only speed up the next loop.
             present = replace(present, overrules=True)
+        present = _add_probe_risk(present, cases[-1], grounds)
 
     unrated_basis = next(diagnosis for diagnosis in diagnoses if diagnosis.case is present.basis.case)
     leading_reason_first = sorted(grounds.reasons, key=lambda reason: reason is not present.reason)
@@ -270,7 +272,7 @@ def _lead_with_incident(ongoing: ExplainedIncident, rated_diagnosis: Diagnosis, 
 
     The incident's cause comes first. Then follow the other stated failures that still last, except vague ones and usual
     waits for a node, and then the other findings of the incident's episode. Each finding code appears only once. If the
-    cause is a stated failure, the result overrules the advice on settings (`Present.overrules`).
+    cause is a stated failure or a kill loop, the result overrules the advice on settings (`Present.overrules`).
     """
     grounds = replace(grounds, incident=ongoing.incident)
     cause = rate(ongoing.finding, replace(grounds, explains_delay=True))
@@ -283,7 +285,24 @@ def _lead_with_incident(ongoing: ExplainedIncident, rated_diagnosis: Diagnosis, 
     findings += [finding for finding in rated_diagnosis.findings if finding.code not in listed_codes]
 
     state = State(is_ongoing=True, since=format_instant(ongoing.incident.since), until=None)
-    return Present(tuple(findings), state, rated_diagnosis, ongoing.reason, overrules=ongoing.reason is not None)
+    is_fault = ongoing.reason is not None or ongoing.incident.has_lasting_kills
+    return Present(tuple(findings), state, rated_diagnosis, ongoing.reason, overrules=is_fault)
+
+
+def _add_probe_risk(present: Present, last_case: Case, grounds: Grounds) -> Present:
+    """Add the warning that the liveness probe is close to killing the operator. Only a present problem precedes it."""
+    figures = next(filter(probes.is_at_risk, last_case.probes), None)
+    if figures is None:
+        return present
+    warning = rate(probes.describe_risk(figures), grounds)
+    if any(finding.code is warning.code and _is_unended_cause(finding) for finding in present.findings):
+        return present
+    first = present.findings[0]
+    others = [finding for finding in present.findings if finding.code is not warning.code]
+    if _is_unended_cause(first):
+        return replace(present, findings=(first, warning, *others[1:]))
+    state = State(is_ongoing=True, since=format_instant(last_case.whole.window.start), until=None)
+    return Present((warning, *_drop_contradictions(others)), state, present.basis, overrules=present.overrules)
 
 
 def _list_ongoing_problems(reasons: Iterable[Reason]) -> list[Reason]:

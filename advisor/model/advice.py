@@ -532,6 +532,15 @@ class MemoryKill(msgspec.Struct, frozen=True, kw_only=True):
     limit_bytes: float
 
 
+class SlowProbe(msgspec.Struct, frozen=True, kw_only=True):
+    """The page /metrics was too slow for the operator's liveness probe, or nearly so, until a Unix time."""
+
+    time: float
+    limit_cores: float | None  # null if it is unknown
+    object_count: int = 0  # the Ray objects, as far as they are known
+    has_killed: bool = False
+
+
 class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     """What to run the operator with; ``advice`` is also that of the report.
 
@@ -571,8 +580,14 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     preparation: Advice | None = None
     cut: Cut | None = None  # until it is undone, or the lower values have served a similar load in time
     memory_kill: MemoryKill | None = None  # the latest of the last seven days; the limit has to be above that of then
+    slow_probe: SlowProbe | None = None  # the same for the CPU limit; one that has not killed is kept for an hour
     pod_forecast: PodForecast | None = None  # null unless the advice speeds up a late backlog of Pods
     job_risk: JobRisk | None = None  # null if the release has no such deadline, or the objects show no submitter
+
+    @property
+    def raises_cpu_for_probe(self) -> bool:
+        """Whether the advice has CPU for a slow liveness probe. That is no offer, although no load needs it."""
+        return self.slow_probe is not None and self.advice.cpu_cores.moves
 
     @property
     def restored_load(self) -> LoadDelay | None:

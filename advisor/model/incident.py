@@ -9,7 +9,7 @@ from typing import Annotated, Final
 import msgspec
 
 from advisor.model.finding import FindingCode
-from advisor.model.harm import FAILED_JOB, HarmCount
+from advisor.model.harm import FAILED_JOB, KILLED, HarmCount
 from advisor.model.hotspot import Hotspot
 from advisor.model.inputs.policy import Positive
 from advisor.model.phase import BacklogTrend, IncidentPhase, Outlook, PhaseKind, find_costliest
@@ -235,6 +235,12 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         """Whether KubeRay was seen to fail jobs in it because the operator was late."""
         return any(harms.kind == FAILED_JOB for harms in self.harms)
 
+    @property
+    def has_lasting_kills(self) -> bool:
+        """Whether it lasts, and the operator is in a kill loop. It may be running between two kills."""
+        loops = (loop for harms in self.harms if harms.kind == KILLED for loop in harms.examples)
+        return self.until is None and any(loop.is_ongoing for loop in loops)
+
     def list_phases(self) -> tuple[IncidentPhase, ...]:
         """Return its phases; one that has none reads as one phase."""
         if self.phases:
@@ -285,6 +291,8 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def has_resumed(self) -> bool:
         """Whether requests are served again, while its present phase is still that of an operator that is down."""
+        if self.has_lasting_kills:
+            return False
         is_serving = self.outlook is not None and self.outlook.trend is not BacklogTrend.STOPPED
         return (is_serving or self.is_recovering) and self.leading_phase.kind is PhaseKind.DOWN
 

@@ -22,6 +22,8 @@ _CAUSES: Final = (UNKNOWN, SIGNAL, PROBE, METRICS_TIMEOUT, MEMORY)
 """The one that says most comes last."""
 
 MIN_KILLS: Final = 2
+BACKOFF_SECONDS: Final = 300.0
+"""The kubelet's longest pause between a container's exit and its next start."""
 MAX_RUN_SECONDS: Final = 600.0
 """The kubelet forgets its back-off once a container has run for this long (kubernetes/kubernetes,
 pkg/kubelet/kubelet.go). Kills that lie further apart are no loop."""
@@ -45,7 +47,7 @@ class KillLoop(NamedTuple):
     since: float  # the first kill that is known
     last_kill: float
     expires: float  # when the loop is over, unless another kill comes
-    count: int  # of the kills; there may have been more
+    kill_count: int  # there may have been more
     cause: str
 
     def join(self, later: "KillLoop") -> "KillLoop":
@@ -54,9 +56,13 @@ class KillLoop(NamedTuple):
             since=min(self.since, later.since),
             last_kill=max(self.last_kill, later.last_kill),
             expires=later.expires,
-            count=max(self.count, later.count),
+            kill_count=max(self.kill_count, later.kill_count),
             cause=max(self.cause, later.cause, key=_CAUSES.index),
         )
+
+    def end_by(self, time: float) -> "KillLoop":
+        """Return the loop of a Pod that is gone at this time."""
+        return self._replace(expires=min(self.expires, time))
 
     def to_harm(self, subject: str, now: float) -> Harm:
         """Return the loop as far as it has come by ``now``."""
@@ -67,7 +73,7 @@ class KillLoop(NamedTuple):
             subject=subject,
             since=self.since,
             until=until,
-            count=self.count,
+            count=self.kill_count,
             is_ongoing=is_ongoing,
             cause=self.cause,
         )

@@ -171,9 +171,10 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_certain(self) -> bool:
-        """Whether the verdict is a stated failure, and no queue suggests that more observation would find more."""
+        """Whether the verdict is a stated failure, and the queues are seen not to hold up more objects than it does."""
         if not self.findings[0].is_stated:
             return False
         reason = self.reasons[0]
         is_failure = reason.kind is not ReasonKind.QUEUED and not reason.is_vague
-        return reason.is_operator or (is_failure and (self.find_largest("backlog_peak") or 0.0) <= reason.object_count)
+        backlog = self.find_largest("backlog_peak")
+        return reason.is_operator or (is_failure and backlog is not None and backlog <= reason.object_count)

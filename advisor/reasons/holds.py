@@ -19,7 +19,7 @@ from advisor.reasons.endings.evidence import read_ending
 from advisor.reasons.endings.wording import explain_ending
 from advisor.reasons.kinds import INDEPENDENT_OF_LOAD, is_queueing
 from advisor.reasons.matching import Match, find_explanation, match_statement
-from advisor.reasons.operator_kills import BACKOFF_SECONDS, find_kills, is_about_operator
+from advisor.reasons.operator_kills import find_kills, is_about_operator
 
 REPLACED_PHASE: Final = "Replaced"
 """Stands for the phase Failed where the input shows that another Pod has taken a Pod's place."""
@@ -148,7 +148,7 @@ def _find_probe_kills(pod: ObjectChange, container: str | None) -> Hold | None:
     pattern = KILLS_BY_PROBE if statement.source is StatementSource.EVENT else KILLS_BY_SIGNAL
     match = Match(ReasonKind.PROBE_FAILS, pattern, kubelet.COMPONENT.name)
     if statement.source is StatementSource.EVENT:
-        statement = structs.replace(statement, at=loop.last_kill, count=loop.count)
+        statement = structs.replace(statement, at=loop.last_kill, count=loop.kill_count)
     return Hold(pod.id, statement, match, min(pod.t, loop.since), loop.expires)
 
 
@@ -283,7 +283,7 @@ def _get_expiry(change: ObjectChange, statement: Statement, match: Match) -> flo
         return at + _OOM_SECONDS
     if _is_single_exit(change, statement):
         return at if change.ready else at + _CRASH_SECONDS
-    return at + _CRASH_SECONDS + (0.0 if change.ready else BACKOFF_SECONDS)
+    return at + _CRASH_SECONDS + (0.0 if change.ready else kill_loop.BACKOFF_SECONDS)
 
 
 def _stops_operator(pod: ObjectChange, hold: Hold, container: str | None) -> bool:

@@ -12,6 +12,7 @@ from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS, SAME_LEASE_LOSS_SE
 from advisor.model.chain import LinkKind
 from advisor.model.inputs.ray_state import USAGE_MARK
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
+from advisor.model.kill_loop import BACKOFF_SECONDS
 from advisor.model.reason import (
     FINISHED_STATES,
     OPERATOR_KIND,
@@ -39,7 +40,7 @@ from advisor.reasons.holds import (
     list_holds,
 )
 from advisor.reasons.matching import match_statement
-from advisor.reasons.operator_kills import BACKOFF_SECONDS, OperatorKills
+from advisor.reasons.operator_kills import OperatorKills
 from advisor.reasons.ranking import rank_hold
 from advisor.reasons.sequences.early_sidecars import EarlySidecars
 from advisor.reasons.sequences.intermittence import Intermittence, mark_intermittent

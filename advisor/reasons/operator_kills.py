@@ -18,11 +18,9 @@ from typing import Final, NamedTuple
 from advisor.model import kill_loop
 from advisor.model.harm import Harm
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.kill_loop import MAX_RUN_SECONDS, MIN_KILLS, KillLoop, get_probation_seconds
+from advisor.model.kill_loop import BACKOFF_SECONDS, MAX_RUN_SECONDS, MIN_KILLS, KillLoop, get_probation_seconds
 from advisor.model.reason import OPERATOR_KIND, ObjectId, Statement, StatementSource
 
-BACKOFF_SECONDS: Final = 300.0
-"""The kubelet's longest pause between a container's exit and its next start."""
 _SIGNAL_CODES: Final = (0, 137, 143)
 """An operator never ends by itself with 0. The others are those of SIGKILL and SIGTERM."""
 _PROBE_KILL: Final = re.compile(r"failed (?:liveness|startup) probe")
@@ -136,7 +134,9 @@ class OperatorKills:
     def add_change(self, pod: ObjectChange, container: str | None) -> None:
         """Add a change of a Pod of the operator."""
         if _has_ended(pod):
-            self._loops = [(subject, _end(loop, pod.t) if subject == pod.id else loop) for subject, loop in self._loops]
+            self._loops = [
+                (subject, loop.end_by(pod.t) if subject == pod.id else loop) for subject, loop in self._loops
+            ]
         elif (stated := find_kills(pod, container)) is not None:
             self._add_loop(pod.id, stated.loop)
 
@@ -144,7 +144,7 @@ class OperatorKills:
         known_loops = [known for subject, known in self._loops if subject == pod]
         # An Event keeps its first time and its count, also across the calm after an earlier loop.
         if any(loop.since <= known.expires < loop.last_kill for known in known_loops):
-            loop = loop._replace(since=loop.last_kill, count=MIN_KILLS)
+            loop = loop._replace(since=loop.last_kill, kill_count=MIN_KILLS)
         if known_loops and loop.since <= known_loops[-1].expires:
             self._loops.remove((pod, known_loops[-1]))
             loop = known_loops[-1].join(loop)
@@ -155,7 +155,3 @@ class OperatorKills:
         for (kind, namespace, name), loop in self._loops:
             if loop.expires >= since:
                 yield loop.to_harm(f"{kind} {namespace}/{name}", now)
-
-
-def _end(loop: KillLoop, time: float) -> KillLoop:
-    return loop._replace(expires=min(loop.expires, time))

@@ -39,6 +39,7 @@ from advisor.signals.metrics.client import ClientSeries
 from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
 from advisor.signals.metrics.identity import list_compatible_releases, observe_operator
 from advisor.signals.metrics.inferred_webhooks import divide_time, infer_pod_webhooks
+from advisor.signals.metrics.kill_loops import estimate_kill_loops
 from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
 from advisor.signals.metrics.server_parts import Calls
@@ -66,7 +67,7 @@ from advisor.signals.requests.stops import (
 )
 from advisor.signals.samples.curves import Gauge, merge_times, select_scrapes
 from advisor.signals.samples.instances import Instances
-from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, VANISHED_LABEL
+from advisor.signals.samples.series_names import CORE_SERIES, OBJECT_SERIES, SCRAPE_DURATION, VANISHED_LABEL
 from advisor.signals.samples.server_targets import drop_counters, find_mixed_targets
 from advisor.signals.samples.signal_factory import SignalFactory
 from advisor.signals.settings import apply_pod_values, fill_cpu_limit, get_flag_concurrency, resolve_settings
@@ -146,6 +147,8 @@ class Observations:
         """With those that `since_rollout` has cut off."""
         self.usual_pause_seconds = self._instances.usual_pause()
         self.ended = setup.end
+        self.scrape_durations = store.get(SCRAPE_DURATION)
+        self.metrics_probe_seconds = setup.metrics_probe_seconds
         self._exposed = list_compatible_releases(store, self.controllers) if self._profile.is_kuberay else ()
         self.starts = self._instances.starts()
         """Unix times of process starts, in order."""
@@ -185,8 +188,14 @@ class Observations:
         )
 
     def list_harms(self) -> Sequence[Harm]:
-        """Return the objects that the operator's delay has harmed. Without objects, metrics count those that starve."""
-        return self.harms if self.harms or self._objects.changes else self._estimated_harms
+        """Return the harmed objects and the kill loops. Without objects, both are estimated from metrics."""
+        return self.harms if self.harms or self._objects.changes else (*self._estimated_harms, *self._estimate_kills())
+
+    def _estimate_kills(self) -> list[Harm]:
+        now = max((*self.all_scrapes[-1:], *self._up.times[-1:], self.ended or 0.0))
+        answered_at = max(self.answered_scrapes[-1:], default=now)
+        down_at = next(iter(self._up.times[bisect_right(self._up.times, answered_at) :]), None)
+        return estimate_kill_loops(self.container, self._instances, self.all_rollouts, down_at, now)
 
     @cached_property
     def _estimated_harms(self) -> list[Harm]:

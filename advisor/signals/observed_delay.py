@@ -7,7 +7,7 @@ from itertools import pairwise
 import msgspec
 
 from advisor.delay.measure import Measure, measure_requests
-from advisor.model.incident import LoadDelay, Objective
+from advisor.model.incident import Delay, DelayOrigin, LoadDelay, Objective
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.requests.combining import add_downtimes, add_estimate
@@ -34,6 +34,8 @@ def measure_delay(observed: Observations, objective: Objective) -> Measure | Non
         estimated = _estimate_delay(observed, series, now, objective) if observed.unwatched else None
         failing = list_failing_waits(series, objective)
         measured = add_estimate(measured, scrapes[0], failing, estimated, observed.unwatched)
+    if measured is None and observed.list_harms():
+        measured = _measure_nothing(now, objective)
     if measured is None:
         return None
     downtimes = [stop.window for stop in series.downtimes]
@@ -47,6 +49,12 @@ def measure_delay(observed: Observations, objective: Objective) -> Measure | Non
         harms=observed.list_harms(),
         risk_times=observed.risk_times,
     )
+
+
+def _measure_nothing(now: float, objective: Objective) -> Measure:
+    """Return a measure for the harms of an operator that has had no request, and has answered no scrape."""
+    delay = Delay(objective=objective, origin=DelayOrigin.REQUESTS, met_ratio=1.0, request_count=0)
+    return Measure(delay, now, late=(), count_requests=lambda *_: 0.0, has_enough_data=False)
 
 
 def _estimate_delay(observed: Observations, series: OperatorSeries, now: float, objective: Objective) -> Measure | None:

@@ -45,6 +45,20 @@ class CpuResize(msgspec.Struct, frozen=True, kw_only=True):
     used_cores: float
 
 
+class ProbeFigures(msgspec.Struct, frozen=True, kw_only=True):
+    """What decides whether the operator answers a probe on /metrics in time. A figure is None if it is unknown."""
+
+    time: float  # the Unix time up to which the figures hold
+    kills: Harm | None = None  # the kill loop that they are about; None for a quiet operator
+    timeout_seconds: float | None = None  # of the liveness probe; 0 if that does not read /metrics
+    answer_seconds: float | None = None  # of the median scrape
+    limit_cores: float | None = None  # 0 for none
+    throttled_ratio: float | None = None
+    job_count: int = 0  # at least
+    object_count: int = 0  # likewise, of all Ray objects
+    is_kuberay: bool = True
+
+
 class SavedMetrics(msgspec.Struct, frozen=True, kw_only=True):
     """What saved scrapes show besides their facts. People filter them, so a share may lack its total."""
 

@@ -30,6 +30,7 @@ from advisor.model.advice import (
     PodForecast,
     Recommendation,
     RolloutTrial,
+    SlowProbe,
     Status,
     Writes,
 )
@@ -232,6 +233,7 @@ COMPARISON: Final = Comparison(
 
 EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     MemoryKill(time=1.0, limit_bytes=512.0),
+    SlowProbe(time=1.0, limit_cores=0.1),
     JobRisk(is_release_known=True, handover_seconds=21.0),
     Rollout(1.0, (ChangedSetting("qps", 9.0, 5.0),)),
     SubmitterEnd(1.0, pod="head"),

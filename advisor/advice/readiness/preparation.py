@@ -116,6 +116,8 @@ def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, 
     """
     if inputs.backlog is not None or advice.upgrade is not None or advice.memory_bytes.should_change:
         return False
+    if inputs.unanswered_probe is not None:
+        return False
     if inputs.findings.episode.cause is FindingCode.NOT_LEADER:  # the replica that works may be far from quiet
         return False
     if inputs.applied and not readiness.is_stated:

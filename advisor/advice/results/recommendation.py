@@ -38,7 +38,6 @@ from advisor.model.advice import (
     KEPT_DAYS,
     Advice,
     HardLoad,
-    MemoryKill,
     Recommendation,
     RecommendationState,
     Status,
@@ -108,6 +107,7 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         slowdown=inputs.slowdown,
         cut=inputs.cut,
         memory_kill=inputs.memory_kill,
+        slow_probe=inputs.slow_probe,
         job_risk=inputs.job_risk,
         pod_forecast=forecast_pods(inputs.backlog, inputs.present.sizing, advice.sizing, inputs.capacity),
         curve=curve,
@@ -127,13 +127,12 @@ def assign_revision(new: Recommendation, previous: Recommendation | None, inputs
 
     So the revision stays if the user has applied the values, and if values that no load needs are offered or no longer
     offered. It also stays if both recommendations need values and ask for exactly the same changes. A new memory limit
-    counts only after the first kill at the present limit.
+    counts only after the first kill at the present limit, and so does more CPU for a slow liveness probe.
 
     Without a `previous` recommendation, the revision is 1 if values are needed and have to be set, and otherwise 0.
     """
-    if (kill := _find_new_kill(new, previous, inputs)) is not None:
+    if why := _describe_new_kill(new, previous, inputs) or _describe_new_probe(new, previous, inputs):
         revision = 1 if previous is None else previous.revision + 1
-        why = f"The operator was killed for exceeding its memory limit at {format_time(kill.time)}."
         return replace(new, revision=revision, since=inputs.findings.window.end, why=why)
 
     new_moves = list_moves(new.advice)
@@ -156,13 +155,28 @@ def assign_revision(new: Recommendation, previous: Recommendation | None, inputs
     return replace(new, revision=previous.revision + 1, since=inputs.findings.window.end, why=why)
 
 
-def _find_new_kill(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> MemoryKill | None:
-    """Return the kill for which more memory is recommended, unless the user has heard of one at the same limit."""
+def _describe_new_kill(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> str:
+    """Describe the kill for which more memory is recommended; "" if the user has heard of one at the same limit."""
     kill = inputs.unanswered_kill
     if kill is None or not new.advice.memory_bytes.moves:
-        return None
+        return ""
     known = None if previous is None else previous.memory_kill
-    return None if known is not None and known.limit_bytes == kill.limit_bytes else kill
+    if known is not None and known.limit_bytes == kill.limit_bytes:
+        return ""
+    return f"The operator was killed for exceeding its memory limit at {format_time(kill.time)}."
+
+
+def _describe_new_probe(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> str:
+    """Describe the slow probe for which more CPU is recommended; "" if the user has heard that at the same limit."""
+    probe = inputs.unanswered_probe
+    if probe is None or not new.advice.cpu_cores.moves:
+        return ""
+    known = None if previous is None else previous.slow_probe
+    if known is not None and (known.limit_cores, known.has_killed) == (probe.limit_cores, probe.has_killed):
+        return ""
+    if probe.has_killed:
+        return "The operator was killed again and again while /metrics was too slow for its liveness probe."
+    return "The page /metrics has become nearly too slow for the operator's liveness probe."
 
 
 def _keep_revision(new: Recommendation, previous: Recommendation) -> Recommendation:

@@ -9,6 +9,7 @@ from advisor.advice.changes import advise_going_back
 from advisor.advice.patches import Target
 from advisor.diagnosis.engine import is_cause
 from advisor.diagnosis.phases import BACKLOG_CAUSES, LASTING_SECONDS
+from advisor.diagnosis.probes import is_about_probe
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, KUBERAY, get_profile
 from advisor.model.advice import Patch
@@ -108,7 +109,8 @@ def find_caused(
     for finding in list_own_problems(report):
         is_new = finding.severity.rank < change.severity_before.rank
         is_cleared_by_delay = has_delay_risen is False and finding.code not in _CRASHES
-        if finding.code in possible and is_new and not is_cleared_by_delay:
+        is_due_to_objects = is_about_probe(finding) and SettingName.CPU not in get_new_values(change.settings)
+        if finding.code in possible and is_new and not is_cleared_by_delay and not is_due_to_objects:
             return finding
     return None
 

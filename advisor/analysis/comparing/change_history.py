@@ -26,6 +26,7 @@ from advisor.model.report import Report
 from advisor.model.results.comparison import Outcome
 
 _VERDICTS: Final = (Outcome.BETTER, Outcome.NO_CLEAR_CHANGE, Outcome.WORSE)
+_FAILURES: Final = (FindingCode.MEMORY_LIMITED, FindingCode.CPU_LIMITED, FindingCode.OPERATOR_FAILS)
 
 
 class LastChange(NamedTuple):
@@ -55,7 +56,7 @@ def can_show_change(concurrency: float | None, finding: FindingCode) -> bool:
 
     An operator that crashes exports none either, but its limits may be the change that matters.
     """
-    return concurrency is not None or finding in (FindingCode.MEMORY_LIMITED, FindingCode.OPERATOR_FAILS)
+    return concurrency is not None or finding in _FAILURES
 
 
 def find_harm(report: Report, history: ChangeHistory, rollout: float | None) -> tuple[Report, HarmfulChange | None]:

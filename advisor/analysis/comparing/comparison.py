@@ -1,7 +1,8 @@
 """Compares two reports: whether a change of settings helped, and its costs.
 
-`make_verdict` has the one order of the evidence. Failures that follow the workers come first, since no
-shorter delay makes up for them. During a backlog the rate of Pods is next, and otherwise the operator delay of similar
+`make_verdict` has the one order of the evidence. The end of a kill loop and failures that follow the workers come
+first, since no delay makes up for them.
+ During a backlog the rate of Pods is next, and otherwise the operator delay of similar
 loads (`delays`). Only where a report has none do its figures decide (`figures`). A verdict never says what to do.
 """
 
@@ -14,12 +15,14 @@ from advisor.advice.server.capacity import describe_capacity, describe_failures
 from advisor.advice.server.rows import SAME_FACTOR, has_more_failures
 from advisor.analysis.comparing.delays import DelayVerdict, choose_origin, find_busiest, is_similar, judge_delays
 from advisor.analysis.comparing.figures import EVERYTHING, Obstacle, judge_figures, list_obstacles, list_refusals
+from advisor.analysis.comparing.kills import describe_ended_kills
 from advisor.analysis.comparing.notes import list_costs, list_notes
 from advisor.analysis.comparing.predictions import check_predictions
 from advisor.analysis.comparing.quantities import compare_quantities
 from advisor.analysis.comparing.report_pair import LoadComparison, ReportFigures, ReportPair, compare_load
 from advisor.analysis.options import ComparisonRules
 from advisor.diagnosis.leading import get_measured_period
+from advisor.diagnosis.probes import DELETE_FINISHED_JOBS, is_about_probe
 from advisor.model.advice import Capacity, RolloutTrial
 from advisor.model.incident import LoadDelay, RequestKind
 from advisor.model.report import Report
@@ -66,6 +69,8 @@ def make_verdict(
     else:
         comparison = _compare_figures(pair, rules)
 
+    if ended_kills := describe_ended_kills(before, after):
+        return _conclude_from_kills(before, comparison, ended_kills)
     by_failures = _judge_failures(before, after, comparison)
     if by_failures is None:
         return comparison
@@ -73,6 +78,13 @@ def make_verdict(
     if comparison.outcome is Outcome.NOT_COMPARABLE:
         return with_outcome(comparison, outcome, reason)
     return with_outcome(comparison, outcome, f"{reason}; {comparison.reasons[0]}", *comparison.reasons[1:])
+
+
+def _conclude_from_kills(before: Report, comparison: Comparison, reason: str) -> Comparison:
+    """Return the verdict on a change that has ended a kill loop. More CPU leaves the finished jobs, which grow on."""
+    has_many_jobs = before.settings.is_kuberay and is_about_probe(before.findings[0])
+    notes = (DELETE_FINISHED_JOBS, *comparison.notes) if has_many_jobs else comparison.notes
+    return replace(with_outcome(comparison, Outcome.BETTER, reason), notes=notes)
 
 
 def _overlooks_incident(deciding: DelayChange | None, after: Report) -> bool:

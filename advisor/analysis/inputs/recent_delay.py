@@ -10,12 +10,12 @@ from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
 from advisor.signals.observations import Observations
 from advisor.signals.observed_delay import list_scrape_delays, measure_delay
-from advisor.signals.samples.series_names import JOB_STATUS, OBJECT_SERIES, SELECTION
+from advisor.signals.samples.series_names import JOB_STATUS, LAST_EXIT, OBJECT_SERIES, RESTARTS, SELECTION
 
 _PREFIXES: Final = (
     *("workqueue_", "controller_runtime_active_workers", "controller_runtime_max_concurrent_reconciles"),
     *("rest_client_requests_total", "process_start_time_seconds", "leader_election_master_status", "up"),
-    "controller_runtime_reconcile_time_seconds",
+    *("controller_runtime_reconcile_time_seconds", RESTARTS, LAST_EXIT),
 )
 _SELECTION: Final = replace(
     SELECTION,

@@ -84,6 +84,6 @@ class Replay:
             reasons=self.judge.list_reasons(window.start, window.end),
             unwatched=self._unwatched,
             downtimes=self._requests.list_downtimes(),
-            harms=self._requests.take_harms(),
+            harms=(*self._requests.take_harms(), *self.judge.kills.list_harms(window.start, window.end)),
             risk_times=self._requests.list_risk_times(),
         )

@@ -23,7 +23,7 @@ from advisor.diagnosis.candidates import (
     get_support,
 )
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
+from advisor.diagnosis.rule import Decision, Page, Rule, Titles, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.instructions import AdvisedInstruction
@@ -42,10 +42,15 @@ _PAGE = Page(
     condition=(
         "CPU used is close to the limit and CFS throttled the container in many periods. Or the operator answers no "
         "scrape or loses its lease, while it is throttled in most of that time, uses its whole limit, or has just "
-        "had its limit cut to less than half of what it used."
+        "had its limit cut to less than half of what it used. Or its liveness probe reads `/metrics`, which has "
+        "series for each RayJob, and the limit makes that page too slow: the kubelet kills the operator again and "
+        "again, or a quiet operator needs about half of the probe's timeout."
     ),
     refuted_by="CPU well below the limit, or few throttled periods.",
-    what_to_do="Raise or remove the CPU limit, with room for the workers that the load needs.",
+    what_to_do=(
+        "Raise or remove the CPU limit, with room for the workers that the load needs. If `/metrics` was too slow for "
+        "the probe, also delete finished RayJobs regularly; their logs are deleted with them."
+    ),
     what_not_to_do=(
         "Do not raise concurrency alone: more workers share the same CPU. Do not blame the API server's latency yet."
     ),
@@ -56,6 +61,21 @@ _PAGE = Page(
     ),
     thresholds=("cpu_used_ratio", "cpu_throttled_ratio", "idle_workers"),
 )
+
+KILLED_BY_PROBE = Titles(
+    "The kubelet kills the operator, because its probe on /metrics times out",
+    "the kubelet killed the operator, because its probe on /metrics timed out",
+)
+PROBABLY_KILLED_BY_PROBE = Titles(
+    "The kubelet probably kills the operator, because /metrics is too slow for its probe",
+    "the kubelet probably killed the operator, because /metrics was too slow for its probe",
+)
+NEAR_PROBE_TIMEOUT = Titles(
+    "The operator is close to being killed by its liveness probe",
+    "the operator was close to being killed by its liveness probe",
+)
+PROBE_TITLES = (KILLED_BY_PROBE, PROBABLY_KILLED_BY_PROBE, NEAR_PROBE_TIMEOUT)
+"""The titles of the findings that `diagnosis.probes` makes."""
 
 _WEAK_SIGN_WEIGHT = 0.4
 """The weight of CPU throttling as a possible cause if there is only a weak sign, such as slow reconciles without a
@@ -202,6 +222,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="the CPU limit throttled the operator",
+    special_titles=PROBE_TITLES,
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.API_SERVER_SLOW, FindingCode.HEALTHY),
     suspect=_suspect,
     causal_order=30,

@@ -18,7 +18,8 @@ from msgspec.structs import replace
 
 from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate
 from advisor.diagnosis.case import MANY_RESTARTS, Case
-from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.diagnosis.findings.cpu_limited import PROBE_TITLES
+from advisor.diagnosis.rule import Decision, Page, Rule, Titles, check, evidence, finding
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.formatting import format_age, format_instant
 from advisor.model.instructions import AdvisedInstruction
@@ -37,7 +38,8 @@ _PAGE = Page(
         "The status of the operator's Pod or its log states a reason that lasts to the end of the data. A kill for "
         "memory is `memory-limited`. Without a stated reason, three restarts within an hour show it, until the process "
         "has run twice as long as between them; a new Pod or changed settings are a rollout. It was down if it was not "
-        "scraped for most of an incident, or for over 30 s in which RayClusters got no Pod and after which it resumed."
+        "scraped for most of an incident, or for over 30 s in which RayClusters got no Pod and after which it resumed. "
+        "Two kills within ten minutes are an incident, also between the kills."
     ),
     refuted_by="A container that has run for two minutes since its last exit, without the error in its log.",
     what_to_do="Follow the reason in the report: it quotes the message and names the next step.",
@@ -48,6 +50,7 @@ _PAGE = Page(
     ),
 )
 
+_RESTARTING = Titles("The operator keeps restarting", "the operator kept restarting")
 _WEIGHT_UNDER_LOAD = 0.45
 """The weight of unexplained restarts as a possible cause, if the operator may be under load (`Case.may_be_loaded`). It
 is just below the weight `EVEN` that `memory-limited` gets for the same restarts. Assumed: under load, a kill for memory
@@ -93,7 +96,7 @@ def _find_ongoing_restarts(case: Case) -> Finding | None:
     return finding(
         case,
         _PAGE,
-        title="The operator keeps restarting",
+        title=_RESTARTING.present,
         summary=(
             f"It restarted {len(restart_times)} times in {format_age(data_end - first_restart)}, "
             "and no change of settings was seen. Each time, requests wait until it leads again."
@@ -159,6 +162,21 @@ def describe_silence(case: Case, seconds: float) -> Finding:
     )
 
 
+def describe_kill_loop(case: Case) -> Finding:
+    """Return the finding for a kill loop (`model.kill_loop`) whose cause the data does not show."""
+    return finding(
+        case,
+        _PAGE,
+        title=_RESTARTING.present,
+        summary="No change of settings was seen. Each time, requests wait until it leads again.",
+        shown=(),
+        next_steps=(
+            "read why in the Events and the last state of its Pod",
+            READ_PREVIOUS_LOG,
+        ),
+    )
+
+
 def _suspect(case: Case) -> Candidate | None:
     """Return a failing operator as a possible cause if it has restarted for an unknown reason.
 
@@ -199,6 +217,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="the operator was down",
+    special_titles=(_RESTARTING, *PROBE_TITLES),
     keep_workers="the operator does not work at all, however many workers it has",
     has_unrelated_waits=True,
     charted=("reconciles_per_second",),

@@ -299,6 +299,7 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     command_length: int | None = None  # words of ``args`` that are the container's ``command``
     has_sidecar: bool | None = None  # True if an injected watcher was seen in its Pod
     switches: dict[str, bool] | None = None  # the environment variables that decide a step, as far as they are known
+    metrics_probe_seconds: float | None = None  # timeout of its liveness probe; 0 unless that reads /metrics
     unwatched: tuple[tuple[float, float], ...] = ()  # start and end of the times for which a watcher has no requests
     listed_kinds: tuple[str, ...] | None = None  # the Ray kinds that were listed in all of the operator's namespaces
 

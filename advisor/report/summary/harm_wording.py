@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Final, NamedTuple
 
 from advisor.model.formatting import format_age
-from advisor.model.harm import FAILED_JOB, STARVED, Harm, HarmCount
+from advisor.model.harm import FAILED_JOB, KILLED, STARVED, Harm, HarmCount
 from advisor.model.incident import Incident
 
 _UNNOTICED: Final = {
@@ -79,6 +79,13 @@ def _describe_starved(starved: HarmCount, incident: Incident) -> HarmText:
     return HarmText("Starved", impact, f"{_name_examples(starved)}{remaining}. {unnoticed}")
 
 
+def _describe_kills(killed: HarmCount, incident: Incident) -> HarmText:
+    """The incident's cause says the rest, so the kills need no entry of their own."""
+    kill_count = sum(loop.count for loop in killed.examples)
+    verb = "has gone" if incident.has_lasting_kills else "went"
+    return HarmText("Killed", f"the operator {verb} down at least {kill_count:,} times", "")
+
+
 def _name_examples(harms: HarmCount) -> str:
     names = ", ".join(harm.subject for harm in harms.examples)
     unnamed_count = harms.count - len(harms.examples)
@@ -87,5 +94,6 @@ def _name_examples(harms: HarmCount) -> str:
 
 _WORDINGS: Final[Mapping[str, Callable[[HarmCount, Incident], HarmText]]] = {
     FAILED_JOB: _describe_failed_jobs,
+    KILLED: _describe_kills,
     STARVED: _describe_starved,
 }

@@ -252,6 +252,8 @@ def describe_delay(delay: Delay) -> str:
             return f"The metrics show no late request. {objective}"
         return f"The metrics show late requests for {late_percent:g}% of the time. {objective}"
 
+    if not delay.request_count:
+        return f"No request was seen. {objective}"
     share_in_time = format_share(delay.met_ratio)
     worst_category = delay.worst
     has_several_categories = len(delay.categories) > 1

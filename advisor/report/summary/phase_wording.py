@@ -30,6 +30,7 @@ _PAST_FAILURES: Final = {
     ReasonKind.OPERATOR_PANIC: "the operator's code panicked",
     ReasonKind.OPERATOR_OOM_KILLED: "the operator was killed for exceeding its memory limit",
     ReasonKind.OPERATOR_CRASHES: "the operator's container exited",
+    ReasonKind.PROBE_FAILS: "the kubelet killed the operator for a failed probe",
     ReasonKind.LEASE_LOST: "the operator lost its leader lease and exited",
     ReasonKind.API_UNREACHABLE: "requests to the API server failed",
     ReasonKind.CLIENT_LIMITED: "the operator's own rate limit (QPS) refused API requests",

@@ -298,7 +298,7 @@ def is_offer(recommendation: Recommendation) -> bool:
     needs_memory = recommendation.advice.memory_bytes.moves and recommendation.preparation is None
     if recommendation.state is RecommendationState.OFFERED and not needs_memory:
         return True
-    if recommendation.needed or needs_memory:
+    if recommendation.needed or needs_memory or recommendation.raises_cpu_for_probe:
         return False
     if recommendation.meets_objective:
         return True

@@ -213,7 +213,8 @@ class StoreSink:
         verdicts = [notice for change in decided for notice in notifier.announce(operator, time, report, change)]
         if report.recommendation is not None:
             self.changes.published[operator] = replace(report.recommendation, loads=(), days=())
-            is_needed = bool(report.recommendation.needed) or report.advice.memory_bytes.moves
+            raises_limit = report.advice.memory_bytes.moves or report.recommendation.raises_cpu_for_probe
+            is_needed = bool(report.recommendation.needed) or raises_limit
             if is_needed and report.recommendation.revision > (0 if previous is None else previous.revision):
                 verdicts += notifier.recommend(operator, time, report)
         verdicts = [add_server_failures(notice, report) for notice in verdicts]

@@ -231,7 +231,8 @@ class CollectedData:
         if recent is None:
             return None
         has_hot_writer = any(key.writer for key in self.observer.list_hot_keys(now))
-        return msgspec.structs.replace(recent, has_hot_writer=has_hot_writer)
+        harms = (*recent.harms, *self._blocked.list_kills(since, now))
+        return msgspec.structs.replace(recent, has_hot_writer=has_hot_writer, harms=harms)
 
     def view(self, now: float) -> SidecarView:
         """Return the operator's state for ``/metrics``."""
@@ -279,7 +280,7 @@ class CollectedData:
             reasons=self._blocked.list_reasons(start, end),
             unwatched=self._list_unwatched(start, end, self.requests.dropped_until),
             downtimes=self.requests.list_downtimes(start),
-            harms=self.requests.list_harms(start - _LEAD_SECONDS),
+            harms=(*self.requests.list_harms(start - _LEAD_SECONDS), *self._blocked.list_kills(start, end)),
             risk_times=self.requests.list_risk_times(start - _LEAD_SECONDS),
             requests_since=self.requests.dropped_until,
             work=self.observer.export_work(start),

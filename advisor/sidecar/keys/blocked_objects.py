@@ -4,6 +4,7 @@ import threading
 from collections.abc import Iterable
 from typing import Final
 
+from advisor.model.harm import Harm
 from advisor.model.inputs.source_data import LogRecord, ObjectChange
 from advisor.model.reason import Loop, Reason, ReasonKind
 from advisor.reasons.judge import Judge
@@ -59,6 +60,11 @@ class BlockedObjects:
         """Return the reasons of the time between two Unix times."""
         with self._lock:
             return self._tracker.list_reasons(start, end)
+
+    def list_kills(self, since: float, now: float) -> list[Harm]:
+        """Return the operator's kill loops that have lasted until ``since`` or longer."""
+        with self._lock:
+            return list(self._tracker.kills.list_harms(since, now))
 
     def list_loops(self, now: float) -> list[Loop]:
         """Return the loops that last, those with most API requests first."""

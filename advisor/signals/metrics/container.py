@@ -8,11 +8,11 @@ import math
 from array import array
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from advisor.model.inputs.change import Rollout, list_value_changes
 from advisor.model.inputs.source_data import ObjectChange, Series, SeriesStore
-from advisor.model.reason import OPERATOR_KIND, Statement, StatementSource
+from advisor.model.reason import OPERATOR_KIND, ObjectId, Statement, StatementSource
 from advisor.model.setting_table import RESOURCE_LIMITS, SETTINGS
 from advisor.model.signal import Window
 from advisor.signals.metrics.pod_settings import NO_LIMIT
@@ -27,6 +27,24 @@ PERIODS: Final = "container_cpu_cfs_periods_total"
 _WORKERS: Final = "controller_runtime_max_concurrent_reconciles"
 _NAMES: Final = tuple(name for name, family in SERIES.items() if family.scope is Scope.CONTAINER)
 _LIMIT_SETTINGS: Final = {SETTINGS[name].resource: name for name in RESOURCE_LIMITS}
+
+
+class Restart(NamedTuple):
+    """A restart of the operator's container, at the Unix time of the first sample that shows it."""
+
+    time: float
+    reason: str = ""  # of the exit before it
+    number: int = 0  # by the restart counter
+    earliest: float = 0.0  # it happened after this time
+
+
+class PodRestarts(NamedTuple):
+    """The restarts of the operator's container in one Pod, in order."""
+
+    pod: ObjectId
+    container: str
+    restarts: list[Restart]
+    gone_at: float  # the Pod's last sample; infinite while it exists
 
 
 class ContainerSeries:
@@ -77,18 +95,19 @@ class ContainerSeries:
             for gauge in self._limits[resource].values():
                 yield from list_value_changes(setting, gauge.times, gauge.values)
 
-    def list_kills(self) -> list[ObjectChange]:
-        """Return each kill for memory as the Pod's status has stated it, and the deletion of such a Pod, in order.
+    def list_restarts(self) -> list[PodRestarts]:
+        """Return the restarts of the container in each Pod that kube-state-metrics describes.
 
-        The reason of the last exit stays for the life of a Pod. So only a rise of the restart counter dates a kill.
+        The reason of the last exit stays for the life of a Pod. So only a rise of the restart counter dates an exit.
         """
-        killed = _group(self._series[LAST_EXIT], "reason").get(OOM_KILLED, ())
-        counters = {_identify(copies[0]): copies for copies in _list_containers(self._series[RESTARTS])}
+        reasons = {_identify(copies[0]): copies for copies in _list_containers(self._series[LAST_EXIT])}
         end = max((series.times[-1] for series in self._series[RESTARTS]), default=0.0)
-        changes: list[ObjectChange] = []
-        for reasons in _list_containers(killed):
-            if restarts := counters.get(_identify(reasons[0])):
-                changes += _list_kills_of(restarts, _take_largest(reasons), end)
+        containers = _list_containers(self._series[RESTARTS])
+        return [_read_restarts(counters, reasons.get(_identify(counters[0]), ()), end) for counters in containers]
+
+    def list_kills(self) -> list[ObjectChange]:
+        """Return each kill for memory as the Pod's status has stated it, and the deletion of such a Pod, in order."""
+        changes = (change for pod in self.list_restarts() for change in _list_memory_kills(pod))
         return sorted(changes, key=lambda change: change.t)
 
     def _find_unlimited_pods(self) -> dict[str, Gauge]:
@@ -113,40 +132,45 @@ def sum_by_pod(found: Iterable[Series]) -> dict[str, Gauge]:
     return {pod: sum_gauges(containers) for pod, containers in pods.items()}
 
 
-def _list_kills_of(counters: Sequence[Series], is_killed: Series, end: float) -> list[ObjectChange]:
-    """Return the kills of one container; ``end`` is the last scrape of kube-state-metrics."""
-    restarts = _take_largest(counters)
-    pause_seconds = max(get_usual_pause(counter.times) for counter in counters)
-    reason = Gauge(is_killed.times, is_killed.values)
-    container = restarts.labels.get("container", "")
-
-    def make_change(time: float, event: str, *statements: Statement) -> ObjectChange:
-        namespace, pod = restarts.labels.get("namespace", ""), _get_pod(restarts)
-        return ObjectChange(
-            t=time, event=event, kind=OPERATOR_KIND, namespace=namespace, name=pod, statements=statements
-        )
-
-    changes = []
-    known_count = restarts.values[0]
-    for before, time, count in zip(restarts.times, restarts.times[1:], restarts.values[1:], strict=False):
+def _read_restarts(counters: Sequence[Series], reasons: Sequence[Series], end: float) -> PodRestarts:
+    """Return the restarts of one container; ``end`` is the last scrape of kube-state-metrics."""
+    counter = _take_largest(counters)
+    pause_seconds = max(get_usual_pause(copy.times) for copy in counters)
+    by_reason = {reason: _take_largest(copies) for reason, copies in _group(reasons, "reason").items()}
+    gauges = {reason: Gauge(series.times, series.values) for reason, series in by_reason.items()}
+    restarts = []
+    known_count = counter.values[0]
+    for before, time, count in zip(counter.times, counter.times[1:], counter.values[1:], strict=False):
         if count <= known_count:  # a second exporter may lag behind
             continue
+        stated = {reason for reason, gauge in gauges.items() if gauge.peak(Window(time, time))}
+        reason = OOM_KILLED if OOM_KILLED in stated else min(stated, default="")
+        restarts.append(Restart(time, reason, round(count), max(before, time - pause_seconds)))
         known_count = count
-        if reason.peak(Window(time, time)):
-            statement = Statement(
-                source=StatementSource.CONTAINER,
-                about=container,
-                message=f"last exit {OOM_KILLED}, before restart {count:.0f}",
-                since=max(before, time - pause_seconds),
-                at=time,
-                count=round(count),
-                exit_reason=OOM_KILLED,
-            )
-            changes.append(make_change(time, "MODIFIED", statement))
-    is_gone = end - restarts.times[-1] >= pause_seconds
-    if changes and is_gone:
-        changes.append(make_change(restarts.times[-1], "DELETED"))
-    return changes
+    is_gone = end - counter.times[-1] >= pause_seconds
+    pod = ObjectId(OPERATOR_KIND, counter.labels.get("namespace", ""), _get_pod(counter))
+    return PodRestarts(pod, counter.labels.get("container", ""), restarts, counter.times[-1] if is_gone else math.inf)
+
+
+def _list_memory_kills(restarted: PodRestarts) -> Iterator[ObjectChange]:
+    def make_change(time: float, event: str, *statements: Statement) -> ObjectChange:
+        kind, namespace, name = restarted.pod
+        return ObjectChange(t=time, event=event, kind=kind, namespace=namespace, name=name, statements=statements)
+
+    kills = [restart for restart in restarted.restarts if restart.reason == OOM_KILLED]
+    for kill in kills:
+        statement = Statement(
+            source=StatementSource.CONTAINER,
+            about=restarted.container,
+            message=f"last exit {OOM_KILLED}, before restart {kill.number}",
+            since=kill.earliest,
+            at=kill.time,
+            count=kill.number,
+            exit_reason=OOM_KILLED,
+        )
+        yield make_change(kill.time, "MODIFIED", statement)
+    if kills and math.isfinite(restarted.gone_at):
+        yield make_change(restarted.gone_at, "DELETED")
 
 
 def _select_operator(by_name: Mapping[str, Sequence[Series]]) -> dict[str, list[Series]]:

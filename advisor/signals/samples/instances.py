@@ -123,6 +123,10 @@ class Instances:
         """Return the Unix times of process starts in order."""
         return sorted({start for instance in self._by_name.values() for start in instance.starts})
 
+    def list_starts_by_instance(self) -> list[list[float]]:
+        """Return the Unix times of the process starts behind each address, in order."""
+        return [instance.starts for instance in self._by_name.values()]
+
     def is_restart(self, start: float) -> bool:
         """Whether the process with one of the `starts` has followed another one of the same instance."""
         return any(start in instance.starts[1:] for instance in self._by_name.values())

@@ -9,6 +9,7 @@ import msgspec
 
 from advisor.delay.steps.behaviour import SWITCHES
 from advisor.knowledge.managers import find_manager
+from advisor.knowledge.probes import DEFAULT_TIMEOUT_SECONDS
 from advisor.manifests.inject.options import SIDECAR_NAME
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.placement import Installer, Manager
@@ -80,6 +81,15 @@ class _VariableSource(ObjectPart, frozen=True):
     config_map_ref: _Reference | None = None
 
 
+class _HttpGet(ObjectPart, frozen=True):
+    path: str = "/"
+
+
+class _Probe(ObjectPart, frozen=True):
+    http_get: _HttpGet = _HttpGet()
+    timeout_seconds: float = 0.0
+
+
 class Container(ObjectPart, frozen=True):
     """A container of a Pod template."""
 
@@ -92,6 +102,15 @@ class Container(ObjectPart, frozen=True):
     ports: tuple[_Port, ...] | None = None
     resources: _Resources = _Resources()
     volume_mounts: tuple[_VolumeMount, ...] | None = None
+    liveness_probe: _Probe | None = None
+
+    @property
+    def metrics_probe_seconds(self) -> float:
+        """The timeout of its liveness probe if that reads /metrics, and otherwise 0."""
+        probe = self.liveness_probe
+        if probe is None or probe.http_get.path.partition("?")[0].strip("/") != "metrics":
+            return 0.0
+        return probe.timeout_seconds or DEFAULT_TIMEOUT_SECONDS
 
     @property
     def image_tag(self) -> str:

@@ -250,6 +250,7 @@ def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperat
             command_length=len(container.command or ()),
             has_sidecar=deployment.spec.template.has_sidecar or None,
             switches=container.read_switches(),
+            metrics_probe_seconds=container.metrics_probe_seconds,
         ),
         limits=container.parse_limits(),
         watched_namespaces=tuple(dict.fromkeys(filter(None, watched.split(",")))),

@@ -156,6 +156,7 @@ class LiveRecording:
             command_length=setup.command_length,
             has_sidecar=setup.has_sidecar,
             switches=setup.switches,
+            metrics_probe_seconds=setup.metrics_probe_seconds,
             listed_kinds=self._objects.list_complete_kinds(),
         )
 

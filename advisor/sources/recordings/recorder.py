@@ -31,6 +31,7 @@ _OPTIONAL_KEYS = (
     "command_length",
     "has_sidecar",
     "switches",
+    "metrics_probe_seconds",
     "listed_kinds",
 )
 
@@ -55,6 +56,7 @@ class RecordingDetails:
     has_sidecar: bool | None = None
     switches: dict[str, bool] | None = None
     manager: Manager | None = None
+    metrics_probe_seconds: float | None = None
     listed_kinds: tuple[str, ...] | None = None
 
     def fill(self, others: Self) -> Self:

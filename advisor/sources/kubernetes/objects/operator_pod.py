@@ -37,6 +37,7 @@ def read_operator_process(body: bytes | msgspec.Raw) -> OperatorProcess | None:
             command_length=len(command),
             has_sidecar=pod.has_sidecar or None,
             switches=container.read_switches(),
+            metrics_probe_seconds=container.metrics_probe_seconds,
         ),
         limits=container.parse_limits(),
     )
