@@ -136,11 +136,16 @@ class Scraper:
         self.ok = 0
         self.failed = 0
         self.seconds = 0.0
-        self.error = ""
+        self.last_attempt = ScrapeAttempt(began=self._began, seconds=0.0)
         self.led_at: float | None = None
         """Unix time of the last scrape at which the operator led."""
         self.standby_since: float | None = None
         """Unix time from which on the scraped replica counts as a standby, beside a leader that is not scraped."""
+
+    @property
+    def error(self) -> str:
+        """Why the last scrape has failed; "" if it has succeeded, or before the first one."""
+        return self.last_attempt.error
 
     @property
     def interval_seconds(self) -> float:
@@ -184,7 +189,7 @@ class Scraper:
         if bool(attempt.error) != bool(self.error):
             _LOG.warning("scraping %s: %s", self.url, attempt.error or "succeeds again")
         self.seconds += attempt.seconds
-        self.error = attempt.error
+        self.last_attempt = attempt
         self._note_standby(result)
         if durations := attempt.list_duration_samples(result.instance):
             self._on_duration(result.time, Exposition(durations, {}, 0, ended=True))

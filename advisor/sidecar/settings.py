@@ -8,7 +8,6 @@ from typing import Final, Self
 from advisor.model.incident import Objective
 from advisor.sources.metrics.pacing import PacingRules
 from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
-from advisor.sources.net.tls import tls_context
 
 _NAMESPACE: Final = re.compile(r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?")
 _NAME: Final = re.compile(r"[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?")
@@ -148,8 +147,9 @@ class Settings:
 
     def load_operator_access(self) -> ScrapeAccess:
         """Return the token and the trust for the operator's metrics; an InputNotFoundError for an unusable CA file."""
-        tls = None if self.operator_ca_file is None else tls_context(self.operator_ca_file, insecure=False)
-        return ScrapeAccess(token_file=self.operator_token_file, tls=tls, server_name=self.operator_server_name)
+        return ScrapeAccess(
+            token_file=self.operator_token_file, ca_file=self.operator_ca_file, server_name=self.operator_server_name
+        )
 
     def pacing(self) -> PacingRules:
         """Return the limits of the scrape interval."""

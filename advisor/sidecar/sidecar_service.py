@@ -168,13 +168,14 @@ class Sidecar:
         return self._life.clock.wall() if self._scraper.error else None
 
     def _list_checks(self) -> list[Check]:
-        scrape_error = self._scraper.error or ("" if self._scraper.ok else "no response yet")
+        scrape = self._scraper.last_attempt
+        scrape_error = scrape.error or ("" if self._scraper.ok else "no response yet")
         log_problem = self._explain_missing_log() if self._pod_log is None else self._pod_log.problem
         unlisted = sorted(KINDS.keys() - self._synced_kinds())
         now, settings = self._life.clock.wall(), self._settings
         return [
             *filter(None, [self._missing_operator]),
-            check_metrics(self._scraper.url, scrape_error),
+            check_metrics(self._scraper.url, scrape_error, status=scrape.status, is_untrusted=scrape.is_untrusted),
             check_log(None if self._log is None else log_problem, is_file=self._pod_log is None),
             check_objects(None if self._object_watcher is None else unlisted),
             check_server_metrics(

@@ -17,7 +17,7 @@ from advisor.sources.files.profiles import check_profile, make_profile_absolute
 from advisor.sources.forms import FileSpec
 from advisor.sources.metrics.scraping import ScrapePlan, distinguish_endpoints
 from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
-from advisor.sources.net.tls import get_default_context, tls_context
+from advisor.sources.net.tls import tls_context
 from advisor.sources.prometheus.http.authentication import Access, Address
 from advisor.sources.prometheus.promql import Matcher
 from advisor.sources.specs import LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec, Text
@@ -207,8 +207,9 @@ def make_access(spec: PrometheusSpec) -> Access:
 def make_scrape_access(spec: ScrapeSpec | SidecarSpec) -> ScrapeAccess:
     """Build the authentication for an operator or a sidecar; an InputNotFoundError if the CA file is unusable."""
     token_file, ca_file = (None if path is None else Path(path) for path in (spec.bearer_token_file, spec.ca_file))
-    tls = tls_context(ca_file, insecure=spec.insecure) if ca_file or spec.insecure else get_default_context()
-    return ScrapeAccess(spec.headers, token_file, tls, spec.use_proxy)
+    if spec.insecure:
+        return ScrapeAccess(spec.headers, token_file, tls_context(ca_file, insecure=True), spec.use_proxy)
+    return ScrapeAccess(spec.headers, token_file, use_proxy=spec.use_proxy, ca_file=ca_file)
 
 
 def scrape_plan(spec: ScrapeSpec) -> tuple[tuple[Endpoint, ...], ScrapePlan]:

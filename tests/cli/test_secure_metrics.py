@@ -1,7 +1,9 @@
 """The command and the watcher read an operator whose metrics need HTTPS and a token."""
 
+import httpx
 import pytest
 
+from advisor.sidecar.export.input_checks import check_metrics
 from advisor.sidecar.scraper import Scraper
 from advisor.sidecar.settings import Settings
 from advisor.signals.samples.series_names import SELECTION
@@ -11,6 +13,7 @@ from fakes.kubernetes.operator_cluster import POD, install_operator, read_idle_m
 from fakes.sidecar.processes import sidecar, value
 from fakes.waiting import until
 from tests.cli.live_cluster import get_notes, serve_cluster
+from tests.messages import Mentions
 
 NAME = "kuberay-operator.kuberay.svc"
 NOTE = f"metrics of the Pod kuberay/{POD}"
@@ -38,8 +41,8 @@ def token_file(tmp_path):
 @pytest.fixture
 def operator(signed):
     def respond(handler):
-        is_reader = handler.headers["Authorization"] == "Bearer reader"
-        send(handler, PADDING + read_idle_metrics(), 200 if is_reader else 401)
+        statuses = {"Bearer reader": 200, "Bearer without-role": 403}
+        send(handler, PADDING + read_idle_metrics(), statuses.get(handler.headers["Authorization"], 401))
 
     server = Server(respond)
     server.socket = server_context(signed[1]).wrap_socket(server.socket, server_side=True)
@@ -111,6 +114,48 @@ def test_watcher_follows_a_rotated_token(operator, ca_file, token_file):
         token_file.write_text(token)
         scraper.once()
     assert (scraper.failed, scraper.ok) == (1, 1)
+
+
+def test_watcher_follows_a_replaced_ca_file(operator, ca_file, token_file, tmp_path):
+    mounted = Authority(tmp_path, "former-ca").cert
+    scraper = make_scraper(
+        operator, operator_token_file=token_file, operator_ca_file=mounted, operator_server_name=NAME
+    )
+    errors = []
+    for content in (mounted.read_text(), "", ca_file.read_text()):
+        mounted.write_text(content)
+        scraper.once()
+        errors.append(scraper.error)
+    assert errors == [Mentions("not trusted"), Mentions("CA file"), ""]
+
+
+@pytest.mark.parametrize(
+    ("token", "is_ca_known", "fix"),
+    [
+        ("without-role", True, "get ... /metrics ... ClusterRole"),
+        ("expired", True, "no token that it accepts"),
+        ("reader", False, "operator.secureMetrics.ca ... operator.secureMetrics.serverName"),
+    ],
+    ids=["forbidden", "unauthorized", "unknown authority"],
+)
+@pytest.mark.long
+def test_watchers_check_has_the_fix_for_the_kind_of_refusal(operator, ca_file, token_file, token, is_ca_known, fix):
+    token_file.write_text(token)
+    access = [f"--operator-token-file={token_file}", f"--operator-server-name={NAME}"]
+    if is_ca_known:
+        access.append(f"--operator-ca-file={ca_file}")
+    with sidecar("--no-watch", "--operator-metrics", operator.url, *access) as (address, _):
+        until(lambda: value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="failed"))
+        checks = httpx.get(f"{address}/v1/checks", trust_env=False).json()
+    assert [check["fix"] for check in checks if check["link"] == "metrics"] == [Mentions(fix)]
+
+
+@pytest.mark.parametrize(
+    ("url", "status", "suggests_https"),
+    [("http://operator", 400, True), ("http://operator", 403, False), ("https://operator", None, False)],
+)
+def test_https_is_suggested_only_where_it_may_be_missing(url, status, suggests_https):
+    assert ("HTTPS" in check_metrics(url, "it failed", status=status).fix) == suggests_https
 
 
 @pytest.mark.parametrize("is_ca_known", [False, True], ids=["unknown authority", "other name"])

@@ -19,7 +19,6 @@ from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.operators import InstalledOperator, find_operator
 from advisor.sources.metrics.scraping import Reporter, ScrapePlan
 from advisor.sources.net.endpoint import ScrapeAccess
-from advisor.sources.net.tls import tls_context
 from advisor.sources.recordings.live_recording import LiveRecording, PartialRecording
 from advisor.sources.recordings.recorder import Recorder, RecordingDetails, ScrapingRun
 from advisor.sources.recordings.recording import RecordingSource
@@ -70,7 +69,7 @@ def _make_metrics_access(spec: KubernetesSpec, operator: InstalledOperator) -> S
         return None
     return ScrapeAccess(
         token_file=Path(spec.bearer_token_file) if spec.bearer_token_file else None,
-        tls=tls_context(Path(spec.ca_file) if spec.ca_file else None, insecure=False),
+        ca_file=Path(spec.ca_file) if spec.ca_file else None,
         server_name=spec.operator_server_name or f"{operator.name}.{operator.namespace}.svc",
     )
 

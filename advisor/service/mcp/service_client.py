@@ -34,7 +34,7 @@ async def _call(url: str, access: ScrapeAccess, name: str, arguments: Mapping[st
     async with (
         httpx2.AsyncClient(
             headers=access.all_headers(),
-            verify=access.tls or True,
+            verify=access.load_tls() or True,
             timeout=2 * WAIT_SECONDS,
             event_hooks={"response": [_check_status]},
         ) as http,

@@ -1,11 +1,16 @@
 """What a watcher or sidecar reports about its inputs; ``check``, ``helm test`` and the service show it."""
 
 from collections.abc import Sequence
+from http import HTTPStatus
 
 from advisor.model.results.checks import Check, Link, Outcome
 from advisor.sidecar.settings import LogPod
 from advisor.sources.kubernetes.api.permissions import is_forbidden
 from advisor.sources.kubernetes.api.reader import KubeError
+
+_CHECK_PORT = (
+    "Check that the operator runs and that no NetworkPolicy blocks this port; operator.metricsUrl sets another."
+)
 
 
 def report_missing_operator(pod: LogPod) -> Check:
@@ -19,15 +24,33 @@ def report_missing_operator(pod: LogPod) -> Check:
     return Check(Link.OPERATOR, Outcome.FAILED, text, fix)
 
 
-def check_metrics(url: str, error: str) -> Check:
-    """Check the last scrape of the operator; ``error`` is "" if it succeeded."""
+def check_metrics(url: str, error: str, *, status: int | None = None, is_untrusted: bool = False) -> Check:
+    """Check the last scrape of the operator; ``error`` is "" if it succeeded, and ``status`` is that of a refusal."""
     if not error:
         return Check(Link.METRICS, Outcome.OK, f"The operator's metrics are read from {url}.")
-    fix = (
-        "Check that the operator runs and that no NetworkPolicy blocks this port; operator.metricsUrl sets another. "
-        "Metrics behind HTTPS and a token need operator.secureMetrics."
-    )
+    fix = _choose_https_fix(status, is_untrusted=is_untrusted) if url.startswith("https:") else _choose_http_fix(status)
     return Check(Link.METRICS, Outcome.FAILED, f"The operator cannot be scraped at {url}: {error}.", fix)
+
+
+def _choose_http_fix(status: int | None) -> str:
+    if status == HTTPStatus.FORBIDDEN:
+        return "Allow the watcher in the proxy or service mesh before this port; operator.metricsUrl sets another."
+    return f"{_CHECK_PORT} Metrics behind HTTPS and a token need operator.secureMetrics."
+
+
+def _choose_https_fix(status: int | None, *, is_untrusted: bool) -> str:
+    if is_untrusted:
+        return (
+            "Check that operator.secureMetrics.ca has the CA of the operator's certificate, and that "
+            "operator.secureMetrics.serverName is a name in that certificate."
+        )
+    if status == HTTPStatus.UNAUTHORIZED:
+        return (
+            "The operator got no token that it accepts. With operator.secureMetrics, the watcher sends its account's."
+        )
+    if status == HTTPStatus.FORBIDDEN:
+        return "Grant the watcher's service account get on the non-resource URL /metrics, with a ClusterRole."
+    return _CHECK_PORT
 
 
 def check_server_metrics(error: KubeError | None, *, is_wanted: bool, is_injected: bool) -> Check:

@@ -53,7 +53,14 @@ def scrape_endpoint(
         exposition = parser.finish(is_openmetrics=kind == OPENMETRICS)
     except ScrapeFailedError as error:
         seconds = 0.0 if error.is_unreachable else monotonic() - began
-        return ScrapeAttempt(began=began, seconds=seconds, error=str(error), hint=error.hint)
+        return ScrapeAttempt(
+            began=began,
+            seconds=seconds,
+            error=str(error),
+            hint=error.hint,
+            status=error.status,
+            is_untrusted=error.is_untrusted,
+        )
     except UnusableExpositionError as error:
         return ScrapeAttempt(began=began, seconds=monotonic() - began, error=str(error))
     return ScrapeAttempt(began=began, seconds=seconds, exposition=exposition, size_bytes=answer.size_bytes)

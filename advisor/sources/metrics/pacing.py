@@ -82,6 +82,8 @@ class ScrapeAttempt:
     size_bytes: int = 0
     error: str = ""
     hint: str = ""
+    status: int | None = None  # of a refusal
+    is_untrusted: bool = False  # the server's certificate has failed the verification
 
     @property
     def is_abandoned(self) -> bool:

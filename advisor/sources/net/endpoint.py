@@ -12,9 +12,11 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from pathlib import Path
 
+from advisor.errors import InputNotFoundError
 from advisor.sources.net.failures import FAILURES, Hints, explain_failure, is_unreachable
 from advisor.sources.net.http_client import REDIRECTS, limit_size, make_plain, read_body, send_request
 from advisor.sources.net.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
+from advisor.sources.net.tls import read_ca_file
 from advisor.sources.net.transport.deadline import Deadline
 from advisor.sources.text.user_text import decode_text
 
@@ -43,12 +45,20 @@ class ScrapeFailedError(Exception):
     """A scrape failed; ``hint`` says what to do, or is "" if that is unknown; ``status`` is that of a refusal."""
 
     def __init__(
-        self, message: str, hint: str = "", status: int | None = None, *, is_unreachable: bool = False
+        self,
+        message: str,
+        hint: str = "",
+        status: int | None = None,
+        *,
+        is_unreachable: bool = False,
+        is_untrusted: bool = False,
     ) -> None:
         super().__init__(message)
         self.hint = hint
         self.status = status
         self.is_unreachable = is_unreachable
+        self.is_untrusted = is_untrusted
+        """Whether the server's certificate has failed the verification."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,13 +108,19 @@ class Endpoint:
 
 @dataclass(frozen=True)
 class ScrapeAccess:
-    """Headers, token, TLS and proxy; the token is read for each scrape, as mounted tokens are rotated."""
+    """Headers, token, TLS and proxy; token and CA file are read for each scrape, as mounted ones are rotated."""
 
     headers: dict[str, str] = field(default_factory=dict)
     token_file: Path | None = None
     tls: ssl.SSLContext | None = None
     use_proxy: bool = False
     server_name: str = ""  # that the certificate must have, if it is not the URL's host
+    ca_file: Path | None = None  # in place of `tls`
+
+    def __post_init__(self) -> None:
+        """Raise an InputNotFoundError if the CA file is unusable from the start."""
+        if self.ca_file is not None:
+            read_ca_file(self.ca_file)
 
     @staticmethod
     def header(text: str) -> tuple[str, str]:
@@ -120,6 +136,13 @@ class ScrapeAccess:
         if self.token_file is not None:
             headers["Authorization"] = f"Bearer {read_token(self.token_file)}"
         return headers | self.headers
+
+    def load_tls(self) -> ssl.SSLContext | None:
+        """Return the TLS context of one request; a ScrapeFailedError if the CA file has become unusable."""
+        try:
+            return self.tls if self.ca_file is None else read_ca_file(self.ca_file)
+        except InputNotFoundError as error:
+            raise ScrapeFailedError(f"the CA file {error.message}") from error
 
     def describe_credentials(self) -> str:
         """Name the credentials that each request carries, without their value; "" if it carries none."""
@@ -160,7 +183,12 @@ def fetch(
             endpoint = answer
     except FAILURES as error:
         failure = explain_failure(error, deadline, _FAILURE_HINTS)
-        raise ScrapeFailedError(failure.message, failure.hint, is_unreachable=is_unreachable(error)) from error
+        raise ScrapeFailedError(
+            failure.message,
+            failure.hint,
+            is_unreachable=is_unreachable(error),
+            is_untrusted=isinstance(error, ssl.SSLCertVerificationError),
+        ) from error
     raise ScrapeFailedError("too many redirects")
 
 
@@ -174,7 +202,7 @@ def _get(
     """Send one request; return the content type, or the target of a redirect."""
     url, headers = HttpUrl.parse(endpoint.request_url), access.all_headers()
     with send_request(
-        "GET", url, headers, deadline, tls=access.tls, use_proxy=access.use_proxy, server_name=access.server_name
+        "GET", url, headers, deadline, tls=access.load_tls(), use_proxy=access.use_proxy, server_name=access.server_name
     ) as response:
         if response.status in REDIRECTS:
             return endpoint.redirect(response.headers.get("Location", ""))

@@ -67,11 +67,28 @@ def tls_context(ca_file: Path | None, *, insecure: bool) -> ssl.SSLContext:
     try:
         return make_context(None if ca_file is None else Path(ca_file).read_bytes(), insecure=insecure)
     except (OSError, ValueError) as error:
-        raise InputNotFoundError(
-            f"holds no certificate that can be read: {getattr(error, 'strerror', None) or error}",
-            where=str(ca_file),
-            hint="give a PEM file with the certificate of the authority",
-        ) from error
+        raise _make_ca_error(ca_file, error) from error
+
+
+def read_ca_file(ca_file: Path) -> ssl.SSLContext:
+    """Return a context that trusts what a file holds now. It is shared for as long as the file stays the same."""
+    try:
+        return _get_shared_context(ca_file.read_bytes())
+    except (OSError, ValueError) as error:
+        raise _make_ca_error(ca_file, error) from error
+
+
+@functools.lru_cache(maxsize=64)
+def _get_shared_context(authority: bytes) -> ssl.SSLContext:
+    return make_context(authority)
+
+
+def _make_ca_error(ca_file: Path | None, error: OSError | ValueError) -> InputNotFoundError:
+    return InputNotFoundError(
+        f"holds no certificate that can be read: {getattr(error, 'strerror', None) or error}",
+        where=str(ca_file),
+        hint="give a PEM file with the certificate of the authority",
+    )
 
 
 def load_client_certificate(context: ssl.SSLContext, certificate: Path, key: Path | None = None) -> None:

@@ -158,7 +158,7 @@ class _TlsChannel(io.RawIOBase):
     def __init__(self, tunnel: _Tunnel, access: ScrapeAccess) -> None:
         self._tunnel = tunnel
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-        context = access.tls or get_default_context()
+        context = access.load_tls() or get_default_context()
         # Without a name, Python would accept a certificate for any.
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=access.server_name or "localhost")
         self._complete(self._tls.do_handshake)
