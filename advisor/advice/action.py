@@ -41,6 +41,7 @@ from advisor.advice.action_details import (
 )
 from advisor.advice.values import lowers_workers
 from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.diagnosis.failed_jobs import list_main_failures
 from advisor.diagnosis.leading import (
     get_leading_incident,
     get_leading_reason,
@@ -271,6 +272,11 @@ def _is_failure_stated(report: Report) -> bool:
     return get_leading_reason(report) is not None
 
 
+def _have_jobs_failed(report: Report) -> bool:
+    """Whether nothing is wrong now, but KubeRay has recently failed jobs whose true result somebody has to look up."""
+    return bool(list_main_failures(report))
+
+
 def _is_cause_open(report: Report) -> bool:
     """Whether the data leaves the cause open, and the report can name one further figure that would decide it.
 
@@ -364,6 +370,7 @@ TABLE: Final = (
     Row(Situation.KNOWN_BUG, _is_bug_the_best_lead, ActionKind.FIX),
     Row(Situation.ALREADY_APPLIED, _is_already_applied, ActionKind.NOTHING),
     Row(Situation.STATED_FAILURE, _is_failure_stated, ActionKind.FIX),
+    Row(Situation.JOBS_HAVE_FAILED, _have_jobs_failed, ActionKind.FIND_OUT),
     Row(Situation.CAUSE_IS_OPEN, _is_cause_open, ActionKind.FIND_OUT),
     Row(Situation.NO_PROBLEM, _is_no_problem, ActionKind.NOTHING),
     Row(Situation.FINDING_HAS_INSTRUCTION, has_own_instruction, ActionKind.FIX),
@@ -438,6 +445,9 @@ def _add_details(action: Action, report: Report) -> Action:
             action = replace(
                 action, instruction=reason.fix, command=reason.next_step, is_beyond_settings=is_beyond_settings(report)
             )
+        case Situation.JOBS_HAVE_FAILED:
+            failure = list_main_failures(report)[0]
+            action = replace(action, instruction=failure.fix, command=failure.next_step)
         case Situation.CAUSE_IS_OPEN:
             action = replace(action, question=get_question(report))
         case Situation.FINDING_HAS_INSTRUCTION | Situation.SETTINGS_STAY:

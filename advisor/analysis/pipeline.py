@@ -21,9 +21,11 @@ from advisor.analysis.inputs.settings import apply_settings
 from advisor.analysis.options import Options, with_setting
 from advisor.analysis.recovery import mark_recovery
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.failed_jobs import list_unread_results
 from advisor.diagnosis.known_incidents import KnownIncident
 from advisor.diagnosis.probes import list_slow_probes
 from advisor.model.advice import Day
+from advisor.model.first_look import FirstLook
 from advisor.model.incident import LoadDelay
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.plain_names import with_plain_names
@@ -86,6 +88,8 @@ def follow_operator(loaded: LoadedInput, options: Options, past: Past | None) ->
 
     unchecked, rejections = loaded.observed.list_unchecked_runs(), loaded.observed.list_level_rejections()
     report = replace(report, unchecked_calls=unchecked, level_rejections=rejections)
+    if past is None and list_unread_results(report):
+        report = replace(report, first_look=FirstLook(long_waits=loaded.observed.count_long_waits()))
     standing, inputs = _add_loads(inputs, loaded, diagnosed, options, past)
     inputs = _add_capacity(inputs, standing)
     inputs = _add_backlog(inputs, loaded.observed, diagnosed, options, past)

@@ -18,7 +18,7 @@ from typing import Final
 from msgspec import structs
 
 from advisor.delay.measure import Measure
-from advisor.diagnosis.engine import Diagnosis, get_role, rule_for
+from advisor.diagnosis.engine import Diagnosis, get_role, is_cause, rule_for
 from advisor.diagnosis.findings import insufficient_data
 from advisor.diagnosis.incidents import ExplainedIncident
 from advisor.diagnosis.rating import Grounds, is_about_waits, rate
@@ -54,7 +54,16 @@ def rate_episode(
 
     So the last two rules also apply to an episode with late requests, if the observation as a whole meets the
     objective, or has an incident at another time.
+
+    There is one exception. If calls still time out at the end of the data, and keep objects waiting, their finding
+    lasts as a warning, even if all late requests have been served. Only an ongoing incident says more than that.
     """
+    has_ongoing_incident = any(incident.until is None for incident in grounds.incidents)
+    if diagnosis.case.signals.do_timeouts_last and not has_ongoing_incident:
+        for finding in diagnosis.findings:
+            if finding.has_timeouts and is_cause(finding):
+                return _lead_with(finding, diagnosis, grounds)
+
     window = diagnosis.case.episode.window
     explained_here = [explained for explained in incidents if explained.diagnosis is diagnosis]
     if explained_here:

@@ -32,6 +32,7 @@ class Situation(enum.Enum):
     KNOWN_BUG = enum.auto()
     ALREADY_APPLIED = enum.auto()
     STATED_FAILURE = enum.auto()
+    JOBS_HAVE_FAILED = enum.auto()
     CAUSE_IS_OPEN = enum.auto()
     NO_PROBLEM = enum.auto()
     FINDING_HAS_INSTRUCTION = enum.auto()

@@ -15,6 +15,8 @@ WORKLOAD_FINISHED: Final = "Finished"
 """The states of a Workload; one that waits or is being evicted has none."""
 FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
 """States of a RayJob after which nothing waits."""
+UNREAD_RESULT_SECONDS: Final = 86_400.0
+"""For how long a report shows a RayJob that KubeRay has failed without a result from Ray."""
 RAY_KINDS: Final = frozenset({"RayCluster", "RayJob", "RayService"})
 
 
@@ -237,6 +239,8 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     loops: tuple[Loop, ...] = ()  # those that it drives, of the first few objects
     is_slowdown: bool = False  # whether the operator only works later, although other reasons of its kind stop it
     is_independent_of_load: bool = False  # whether it is known that no number of workers, QPS or CPU changes it
+    is_result_unread: bool = False  # whether KubeRay has failed the RayJobs at a deadline, without a result from Ray
+    is_operator_late: bool = False  # whether that was probably because the operator looked too late
 
     @property
     def meaning(self) -> str:

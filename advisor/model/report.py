@@ -7,6 +7,7 @@ import msgspec
 from advisor.model.advice import Advice, Prediction, Recommendation
 from advisor.model.chain import Chain
 from advisor.model.finding import Finding, FindingCode, PossibleCause, Question
+from advisor.model.first_look import FirstLook
 from advisor.model.handover import Handover
 from advisor.model.incident import Delay, Incident, LoadDelay
 from advisor.model.inputs.change import CausingChange
@@ -137,6 +138,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     unchecked_calls: tuple[UncheckedCalls, ...] = ()  # by webhook and time, also from before the last rollout
     level_rejections: tuple[LevelRejections, ...] = ()  # likewise, by priority level and time
     handovers: tuple[Handover, ...] = ()  # the starts of the operator that reach into the episode of `figures`
+    first_look: FirstLook | None = None  # only if the report stands alone, has times, and has failed jobs to show
 
     def find_largest(self, quantity: str) -> float | None:
         """Return the largest value of a figure over all controllers; None if none has it."""

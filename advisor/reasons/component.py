@@ -142,6 +142,8 @@ class Pattern:
     stops_operator: bool | None = None
     slows_operator: bool = False  # counts outside of a reconcile too, although the operator goes on working
     link: LinkKind | None = None  # the step at which a failed RayJob has failed
+    is_result_unread: bool = False  # KubeRay has failed a RayJob at a deadline, without a result from Ray
+    is_operator_late: bool = False  # that was probably because the operator looked too late
 
 
 class Component(NamedTuple):

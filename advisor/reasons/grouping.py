@@ -135,6 +135,8 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
         is_slowdown=match.pattern.slows_operator,
         is_independent_of_load=all(blocked.hold.is_independent_of_load for blocked in group),
         has_failed=match.has_failed,
+        is_result_unread=match.pattern.is_result_unread,
+        is_operator_late=match.pattern.is_operator_late,
         retry_by=None if shown.retry_by is None else format_instant(shown.retry_by),
         resumed_at=None if shown.resumed_at is None else format_instant(shown.resumed_at),
         is_usual=all(blocked.is_usual for blocked in group),

@@ -17,6 +17,7 @@ from advisor.model.reason import (
     FINISHED_STATES,
     OPERATOR_KIND,
     RAY_KINDS,
+    UNREAD_RESULT_SECONDS,
     WORKLOAD_KIND,
     ObjectId,
     Reason,
@@ -455,9 +456,7 @@ class Judge:
             for blocked in self._past.values()
         )
         candidates = (*self._list_blocked(end, get_usual), *past)
-        return group_reasons(
-            blocked for blocked in candidates if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS
-        )
+        return group_reasons(blocked for blocked in candidates if _is_recent(blocked, start, end))
 
     def forget_before(self, time: float) -> None:
         """Drop what has been over since before a time, so that memory stays bounded."""
@@ -476,6 +475,13 @@ class Judge:
         self._objects = {
             key: known for key, known in self._objects.items() if known.is_observed or known.progress >= time
         }
+
+
+def _is_recent(blocked: Blocked, start: float, end: float) -> bool:
+    """Whether an observation reports a hold. A job whose result is lost matters for longer than a wait that is over."""
+    if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS:
+        return True
+    return blocked.hold.match.pattern.is_result_unread and blocked.last >= end - UNREAD_RESULT_SECONDS
 
 
 def _get_subject(record: LogRecord) -> ObjectId:

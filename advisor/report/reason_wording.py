@@ -4,8 +4,9 @@ from collections.abc import Iterable
 from typing import Final
 
 from advisor.model.formatting import format_clock, format_since
-from advisor.model.reason import Reason
+from advisor.model.reason import Reason, ReasonKind
 from advisor.model.report import Report
+from advisor.report.document_model import Span
 
 _MAX_NAMED: Final = 3
 
@@ -15,6 +16,15 @@ def name_objects(reason: Reason, *, verbose: bool = False) -> str:
     named = reason.objects if verbose else reason.objects[:_MAX_NAMED]
     others = reason.object_count - len(named)
     return ", ".join(named) + (f" and {others} more" if others else "")
+
+
+def name_kind(reason: Reason) -> Span:
+    """Name the kind of a reason. A known failure that has no kind of its own is named in words, and not as "other"."""
+    if reason.kind is not ReasonKind.OTHER or not reason.is_recognised:
+        return Span(reason.kind.value, "code")
+    if reason.is_result_unread:
+        return Span("failed at a deadline")
+    return Span("failed for good" if reason.has_failed else "known message")
 
 
 def describe_time(reason: Reason, report: Report) -> str:

@@ -14,6 +14,7 @@ from advisor.knowledge.defaults import MIN_WEBHOOK_TIMEOUT_SECONDS
 from advisor.knowledge.openshift_ai import adapt_to_build
 from advisor.knowledge.recognition import ProfileChoice, recognise_profile
 from advisor.model.advice import PodSpan
+from advisor.model.first_look import LongWaits
 from advisor.model.handover import USUAL_HANDOVER_SECONDS, Handover, StartKind
 from advisor.model.harm import STARVED, Harm
 from advisor.model.incident import Request
@@ -40,6 +41,7 @@ from advisor.signals.metrics.controllers import ControllerSeries, LogShare, cont
 from advisor.signals.metrics.identity import list_compatible_releases, observe_operator
 from advisor.signals.metrics.inferred_webhooks import divide_time, infer_pod_webhooks
 from advisor.signals.metrics.kill_loops import estimate_kill_loops
+from advisor.signals.metrics.long_waits import count_long_waits
 from advisor.signals.metrics.pod_settings import PodSettings
 from advisor.signals.metrics.process import ProcessSeries
 from advisor.signals.metrics.server_parts import Calls
@@ -406,6 +408,7 @@ class Observations:
         cpu_limit = self._get_prevailing_cpu_limit(window, settings.cpu_limit_cores)
         process = self._process.signals(window, cpu_limit, settings.memory_limit_bytes, self.rollouts)
         inferred = inferred_write_seconds(controllers, client, process, window, callers)
+        is_present = bool(self.scrapes) and window.end >= self.scrapes[-1]
         measured = OperatorSignals(
             window=window,
             settings=settings,
@@ -430,6 +433,7 @@ class Observations:
             starved=self._list_starved(window),
             hotspot=find_hotspot(totals, self._objects.job_clusters),
             has_timed_out_reconciles=self._has_timed_out_reconciles(window),
+            do_timeouts_last=is_present and self.do_calls_still_time_out(),
             lost_leases=self._lost_leases,
             throttled_time_share=self._process.measure_throttled_share(window),
             cpu_resize=self._find_cpu_resize(window),
@@ -437,6 +441,10 @@ class Observations:
             restart_times=tuple(time for time in self._instances.list_restarts(self.all_rollouts) if time in window),
         )
         return measured if self.stated is None else fill_signals(measured, self.stated)
+
+    def count_long_waits(self) -> LongWaits | None:
+        """Return how often RayJobs have waited long since the operator's start; None if that was not read."""
+        return count_long_waits(self._store)
 
     def do_calls_still_time_out(self) -> bool:
         """Whether the last scrapes still show reconciles that mostly end at KubeRay's timeout for a dashboard."""

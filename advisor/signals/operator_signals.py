@@ -101,6 +101,7 @@ class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
     hotspot: Hotspot | None = None  # needs the log and the objects
     # Whether reconciles that ended just after KubeRay's timeout for a dashboard took most of their controllers' time.
     has_timed_out_reconciles: bool = False
+    do_timeouts_last: bool = False  # whether the window reaches the last scrape, and the last scrapes still show them
 
     def controller(self, name: str) -> ControllerSignals | None:
         """Return the controller with this label, or None."""

@@ -30,14 +30,17 @@ from advisor.model.advice import (
     PodForecast,
     Recommendation,
     RolloutTrial,
+    Slowdown,
     SlowProbe,
     Status,
     Writes,
 )
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.first_look import FirstLook, LongWaits
 from advisor.model.handover import Handover, StartKind
 from advisor.model.harm import FAILED_JOB, Harm, count_harms
+from advisor.model.hotspot import Hotspot
 from advisor.model.incident import (
     Arrivals,
     Category,
@@ -258,6 +261,9 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         load=WebhookLoad(since=1.0, until=9.0, call_count=7.0, call_seconds=6.0, workers=1.0),
     ),
     Handover(kind=StartKind.ROLLOUT, began_at=1.0, led_by=20.0, scrape_seconds=10.0),
+    Hotspot(clusters=("team-a/shared",), job_count=24, busy_share=0.98, poll_seconds=2.0),
+    FirstLook(long_waits=LongWaits(count=225, since=1.0)),
+    Slowdown(quick_until=1.0, quick_seconds=0.025, time=60.0, seconds=0.75),
     Arrivals(count=60, seconds=10.0),
     LevelRejections(level="low", since=1.0, until=9.0, count=7, own_count=5),
     Work(

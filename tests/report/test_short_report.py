@@ -5,6 +5,7 @@ from msgspec.structs import replace
 
 from advisor.model.advice import Contribution, Direction, KnobAdvice, Patch, Risk, Upgrade
 from advisor.model.finding import FindingCode
+from advisor.model.harm import FAILED_JOB, HARM_KINDS, Harm, count_harms
 from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
@@ -198,3 +199,35 @@ def test_hot_object_is_charted_beside_the_usual_one():
     chart = page.partition("Reconciles by object")[2].partition("</table>")[0]
     assert [key.name for key in keys if key.name in chart] == [keys[0].name]
     assert "usual" in chart
+
+
+def test_forecast_and_evidence_give_way_to_a_long_patch():
+    patch = Patch(kind="helm-values", title="values", text="a: 1\n" * (MAX_LINES - 9))
+    entries = read_entries(replace(example(), advice=replace(example().advice, patches=(patch,))))
+    assert "Patch" in entries
+    assert "Expect" not in entries
+
+
+@pytest.mark.parametrize("kind", HARM_KINDS)
+def test_no_forecast_of_waits_stands_beside_harmed_jobs(kind):
+    harms = count_harms([Harm(kind=kind, subject="RayJob a/b", since=0.0, until=90.0)])
+    (incident,) = example().incidents
+    assert "Expect" in read_entries(example())
+    assert "Expect" not in read_entries(replace(example(), incidents=(replace(incident, harms=harms),)))
+
+
+@pytest.mark.parametrize(("failed_count", "total"), [(1, ""), (3, "In all, KubeRay failed 3 RayJobs")])
+def test_jobs_that_an_incident_has_failed_are_not_listed_twice(failed_count, total):
+    harms = count_harms([Harm(kind=FAILED_JOB, subject="RayJob a/b", since=0.0, until=90.0)])
+    (incident,) = example().incidents
+    failure = replace(REASON, is_ongoing=False, is_result_unread=True, object_count=failed_count)
+    entries = read_entries(replace(example(), incidents=(replace(incident, harms=harms),), reasons=(failure,)))
+    assert REASON.summary not in " ".join(entries.values())
+    assert total in entries["Failed"]
+    assert ("In all" in entries["Failed"]) is bool(total)
+
+
+@pytest.mark.parametrize(("is_recognised", "is_named_other"), [(True, False), (False, True)])
+def test_only_an_unknown_message_has_the_cause_other(is_recognised, is_named_other):
+    ending = replace(REASON, kind=ReasonKind.OTHER, is_recognised=is_recognised, has_failed=True)
+    assert read_entries(make_outage(ending))["Cause"].startswith("other") is is_named_other

@@ -13,7 +13,7 @@ import msgspec
 from advisor.analysis.inputs.loading import LoadedInput, load_source
 from advisor.errors import NothingToAnalyseError
 from advisor.model.inputs.source_data import Selection, Setup
-from advisor.signals.samples.series_names import SELECTION
+from advisor.signals.samples.series_names import FIRST_LOOK_SELECTION
 from advisor.sources.files.profiles import select_profile
 from advisor.sources.kubernetes.api.client import ClientSettings, connect
 from advisor.sources.kubernetes.operators import InstalledOperator, find_operator
@@ -38,7 +38,7 @@ def make_plan(spec: KubernetesSpec) -> ScrapePlan:
 
 @contextmanager
 def open_cluster(
-    spec: KubernetesSpec, overrides: Setup, reporter: Reporter, selection: Selection | None = SELECTION
+    spec: KubernetesSpec, overrides: Setup, reporter: Reporter, selection: Selection | None = FIRST_LOOK_SELECTION
 ) -> Iterator[LiveRecording]:
     """Find the operator, and prepare to observe it."""
     kubeconfig = None if spec.kubeconfig is None else Path(spec.kubeconfig)
@@ -84,7 +84,7 @@ def load_cluster(
         assert answer is not None
         try:
             with _record(spec, snapshot, lambda: snapshot.details) as source:
-                loaded = _name_cluster(spec, load_source(source, overrides=overrides))
+                loaded = _name_cluster(spec, load_source(source, overrides=overrides, selection=FIRST_LOOK_SELECTION))
         except NothingToAnalyseError:
             return False
         if answer(loaded, snapshot.is_complete):
@@ -94,7 +94,9 @@ def load_cluster(
     with open_cluster(spec, overrides, reporter) as live:
         live.on_snapshot = None if answer is None else on_snapshot
         with _record(spec, live, lambda: live.details) as source:
-            return early[0] if early else _name_cluster(spec, load_source(source, reporter.update, overrides))
+            if early:
+                return early[0]
+            return _name_cluster(spec, load_source(source, reporter.update, overrides, selection=FIRST_LOOK_SELECTION))
 
 
 def _name_cluster(spec: KubernetesSpec, loaded: LoadedInput) -> LoadedInput:

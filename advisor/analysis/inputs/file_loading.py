@@ -5,6 +5,7 @@ from dataclasses import replace
 from advisor.analysis.inputs.loading import LoadedInput, Progress, add_notes, load_facts, load_source
 from advisor.errors import InputError, NothingToAnalyseError
 from advisor.model.inputs.source_data import ReadNote, Setup
+from advisor.signals.samples.series_names import FIRST_LOOK_SELECTION
 from advisor.sources.forms.contents import Contents
 
 # Readers are imported on demand: a facts file needs none of them, and loads faster without.
@@ -22,7 +23,7 @@ def load_files(contents: Contents, overrides: Setup, progress: Progress) -> Load
         path, contents = contents.recordings[0], replace(contents, recordings=contents.recordings[1:])
         log = contents.logs[0] if len(contents.logs) == 1 else None
         try:
-            loaded = load_source(RecordingSource(path, log), progress, overrides)
+            loaded = load_source(RecordingSource(path, log), progress, overrides, selection=FIRST_LOOK_SELECTION)
         except (InputError, NothingToAnalyseError) as error:
             contents = replace(contents, errors=(error, *contents.errors))
         else:

@@ -194,10 +194,12 @@ class LoadFinder:
         Calls that time out are included as long as they do, and only then.
         """
         found = (self._make_late_sighting(run) for run in self._runs if not self._was_taken(run, seen))
-        sightings = [sighting for sighting in found if sighting is not None and not sighting.has_timeouts]
+        usable = (sighting for sighting in found if sighting is not None and not sighting.has_timeouts)
+        sightings = [dataclasses.replace(sighting, is_provisional=True) for sighting in usable]
         if (timeouts := self._find_present_timeouts()) is not None:
-            sightings.append(timeouts)
-        return [dataclasses.replace(sighting, is_provisional=True) for sighting in sightings]
+            # The last analysis takes a load as it is, since no later one will see more of it.
+            sightings.append(dataclasses.replace(timeouts, is_provisional=not self.is_last))
+        return sightings
 
     def _find_present_timeouts(self) -> Sighting | None:
         """Return the load of the calls that still time out: by the last late requests, or else by the last queue."""

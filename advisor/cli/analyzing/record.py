@@ -13,7 +13,7 @@ from advisor.cli.options.option_types import EXISTING_FILE, PATH
 from advisor.cli.output import delayed_progress
 from advisor.knowledge.profiles import get_profile
 from advisor.model.inputs.source_data import ReadNote
-from advisor.signals.samples.series_names import SELECTION
+from advisor.signals.samples.series_names import FIRST_LOOK_SELECTION, SELECTION
 from advisor.sources.files.profiles import select_profile
 from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.metrics.scraping import Clock, Scraping
@@ -55,18 +55,19 @@ def record(
     profile = None if chosen is None or get_profile(chosen.profile.name) != chosen.profile else chosen.profile.name
     details = RecordingDetails(log, objects, overrides.version, overrides.args, profile)
     names = Pseudonyms() if pseudonyms else None
-    selection = None if all_series else SELECTION
     notes: Sequence[ReadNote]
     with delayed_progress("recording") as progress:
         if isinstance(spec, KubernetesSpec):
             from advisor.analysis.inputs.cluster_source import make_plan, open_cluster
 
+            selection = None if all_series else FIRST_LOOK_SELECTION
             with open_cluster(spec, overrides, StderrReporter(progress), selection) as live:
                 recorder = Recorder(out, details, names)
                 notes = recorder.record(live, make_plan(spec), lambda: live.details).notes
         elif isinstance(spec, ScrapeSpec):
             (endpoints, plan), access = scrape_plan(spec), make_scrape_access(spec)
             recorder = Recorder(out, details, names)
+            selection = None if all_series else SELECTION
             scraping = Scraping(endpoints, access, plan, selection, reporter=StderrReporter(progress), clock=Clock())
             notes = recorder.record(scraping, plan).notes
         else:

@@ -63,6 +63,7 @@ _make_check_timeout: Final = partial(
     _make_failure,
     on="status JobStatusCheckTimeoutExceeded",
     link=LinkKind.HEAD,
+    is_result_unread=True,
     meaning="the operator could not read the job's status from Ray's dashboard for too long",
     fix="Find out whether the head failed, or the operator could not reach its port 8265. To wait longer, "
     f"raise RAYJOB_STATUS_CHECK_TIMEOUT_SECONDS (300) in {OPERATOR_ENVIRONMENT}.",
@@ -74,6 +75,7 @@ _make_deadline: Final = partial(
 )
 _make_unread_result: Final = partial(
     _make_failure,
+    is_result_unread=True,
     link=LinkKind.SUBMITTER,
     meaning=f"KubeRay had no result {SUBMITTER_TIMEOUT}, and the job may have succeeded: either the operator did not "
     "read its result in time, or the submitter ended before the job",
@@ -122,6 +124,7 @@ _PATTERNS: Final = {
         _make_failure(
             on="status JobDeploymentStatusTransitionGracePeriodExceeded",
             link=LinkKind.SUBMITTER,
+            is_result_unread=True,
             meaning="KubeRay did not see both the job and its submitter end in time, and the job may have succeeded",
             fix=f"{READ_RESULT} The RayJob's status.message says which of them KubeRay has waited for.",
             commands=(SUBMITTER_LOG,),

@@ -49,9 +49,28 @@ def explain_ending(failure: Statement, match: Match, ending: Ending) -> tuple[St
         lines.append(f"(marked Failed at least {format_age(ending.overdue_seconds or 0.0)} after that deadline)")
     # The first value says which failures are one reason, whatever their quotes.
     values = (("deadline", ending.deadline.name), ("cluster", ending.cluster))
-    pattern = replace(pattern, commands=(_choose_command(ending),))
+    pattern = replace(
+        pattern,
+        commands=(_choose_command(ending),),
+        is_result_unread=not _has_failed_by_itself(ending),
+        is_operator_late=_was_operator_late(ending),
+    )
     quoted = structs.replace(failure, message="\n".join(filter(None, lines)))
     return quoted, match._replace(pattern=pattern, values=values)
+
+
+def _has_failed_by_itself(ending: Ending) -> bool:
+    """Whether the job or its submitter has failed, so that the deadline has only given that failure another name."""
+    if ending.result is JobResult.RUNNING:
+        return False
+    return ending.result is JobResult.FAILED or ending.has_submitter_failed
+
+
+def _was_operator_late(ending: Ending) -> bool:
+    """Whether the operator looked late, or did not read a result that a working dashboard had ready in time."""
+    if ending.result is JobResult.RUNNING or _has_failed_by_itself(ending):
+        return False
+    return ending.is_overdue or (ending.result is not None and not ending.has_dashboard_failed)
 
 
 def _choose_words(usual: Pattern, ending: Ending) -> Pattern | None:

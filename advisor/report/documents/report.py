@@ -12,7 +12,7 @@ from advisor.report.charts import draw_range, draw_shares
 from advisor.report.document_model import Block, Bullets, Chart, Code, Paragraph, Section, Span, Table, View
 from advisor.report.documents.incidents import make_incident_table
 from advisor.report.documents.recommendation import make_recommendation_section
-from advisor.report.reason_wording import describe_time, list_other_actions, name_objects
+from advisor.report.reason_wording import describe_time, list_other_actions, name_kind, name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.action_wording import describe_action
 from advisor.report.summary.entries import make_action_blocks, make_entries, make_patch_code
@@ -81,7 +81,7 @@ def _make_reasons(report: Report) -> Iterator[Block]:
                 ]
             note = f"{name_objects(reason, verbose=views is not short)}; {describe_time(reason, report)}"
             tone = "warning" if reason.is_ongoing else ""
-            yield model.Card(Span(reason.kind.value, "code"), blocks, note, tone, views=views)
+            yield model.Card(name_kind(reason), blocks, note, tone, views=views)
     if (omitted := len(report.reasons) - _MAX_REASONS) > 0:
         yield Paragraph(f"{omitted} more in the JSON report, and with --verbose.", is_note=True, views=short)
 

@@ -19,6 +19,7 @@ from typing import Literal
 import msgspec
 
 from advisor.diagnosis.engine import get_role
+from advisor.diagnosis.failed_jobs import get_leading_failure
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason
 from advisor.diagnosis.rule import Role
 from advisor.model.finding import Severity
@@ -57,13 +58,18 @@ def make_summary(report: Report) -> Summary:
     action = describe_action(report)
     return Summary(
         state=state,
-        severity=report.findings[0].severity,
+        severity=_get_severity(report),
         label=_make_label(report, state),
         headline=make_headline(report),
         affected="; ".join(describe_affected(report)),
         next_step=action.text,
         command=action.command,
     )
+
+
+def _get_severity(report: Report) -> Severity:
+    """Return the first finding's severity. Jobs that a late operator has failed are critical, as in an incident."""
+    return report.findings[0].severity if get_leading_failure(report) is None else Severity.CRITICAL
 
 
 def _get_state(report: Report) -> SummaryState:
@@ -73,7 +79,11 @@ def _get_state(report: Report) -> SummaryState:
     "over", as that incident is. A finding that is about missing or misleading data, or that refuses advice on settings,
     is "unknown". Mere information is "ok". Any other finding is "undated" if the data has no times, and otherwise
     "ongoing" or "over", by whether it lasts to the end of the data.
+
+    Failed jobs that lead a report in the place of its first finding are "over".
     """
+    if get_leading_failure(report) is not None:
+        return "over"
     incident = get_leading_incident(report)
     if incident is not None:
         return "ongoing" if incident.until is None else "over"
@@ -93,7 +103,7 @@ def _make_label(report: Report, state: SummaryState) -> str:
     A problem that is over is labelled "WAS CRITICAL" or "WAS WARNING". Objects that have failed for good get no "WAS",
     because they have not recovered. The state "unknown" is labelled "UNKNOWN" if the severity is only "info".
     """
-    severity = report.findings[0].severity
+    severity = _get_severity(report)
     if state == "ok":
         return "OK"
     if state == "unknown" and severity is Severity.INFO:

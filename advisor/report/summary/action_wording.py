@@ -125,7 +125,7 @@ def _describe_situation(action: Action, report: Report) -> str:
             text = _describe_bug_fix(action.bug)
         case Situation.ALREADY_APPLIED:
             text = f"Nothing more: since then the operator has been given {describe_values(report, action.applied)}."
-        case Situation.STATED_FAILURE:
+        case Situation.STATED_FAILURE | Situation.JOBS_HAVE_FAILED:
             text = action.instruction
         case Situation.CAUSE_IS_OPEN if action.question is not None:
             text = _describe_question(action.question)

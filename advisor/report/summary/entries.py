@@ -57,11 +57,16 @@ from advisor.report.summary.entry_parts import (
     quote_message,
     quote_reason,
 )
+from advisor.report.summary.failed_job_wording import describe_preparation_for_failures
 from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.headline import describe_affected, get_stuck_clusters
 from advisor.report.summary.incident_wording import describe_delay
 from advisor.report.summary.job_risk_wording import LIST_FAILED_JOBS, describe_incident_risk, describe_restart_risk
-from advisor.report.summary.other_problems import make_past_problems, make_simultaneous_problems
+from advisor.report.summary.other_problems import (
+    make_failed_job_entries,
+    make_past_problems,
+    make_simultaneous_problems,
+)
 from advisor.report.summary.phase_wording import describe_outlook, list_past_phases
 from advisor.report.summary.recommendation_wording import (
     describe_assumed,
@@ -98,7 +103,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     # The report may recommend settings although its action is something else, for example to raise a quota.
     unmentioned_changes = "" if action.changes_settings or report.preparation else describe_changes(report)
 
-    yield from _make_problem(report)
+    yield from _make_problem(report, action)
     yield from make_failure_entries(report)
     yield from _make_action(report, action)
     # If changes are recommended, they are shown under "Do". If the action is something else, they are shown under
@@ -120,7 +125,7 @@ def make_entries(report: Report) -> Iterator[Block]:
     yield from _make_input(report)
 
 
-def _make_problem(report: Report) -> Iterator[Block]:
+def _make_problem(report: Report, action: ActionText) -> Iterator[Block]:
     """Yield the entries on the headline's problem: who is affected, when it will be over, its cause, and known bugs.
 
     If Kubernetes or the operator has stated the failure, "Cause" quotes that message, and no other evidence is shown. A
@@ -132,6 +137,7 @@ def _make_problem(report: Report) -> Iterator[Block]:
     incident = get_leading_incident(report)
     if incident is not None:
         yield from make_harm_entries(incident)
+    yield from make_failed_job_entries(report, action.command)
     yield Entry("Affected", [Paragraph(line) for line in affected], rank=IMPORTANT_RANK)
     outlook = "" if incident is None else describe_outlook(incident.outlook)
     yield Entry("Outlook", [Paragraph(outlook)], rank=IMPORTANT_RANK)
@@ -154,7 +160,7 @@ def make_harm_entries(incident: Incident) -> Iterator[Entry]:
 
 
 def make_risk_entries(incident: Incident) -> Iterator[Entry]:
-    """Yield the entry "Jobs" if KubeRay may have failed jobs in an incident, and no watcher has counted them."""
+    """Yield the entry "Jobs" if KubeRay may have failed jobs in an incident, and nothing has counted them."""
     if risk := describe_incident_risk(incident):
         yield Entry("Jobs", [Paragraph(risk), Code(LIST_FAILED_JOBS, "sh")], rank=ESSENTIAL_RANK)
 
@@ -334,7 +340,8 @@ def _make_readiness(report: Report) -> Iterator[Block]:
     if decide_action(report).changes_settings:
         yield Entry("Why", [Paragraph(readiness_wording.describe_burst(recommendation))])
     else:
-        yield Entry("Prepare", [Paragraph(readiness_wording.describe_preparation(recommendation))])
+        reasons = (readiness_wording.describe_preparation(recommendation), describe_preparation_for_failures(report))
+        yield Entry("Prepare", [Paragraph(" ".join(filter(None, reasons)))])
     effects = (readiness_wording.describe_prepared(recommendation), readiness_wording.describe_cost(recommendation))
     yield Entry("Expect", [Paragraph(" ".join(filter(None, effects)))], rank=IMPORTANT_RANK)
     yield Entry("Assumed", [Paragraph(readiness_wording.describe_assumptions(recommendation))], rank=IMPORTANT_RANK)
@@ -347,12 +354,8 @@ def describe_gain(report: Report) -> str:
     """Say what the recommended settings will gain; "" if nothing is predicted.
 
     That is the forecast of the recommendation. Facts and the reports of earlier releases have only single predictions.
-
-    A forecast is about the waits of requests. It says nothing about jobs that fail or starve, or about a fault, and
-    would read as if it did. So there is none while the report leads with these.
     """
-    incident = get_leading_incident(report)
-    if report.findings[0].has_timeouts or (incident is not None and incident.harms):
+    if _would_forecast_mislead(report):
         return ""
     prediction, recommendation = _choose_prediction(report), report.recommendation
     if recommendation is not None:
@@ -370,6 +373,15 @@ def describe_gain(report: Report) -> str:
         result = f"{spread} (a range from formulas)"
     change = f"from {format_roughly(prediction.now)} to {result}"
     return capitalise(f"{describe_quantity(prediction.quantity)}: {change}{describe_assumed(report.recommendation)}.")
+
+
+def _would_forecast_mislead(report: Report) -> bool:
+    """Whether the report leads with jobs that fail or starve, or with calls that time out.
+
+    A forecast is about the waits of requests. It says nothing about these problems, but would read as if it did.
+    """
+    incident = get_leading_incident(report)
+    return report.findings[0].has_timeouts or (incident is not None and bool(incident.harms))
 
 
 def _choose_prediction(report: Report) -> Prediction | None:
@@ -397,7 +409,7 @@ def _describe_contributions(report: Report) -> str:
         f"{name_setting(report, contribution.setting)}"
         for contribution in report.advice.contributions
     ]
-    if not parts:
+    if not parts or _would_forecast_mislead(report):
         return ""
     return f"Expect {', and '.join(parts)}."
 

@@ -12,8 +12,8 @@ from typing import Final
 from advisor.model.finding import FindingCode
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.report import EpisodeReport, Report
-from advisor.report.document_model import Block, Code, Line, Paragraph, Span
-from advisor.report.reason_wording import name_objects
+from advisor.report.document_model import Block, Code, Line, Paragraph
+from advisor.report.reason_wording import name_kind, name_objects
 from advisor.report.summary.headline import describe_past
 
 # A terminal's short report has room for a limited number of lines. It always shows the entries without a rank, and then
@@ -54,7 +54,7 @@ def quote_reason(reason: Reason) -> list[Block]:
 
     A reason is a failure that Kubernetes or the operator has stated. The headline already gives its summary and time.
     """
-    return [Paragraph((Span(reason.kind.value, "code"), ", with this message:")), quote_message(reason)]
+    return [Paragraph((name_kind(reason), ", with this message:")), quote_message(reason)]
 
 
 def quote_other_reason(reason: Reason, time: str) -> list[Block]:
@@ -63,7 +63,7 @@ def quote_other_reason(reason: Reason, time: str) -> list[Block]:
     If the failure holds up more than one object, the line also names the first three objects, and counts the others.
     """
     objects = f". {name_objects(reason)}" if reason.object_count > 1 else ""
-    title = (f"{reason.summary} (", Span(reason.kind.value, "code"), f"; {time}){objects}:")
+    title = (f"{reason.summary} (", name_kind(reason), f"; {time}){objects}:")
     return [Paragraph(title), quote_message(reason)]
 
 

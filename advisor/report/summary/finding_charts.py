@@ -20,6 +20,7 @@ from advisor.model.report import Report
 from advisor.model.signal import Unit
 from advisor.report.charts import draw_bar
 from advisor.report.document_model import Block, Chart, Heading, Line, Paragraph, Row, Span, Table
+from advisor.report.reason_wording import name_kind
 from advisor.report.report_wording import MIN_HOT_SHARE
 from advisor.report.summary.headline import get_stuck_clusters
 from advisor.report.timeline_charts import draw_charts, make_charts, make_delay_charts, make_finding_charts
@@ -85,7 +86,7 @@ def _count_held_objects(report: Report) -> list[_Bar]:
     """
     reasons = [reason for reason in report.reasons if reason.is_ongoing and not reason.is_operator]
     if reasons:
-        return [_make_count_bar(Span(reason.kind.value, "code"), reason.object_count) for reason in reasons]
+        return [_make_count_bar(name_kind(reason), reason.object_count) for reason in reasons]
     return [_make_count_bar(group.describe_wait(), group.count) for group in get_stuck_clusters(report).groups]
 
 

@@ -12,6 +12,7 @@ depends on what that finding follows from. The first of these that it has decide
 
 If the problem began with a change of the settings, a sentence about that change comes first. Data without times gives a
 headline without a time. `_describe_problem` has the exceptions, such as a report that has found only a known bug.
+If the first finding is no problem, jobs that KubeRay has recently failed follow it, or take its place.
 """
 
 from datetime import datetime
@@ -40,6 +41,7 @@ from advisor.model.start import UnreadyClusters, UnreadyGroup
 from advisor.reasons.grouping import UNNAMED
 from advisor.reasons.kinds import OUTAGES
 from advisor.report.reason_wording import name_objects
+from advisor.report.summary.failed_job_wording import add_failed_jobs
 from advisor.report.summary.incident_wording import describe_hotspot, describe_incident, name_late_requests
 
 _MIN_NOTICEABLE_WAIT_SECONDS: Final = 0.5
@@ -79,7 +81,8 @@ def make_headline(report: Report) -> str:
     If the problem began with a change of the settings, the headline opens with that change. It ends with a webhook that
     holds back workers.
     """
-    problem = f"{_describe_problem(report)} {describe_limiting_webhook(report.recommendation)}".rstrip()
+    problem = add_failed_jobs(_describe_problem(report), report)
+    problem = f"{problem} {describe_limiting_webhook(report.recommendation)}".rstrip()
     if report.change is None:
         return problem
     return f"{_describe_change(report.change, report.source.window.end)} {problem}"

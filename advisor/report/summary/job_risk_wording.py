@@ -18,7 +18,7 @@ LIST_FAILED_JOBS: Final = (
 
 
 def describe_incident_risk(incident: Incident) -> str:
-    """Say that jobs may fail in an incident, where no watcher counts them. `LIST_FAILED_JOBS` follows the text."""
+    """Say that jobs may fail in an incident, where nothing counts them. `LIST_FAILED_JOBS` follows the text."""
     are_failures_counted = incident.request_count is not None or incident.has_failed_jobs
     if are_failures_counted or not any(phase.endangers_jobs for phase in incident.phases):
         return ""

@@ -1,4 +1,4 @@
-"""The entries "Also" and "Earlier" of the short report: the problems that its headline is not about.
+"""The entries "Failed", "Also" and "Earlier" of the short report: the problems beside its first finding.
 
 Suppose that a quota blocks a RayCluster now, and that the operator had a backlog an hour ago. The headline is then
 about the quota, and this module adds:
@@ -13,13 +13,15 @@ is a failure that Kubernetes or the operator has stated.
 from collections.abc import Iterator, Sequence
 
 from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.diagnosis.failed_jobs import list_unread_results
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, has_own_figures
 from advisor.model.finding import Finding, Severity
 from advisor.model.formatting import capitalise, format_instant
 from advisor.model.report import EpisodeReport, Report
-from advisor.report.document_model import Block, Entry, Line, Paragraph, Span
+from advisor.report.document_model import Block, Code, Entry, Line, Paragraph, Span
 from advisor.report.reason_wording import describe_time
 from advisor.report.summary.entry_parts import (
+    ESSENTIAL_RANK,
     IMPORTANT_RANK,
     MAX_LISTED,
     USEFUL_RANK,
@@ -28,8 +30,31 @@ from advisor.report.summary.entry_parts import (
     make_shortened_list,
     quote_other_reason,
 )
+from advisor.report.summary.failed_job_wording import count_jobs, describe_failure, describe_long_waits, describe_total
 from advisor.report.summary.headline import describe_cause, describe_wait
 from advisor.report.summary.incident_wording import describe_incident
+
+
+def make_failed_job_entries(report: Report, shown_command: str) -> Iterator[Entry]:
+    """Yield an entry "Failed" for each of the first two recent failures whose result KubeRay has not read.
+
+    ``shown_command`` is that of "Do", and is not repeated. If the report's incident already has an entry for the jobs
+    that it has failed, only one line follows, which says how many there are in all.
+    """
+    failures = list_unread_results(report)
+    incident = get_leading_incident(report)
+    if incident is not None and incident.has_failed_jobs:
+        yield Entry("Failed", [Paragraph(describe_total(report))], rank=ESSENTIAL_RANK)
+        return
+    if not failures:
+        return
+    first, *others = failures
+    command = Code("" if first.next_step == shown_command else first.next_step, "sh")
+    blocks = [Paragraph(describe_failure(first, report)), command, Paragraph(describe_long_waits(first, report))]
+    yield Entry("Failed", blocks, rank=ESSENTIAL_RANK)
+    if others:
+        further = f" Further failures: {count_jobs(others[1:])}." if others[1:] else ""
+        yield Entry("Failed", [Paragraph(describe_failure(others[0], report) + further)], rank=IMPORTANT_RANK)
 
 
 def make_simultaneous_problems(report: Report) -> Iterator[Block]:
@@ -111,12 +136,12 @@ def _make_past_reason(report: Report) -> Iterator[Block]:
     """Yield an entry "Earlier" that quotes the first stated failure that is over, and counts the other such failures.
 
     Yield nothing if there is no such failure. The headline itself may be about a failure that is over, as when a user
-    has pasted an old message. That failure is not repeated here.
+    has pasted an old message. That failure is not repeated here, and neither are those under "Failed".
 
     "First" is by the report's order, and not by time. A failure whose objects have failed for good counts as over here.
     """
-    leading_reason = get_leading_reason(report)
-    past_reasons = [reason for reason in report.reasons if not reason.is_ongoing and reason is not leading_reason]
+    shown_reasons = (get_leading_reason(report), *list_unread_results(report))
+    past_reasons = [reason for reason in report.reasons if not reason.is_ongoing and reason not in shown_reasons]
     if not past_reasons:
         return
     quote = quote_other_reason(past_reasons[0], describe_time(past_reasons[0], report))

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from itertools import pairwise
 from typing import Final
 
-from advisor.knowledge.command_line import flag_values
+from advisor.knowledge.command_line import flag_values, without_program
 from advisor.knowledge.defaults import DASHBOARD_TIMEOUT_SECONDS, PROXIED_DASHBOARD_TIMEOUT_SECONDS
 from advisor.model.signal import Window
 from advisor.signals.metrics.controllers import ControllerSeries
@@ -46,5 +46,5 @@ def _list_possible_timeouts(args: tuple[str, ...]) -> tuple[float, ...]:
     """
     if not args:
         return (DASHBOARD_TIMEOUT_SECONDS, PROXIED_DASHBOARD_TIMEOUT_SECONDS)
-    uses_proxy = flag_values(args).get(_PROXY_FLAG) == "true"
+    uses_proxy = flag_values(without_program(args)).get(_PROXY_FLAG) == "true"
     return (PROXIED_DASHBOARD_TIMEOUT_SECONDS if uses_proxy else DASHBOARD_TIMEOUT_SECONDS,)

@@ -2,6 +2,7 @@
 
 import enum
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from advisor.knowledge.metrics.series_aliases import find_alias, find_typical_name
@@ -164,6 +165,10 @@ SELECTION: Final = Selection(
     matchers={name: family.matchers for name, family in SERIES.items() if family.matchers},
 )
 """The samples that a source has to read; series of single objects are summed."""
+QUEUE_WAIT_BUCKETS: Final = "workqueue_queue_duration_seconds_bucket"
+FIRST_LOOK_SELECTION: Final = replace(SELECTION, names=SELECTION.names | {QUEUE_WAIT_BUCKETS})
+"""The same for a short observation of a cluster. These buckets also count the waits before it began, but a week of them
+would be costly to read."""
 
 OBJECT_SERIES: Final = {
     "RayCluster": "kuberay_cluster_info",
