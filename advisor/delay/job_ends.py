@@ -3,7 +3,7 @@
 Once a RayJob's submitter has ended, the operator has to look at the job before a deadline (`knowledge.deadlines`). But
 a punctual operator fails a job with the same message if the submitter has merely lost its log stream. So unlike other
 waits, an end is not charged by default. It takes a downtime or a measured wait in the queue (`job_queue`), or a failure
-that came later than any punctual operator's. And it is never charged if the job is known to have had a turn.
+that came later than any punctual operator's. And it is never charged if the job is known to have had a reconcile.
 
 Suppose that two submitters end at 100 s, and KubeRay fails both jobs at 133 s:
 
@@ -34,7 +34,7 @@ from advisor.model.reason import ObjectId, StatementSource
 _ROUNDING_SECONDS: Final = 1.0
 """Kubernetes cuts its timestamps to whole seconds."""
 _UNSEEN_SECONDS: Final = _ROUNDING_SECONDS + 1.0
-"""A turn in the first second after a submitter's end does not count, since the operator's cache may lack that end."""
+"""A reconcile in the first second after a submitter's end does not count: the operator's cache may lack that end."""
 _MAX_VERDICT_SECONDS: Final = 65.0
 """The verdict on an end waits for the next scrape, but no longer than the watcher's longest scrape interval."""
 
@@ -45,7 +45,7 @@ class _FollowedEnd:
 
     job: ObjectId
     owed: JobEnd
-    has_had_turn: bool = False
+    was_reconciled: bool = False
     is_late: bool = False
 
     @property
@@ -58,7 +58,7 @@ class _FollowedEnd:
 
     @property
     def queued_at(self) -> float:
-        """By this time the job is in the queue, even after a turn that was too early to count.
+        """By this time the job is in the queue, even after a reconcile that was too early to count.
 
         A close activeDeadlineSeconds leaves less time. At least half of it must then be a measured wait.
         """
@@ -137,16 +137,16 @@ class JobEnds:
     def _review_owed(self, end: _FollowedEnd, now: float) -> None:
         health = self._activity.health
         has_caught_up = health.get_drained_at(end.job.kind) >= end.queued_at and health.failed_at < end.since
-        # The log keeps only the last few reconciles, so a turn has to be remembered.
-        if (has_caught_up and now < end.late_at) or self._has_logged_turn(end):
-            end.has_had_turn = True
-        if end.has_had_turn or health.get_drained_at(end.job.kind) >= end.late_at:
+        # The log keeps only the last few reconciles, so one in time has to be remembered.
+        if (has_caught_up and now < end.late_at) or self._has_logged_reconcile(end):
+            end.was_reconciled = True
+        if end.was_reconciled or health.get_drained_at(end.job.kind) >= end.late_at:
             end.is_late = False  # the job goes on running although the operator has looked, or is in a back-off
         elif not end.is_late and now >= end.late_at + SETTLE_SECONDS:
             is_down = self.queue.is_silent(end.queued_at, end.late_at)
             end.is_late = is_down or self.queue.was_stalled(end.queued_at, end.late_at)
 
-    def _has_logged_turn(self, end: _FollowedEnd) -> bool:
+    def _has_logged_reconcile(self, end: _FollowedEnd) -> bool:
         """Whether the log shows that the operator has looked at the job in time, and nothing of its own went wrong."""
         for reconcile in self._activity.log.list_between(end.job, end.since, end.late_at - _ROUNDING_SECONDS):
             if reconcile.outcome is None:
@@ -158,7 +158,7 @@ class JobEnds:
 
     def _was_operator_late(self, end: _FollowedEnd, result: ObjectChange, behaviour: Behaviour) -> bool:
         had_no_time = end.late_at - end.since <= _UNSEEN_SECONDS
-        if had_no_time or end.has_had_turn or self._has_logged_turn(end):
+        if had_no_time or end.was_reconciled or self._has_logged_reconcile(end):
             return False
         ended_at = _find_end_time(result)
         # A frozen process keeps its counters, so the queue does not show this downtime. But if the job was ended in the

@@ -1,4 +1,4 @@
-"""Shows from the operator's metrics that a RayJob cannot have had a turn: the operator was down, or its queue too long.
+"""Shows from metrics that a RayJob cannot have been reconciled: the operator was down, or its queue too long.
 
 A line that a sampled log lacks proves nothing, but the metrics count every key. Suppose that a RayJob is queued at
 100 s behind 50 others, and the queue hands out one key a second. The job is then still waiting at 130 s:

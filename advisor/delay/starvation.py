@@ -8,7 +8,7 @@ starves, if the metrics show that objects at priority -100 were overtaken for th
 job has had two turns meanwhile (`rounds`). It starves until its next reconcile, or until it no longer runs.
 
 A missing line of a sampled log proves nothing. So if the log lacks many reconciles, or there is none, the objects are
-only counted, from the metrics. A log that is lost would hide their next turns too, so the named objects then stop
+only counted, from the metrics. A log that is lost would hide their next reconciles too, so the named objects then stop
 starving. All times are Unix seconds.
 """
 
@@ -105,7 +105,7 @@ class Starvation:
         ready = [(began, subject) for began, subject in overdue if self._is_ready(subject, began, queue, now)]
         room = int(min(scrape.queue.low_priority_depth for scrape in minute)) - len(self._named)
         for began, subject in ready[: max(0, room)]:
-            # An object that has had no turn since an outage did not starve during the outage.
+            # An object that has had no reconcile since an outage did not starve during the outage.
             since = max(began, minute[0].time - POLL_SECONDS[self.kind])
             name = f"{subject.kind} {subject.namespace}/{subject.name}"
             self._named[subject] = Harm(kind=STARVED, subject=name, since=since, until=now)

@@ -398,7 +398,7 @@ def _make_phase(
 
 
 def _endangers_jobs(case: Case, window: Window, kind: PhaseKind) -> bool:
-    """Whether RayJobs had no turn for longer than KubeRay allows itself after a submitter's end."""
+    """Whether RayJobs had no reconcile for longer than KubeRay allows itself after a submitter's end."""
     if not case.whole.profile.is_kuberay or SUBMITTER_DEADLINE.applies_to(case.whole.settings.version) is False:
         return False
     if kind is PhaseKind.DOWN:

@@ -29,7 +29,7 @@ _MAX_EXAMPLES: Final = 3
 
 
 class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """One object that got no turn from ``since`` to ``until``, and was harmed by that."""
+    """One object that got no reconcile from ``since`` to ``until``, and was harmed by that."""
 
     kind: str
     subject: str  # "Kind namespace/name"; only "Kind" for objects that metrics have counted
@@ -40,7 +40,7 @@ class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     count: int = 1  # of objects without a name: how many they were at least
     is_ongoing: bool = False  # it still lasted when this was reported
     cause: str = ""  # of kills: "metrics-timeout", "probe", "signal" or "memory"; "" if it is unknown
-    earlier_seconds: float = 0.0  # its longest earlier time without a turn, if one incident has harmed it several times
+    earlier_seconds: float = 0.0  # its longest earlier wait, if one incident has harmed it several times
 
     @property
     def identity(self) -> tuple[str, str, float]:
@@ -49,12 +49,12 @@ class Harm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def seconds(self) -> float:
-        """For how long the object got no turn."""
+        """For how long the object got no reconcile."""
         return self.until - self.since
 
     @property
     def longest_seconds(self) -> float:
-        """The object's longest time without a turn: this one, or an earlier one in the same incident."""
+        """The object's longest time without a reconcile: this one, or an earlier one in the same incident."""
         return max(self.seconds, self.earlier_seconds)
 
     @property
@@ -81,8 +81,8 @@ class HarmCount(msgspec.Struct, frozen=True, kw_only=True):
     retried_count: int = 0  # of failed jobs: those that run again
     examples: tuple[Harm, ...] = ()  # the few that waited longest; jobs that run again come last
     object_kinds: tuple[str, ...] = ()  # such as "RayJob"
-    until: float = 0.0  # when the last of them was seen without a turn
-    remaining_count: int = 0  # those that had no turn until then
+    until: float = 0.0  # when the last of them was seen without a reconcile
+    remaining_count: int = 0  # those that had no reconcile until then
 
 
 def select_harms(harms: Iterable[Harm], kind: str) -> list[Harm]:

@@ -45,7 +45,7 @@ class IncidentPhase(msgspec.Struct, frozen=True, kw_only=True):
     command: str = ""
     rollout: float | None = None  # the process start with which its settings came; it identifies their change
     is_handover: bool = False  # its requests were late only because that rollout paused the operator
-    endangers_jobs: bool = False  # RayJobs got no turn for so long that KubeRay fails those whose submitters end
+    endangers_jobs: bool = False  # RayJobs got no reconcile for so long that KubeRay fails those whose submitters end
 
     @property
     def is_new_rollout(self) -> bool:
@@ -99,6 +99,6 @@ class Outlook(msgspec.Struct, frozen=True, kw_only=True):
     served_before_per_minute: float | None = None  # only soon after a rollout
     counts_requests: bool = True
     status_count: int = 0  # of the waiting requests, those that have their Pods, and need only a short turn
-    starved_count: int = 0  # those that a restart has put behind all new ones, and that get no turn
+    starved_count: int = 0  # those that a restart has put behind all new ones, and that get no reconcile
     starved_since: float | None = None  # that restart
     has_free_workers: bool = False  # new requests keep coming, and are late although none has to wait for a worker

@@ -126,7 +126,7 @@ def advise_timing(chosen: Sizing, inputs: AdviceInputs) -> str:
     6. The operator's present process has worked on the backlog for less than `TRIAL_SECONDS`: "".
     7. Otherwise the text says that waiting is about as quick as a restart, even if the restart would be slower.
 
-    The warning says that a restart would leave the waiting objects without a turn. It applies if the operator has a
+    The warning says that a restart would let the waiting objects starve. It applies if the operator has a
     priority queue, and the work that keeps arriving would occupy all of the chosen workers.
     """
     backlog = inputs.backlog

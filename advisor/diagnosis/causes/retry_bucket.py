@@ -4,7 +4,7 @@ In controller-runtime's classic work queue, all retries of one controller pass a
 second. The newer priority queue has no such bucket, and it is separate from the rate limiter for API requests. A key
 that waits for the bucket is not in the queue yet, so no metric shows its wait.
 
-Suppose that 2,000 objects fail and are retried. Each then gets a turn at most every 200 s, while the queue is empty and
+Suppose that 2,000 objects fail and are retried. Each then runs at most every 200 s, while the queue is empty and
 the workers are mostly idle. The only sign is that keys are added to the queue at a steady 10 a second.
 """
 

@@ -98,7 +98,7 @@ def needs_phase_notice(recorded: RecordedIncident) -> bool:
 
 
 def _is_starving(incident: Incident) -> bool:
-    """Whether objects from before a restart get no turn, and will get none before anybody could act."""
+    """Whether objects from before a restart get no reconcile, and will get none before anybody could act."""
     outlook = incident.outlook
     if outlook is None or not outlook.starved_count:
         return False

@@ -148,7 +148,7 @@ class ShadowController:
         self._last_turns[key] = _LastTurn(LOW_PRIORITY)
         if key in self._in_progress:
             self._move_reconcile(key, LOW_PRIORITY)
-        # A queue cannot lower a key. Without its record, its next reconcile gets the priority of its last turn.
+        # A queue cannot lower a key. Without its record, its next reconcile gets the priority of its last one.
         self._queue.discard(key)
         self._raised_ns.pop(key, None)
 
@@ -223,7 +223,7 @@ class ShadowController:
     def _check_order(self, taken: TakenKey, hand_off: _HandedOut, last_turn: _LastTurn | None) -> TakenKey:
         """Record a hand-off, and return its key with the time at which it really became ready.
 
-        Keys of one priority are served in order. If later keys came first, this key had a turn that we missed, and
+        Keys of one priority are served in order. If later keys came first, this key had a reconcile that we missed, and
         became ready again afterwards. It has then waited about as long as the key before it. A key that was ready at
         the last scrape keeps its wait, since the operator's depth has confirmed it.
         """

@@ -12,7 +12,7 @@ So there are two estimates, and the lower one counts:
   reconcile times. With the mean alone, every reconcile would count as a long one, so most waiting keys would seem to
   have come back, and a growing queue would seem to drain.
 
-Keys at priority -100 get no turn while newer keys queue, so the reconciles of that time say nothing about them. Most of
+Keys at priority -100 must wait while newer keys queue, so the reconciles of that time say nothing about them. Most of
 them are objects that need nothing, and are only checked after a restart or after five quiet minutes. So the second
 estimate takes overtaken keys for short reconciles, apart from the objects that already waited at the last restart.
 

@@ -63,8 +63,8 @@ from advisor.service.web.request_args import MAX_DIGITS, abort_if_unknown, get_p
 
 REQUEST_HEADS: Final = ("object", "kind", "request", "since", "delay")
 _DEFINITION: Final = (
-    "An incident is a time in which requests waited longer than the objective allows, the operator was down, or its "
-    "delay failed a job or starved a running object."
+    "An incident is a time in which requests waited longer than the objective allows, the operator was down or was "
+    "killed again and again, or its delay failed a job or starved a running object."
 )
 _PAGE_ROWS: Final = 50
 _OPEN_REQUESTS: Final = 10
