@@ -22,7 +22,10 @@ from advisor.model.readiness import Costs
 from advisor.model.webhooks import MeasuredWebhook, PodWebhook, WebhookLoad
 from advisor.report.summary import readiness_wording
 from advisor.report.summary.recommendation_wording import describe_status, is_offer
+from tests.advice.backlogs import list_advised
 from tests.advice.trials import keep, make_change, make_inputs, make_kept, make_model, make_settings, occur
+from tests.recorded_reports import report_on
+from tests.support import SHARED
 
 QUICK = Costs(pod_seconds=0.05, assumed=(), measured_pods=50)
 SLOW = replace(QUICK, pod_seconds=0.6)
@@ -186,6 +189,13 @@ def test_offer_of_a_whole_step_keeps_the_cpu_limit_and_the_check_of_the_preparat
     joined = decide(**given)
     assert (joined.state, joined.advice, list_prepared(joined)) == (State.OFFERED, joined.preparation, FIRST_STEP)
     assert "kubectl get" in readiness_wording.describe_check(joined)
+
+
+@pytest.mark.long
+def test_offer_that_only_fixes_the_cpu_limit_gets_no_workers_from_a_new_preparation():
+    offered = report_on(SHARED / "recordings" / "cpu-limited-classic-queue").recommendation
+    assert (offered.state, offered.preparation) == (State.OFFERED, None)
+    assert list_advised(offered).keys() == {"cpu_cores"}
 
 
 @pytest.mark.parametrize(("pod_seconds", "workers"), [(0.14, 16), (0.6, 10)])

@@ -64,7 +64,8 @@ def prepare(
         return Prepared(readiness)
     if last is not None and earlier is not None and last.objective == inputs.objective:
         readiness = _hold_values(readiness, earlier, inputs)
-    if not _is_quiet(state, advice, readiness, inputs):
+    is_standing = readiness.is_stated or (earlier is not None and bool(earlier.values))
+    if not _is_quiet(state, advice, readiness, inputs, is_standing=is_standing):
         return Prepared(readiness)
 
     ceiling = limits.get_ceiling(SettingName.CONCURRENCY, Purpose.PREPARATION)
@@ -109,10 +110,14 @@ def _hold_values(readiness: Readiness, earlier: Readiness, inputs: AdviceInputs)
     return readiness
 
 
-def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, inputs: AdviceInputs) -> bool:
+def _is_quiet(
+    state: RecommendationState, advice: Advice, readiness: Readiness, inputs: AdviceInputs, *, is_standing: bool
+) -> bool:
     """Whether no advice for real loads goes first. Only a stated burst may follow the values for a late load.
 
     An offer of higher values does not go first. It joins the preparation, in which each setting gets the higher value.
+    But if a load has lacked only CPU or QPS, a new preparation would add workers to the fix of that problem. So the
+    preparation then has to be standing: an earlier analysis has found it, or the user has stated its burst.
     """
     if inputs.backlog is not None or advice.upgrade is not None or advice.memory_bytes.should_change:
         return False
@@ -123,7 +128,9 @@ def _is_quiet(state: RecommendationState, advice: Advice, readiness: Readiness, 
     if inputs.applied and not readiness.is_stated:
         return False
     if state is RecommendationState.OFFERED:
-        return not lowers_workers(advice)
+        has_met_limit = inputs.findings.episode.cause in (FindingCode.CPU_LIMITED, FindingCode.CLIENT_THROTTLED)
+        only_fixes_limit = has_met_limit and not advice.concurrency.moves
+        return (is_standing or not only_fixes_limit) and not lowers_workers(advice)
     asks_for_change = any(knob.should_change for _, knob in advice.knobs())
     return state is RecommendationState.STEADY and not asks_for_change
 
