@@ -173,7 +173,13 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_certain(self) -> bool:
-        """Whether the verdict is a stated failure, and the queues are seen not to hold up more objects than it does."""
+        """Whether the verdict is a stated failure, and the queues are seen not to hold up more objects than it does.
+
+        A kill loop that the operator's Pod states is certain too, although the verdict may name its cause instead.
+        """
+        incident = self.ongoing_incident
+        if incident is not None and incident.has_lasting_kills:
+            return any(reason.is_operator and reason.is_ongoing for reason in self.reasons)
         if not self.findings[0].is_stated:
             return False
         reason = self.reasons[0]

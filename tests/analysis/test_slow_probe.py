@@ -7,6 +7,7 @@ import pytest
 from advisor.analysis import load_source
 from advisor.analysis.comparing.change_history import ChangeHistory
 from advisor.analysis.comparing.comparison import compare_reports
+from advisor.analysis.comparing.setting_changes import ChangeRules, measure_change
 from advisor.analysis.pipeline import Past, follow_operator
 from advisor.diagnosis.probes import DELETE_FINISHED_JOBS, is_about_probe
 from advisor.model.inputs.source_data import Setup
@@ -196,5 +197,7 @@ def test_change_that_ends_the_kills_is_better_without_any_load(after, is_better)
     killed = analyse(jobs=3000, kills=LAST_KILLS)
     changed = analyse(day=1, jobs=3000, answer_seconds=0.3, limit_cores=0.5, **after)
     comparison = compare_reports(killed, changed, UNSIMULATED.comparison)
+    measured = measure_change(killed, changed, START + DAY, ChangeRules())
     assert (comparison.outcome is Outcome.BETTER) is is_better
+    assert (measured is not None and measured.outcome is Outcome.BETTER) is is_better
     assert (DELETE_FINISHED_JOBS in comparison.notes) is is_better

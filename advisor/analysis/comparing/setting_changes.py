@@ -16,6 +16,7 @@ from advisor.analysis.comparing.comparison import (
     with_outcome,
 )
 from advisor.analysis.comparing.delays import DelayVerdict, find_busiest, judge_delays, select_latest
+from advisor.analysis.comparing.kills import describe_ended_kills
 from advisor.analysis.comparing.predictions import list_deviations
 from advisor.analysis.comparing.report_pair import ReportFigures
 from advisor.analysis.options import ComparisonRules
@@ -122,6 +123,8 @@ def measure_change(before: Report, after: Report, seen: float, rules: ChangeRule
         # No load has to be awaited: whatever comes waits until the operator runs again.
         reason = f"the operator ran before, and now {describe_cause(first)}"
         return with_outcome(compare_reports(before, after, rules.comparison), Outcome.WORSE, reason)
+    if describe_ended_kills(before, after):
+        return make_verdict(before, after, None, rules.comparison)
     trial = None if after.recommendation is None else after.recommendation.trial
     if trial is not None and abs(trial.time - seen) <= rules.settle_seconds:
         return make_verdict(before, after, trial, rules.comparison)

@@ -208,7 +208,7 @@ def load_source(
         timeline=observed.timeline(),
         starts=observed.slowest_starts(),
         reasons=_list_reasons(measured, unready, replay, observed, end),
-        placement=_make_placement(setup),
+        placement=make_placement(setup),
         chains=unready,
         signs=signs,
         list_all_chains=chains.list_all,
@@ -240,7 +240,8 @@ def _note_ignored_tag(tag: str) -> ReadNote:
     return ReadNote(where="the operator's image", message=message)
 
 
-def _make_placement(setup: Setup) -> Placement:
+def make_placement(setup: Setup) -> Placement:
+    """Return where the operator runs and how it was installed, as patches need it."""
     return Placement(
         setup.namespace,
         setup.deployment,

@@ -11,6 +11,7 @@ from advisor.analysis.installation import delivery_checks, pod_checks
 from advisor.analysis.installation.commands import Commands, Values
 from advisor.analysis.installation.installation import Installation, make_operator_values
 from advisor.analysis.installation.monitoring import make_monitoring_values
+from advisor.analysis.installation.probe_check import check_probe
 from advisor.analysis.installation.release import Release, find_release
 from advisor.analysis.installation.scrape_checks import check_scrapes
 from advisor.analysis.installation.storage import check_volume, make_storage_values
@@ -72,6 +73,7 @@ def _run_checks(reader: InstallationReader, request: CheckRequest) -> Iterator[C
         return
     yield from _attempt([Link.OPERATOR], pod_checks.check_operator(reader, commands, operator))
     yield from pod_checks.check_settings(operator)
+    yield from _attempt((), check_probe(reader, commands, operator))
     yield from _attempt([Link.LEADER], pod_checks.check_leader(reader, commands, operator))
     yield from _attempt([Link.RELEASE], _check_release(reader, commands, operator, request))
 

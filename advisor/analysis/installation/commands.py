@@ -45,6 +45,11 @@ class Commands:
         """Return a kubectl command in a namespace."""
         return _join_words(("kubectl", *self._select_cluster("--context"), "--namespace", namespace, *words))
 
+    @property
+    def kubectl_program(self) -> str:
+        """The first words of any kubectl command for this cluster."""
+        return _join_words(("kubectl", *self._select_cluster("--context")))
+
     def _helm(self, words: tuple[str, ...], values: Values) -> str:
         options = [word for path, value in values.items() for word in _format_value(path, value)]
         return _join_words(("helm", *words, *self._select_cluster("--kube-context"), *options))

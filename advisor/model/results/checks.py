@@ -44,6 +44,7 @@ class Check(msgspec.Struct, frozen=True):
     fix: str = ""
     command: str = ""
     is_warning: bool = False
+    patch: str | msgspec.UnsetType = msgspec.UNSET  # sets the operator's values that the fix names
 
 
 class CheckReport(msgspec.Struct, frozen=True, kw_only=True):

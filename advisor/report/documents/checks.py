@@ -24,6 +24,7 @@ def make_check_document(report: CheckReport) -> Document:
         if (check.command or check.fix) not in shown:
             blocks.append(Paragraph(check.fix))
             blocks += [Code(command, "sh") for command in check.command.split("\n")]
+            blocks.append(Code(check.patch or "", "yaml"))
         elif check.fix:
             blocks.append(Paragraph("The same fix as above.", is_note=True))
         shown.add(check.command or check.fix)
