@@ -218,6 +218,7 @@ class Measure:
             that start are still being overtaken by newer requests.
         started_at: when the operator's present process started, if that is known.
         harms: the objects that the delay has harmed. Their waits are not in `late`, and not in the summary.
+        restarted_at: when the present process started, if it replaced one in the same Pod that had only a short run.
         risk_times: the times in which RayJobs queued so long that their ends would fail.
     """
 
@@ -237,6 +238,7 @@ class Measure:
     started_at: float | None = None
     harms: Sequence[Harm] = ()
     risk_times: Sequence[Window] = ()
+    restarted_at: float | None = None
 
     @property
     def is_down(self) -> bool:
@@ -355,7 +357,12 @@ class Measure:
         The incident is over after `calm_seconds` (usually `CALM_SECONDS`) of observed time, so a gap in the data does
         not count. Once `MAX_BLIND_SECONDS` have passed since ``last_late``, the incident is over even without any data.
         If `observed` is empty, all time counts as observed.
+
+        The calm time begins again at `restarted_at`, since that restart may be the first of a kill loop.
         """
+        restarted_at = self.restarted_at
+        if restarted_at is not None and last_late < restarted_at < time and not self.has_ended(last_late, restarted_at):
+            last_late = restarted_at
         seconds = time - last_late
         if self.observed and seconds < MAX_BLIND_SECONDS:
             seconds = sum(window.overlap(last_late, time) for window in self.observed)

@@ -239,7 +239,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     def has_lasting_kills(self) -> bool:
         """Whether it lasts, and the operator is in a kill loop. It may be running between two kills."""
         loops = (loop for harms in self.harms if harms.kind == KILLED for loop in harms.examples)
-        return self.until is None and any(loop.is_ongoing for loop in loops)
+        return self.until is None and not self.is_recovering and any(loop.is_ongoing for loop in loops)
 
     def list_phases(self) -> tuple[IncidentPhase, ...]:
         """Return its phases; one that has none reads as one phase."""

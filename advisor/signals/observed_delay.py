@@ -7,8 +7,10 @@ from itertools import pairwise
 import msgspec
 
 from advisor.delay.measure import Measure, measure_requests
+from advisor.model.handover import StartKind
 from advisor.model.incident import Delay, DelayOrigin, LoadDelay, Objective
 from advisor.model.signal import Window
+from advisor.signals.metrics.kill_loops import MAX_QUICK_RUN_SECONDS
 from advisor.signals.observations import Observations
 from advisor.signals.requests.combining import add_downtimes, add_estimate
 from advisor.signals.requests.estimate import OperatorSeries, estimate_delay, list_delay_ranges, list_failing_waits
@@ -48,7 +50,16 @@ def measure_delay(observed: Observations, objective: Objective) -> Measure | Non
         started_at=started_at,
         harms=observed.list_harms(),
         risk_times=observed.risk_times,
+        restarted_at=_find_quick_restart(observed),
     )
+
+
+def _find_quick_restart(observed: Observations) -> float | None:
+    """Return the start of the present process if that is no rollout, and has ended a short run of the one before."""
+    for previous, start in pairwise(observed.starts[-2:]):
+        if start - previous <= MAX_QUICK_RUN_SECONDS and observed.find_handover(start).kind is StartKind.RESTART:
+            return start
+    return None
 
 
 def _measure_nothing(now: float, objective: Objective) -> Measure:

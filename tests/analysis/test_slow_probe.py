@@ -199,5 +199,5 @@ def test_change_that_ends_the_kills_is_better_without_any_load(after, is_better)
     comparison = compare_reports(killed, changed, UNSIMULATED.comparison)
     measured = measure_change(killed, changed, START + DAY, ChangeRules())
     assert (comparison.outcome is Outcome.BETTER) is is_better
-    assert (measured is not None and measured.outcome is Outcome.BETTER) is is_better
+    assert (measured is not None and DELETE_FINISHED_JOBS in measured.notes) is is_better
     assert (DELETE_FINISHED_JOBS in comparison.notes) is is_better

@@ -83,7 +83,8 @@ def describe_impact(incident: Incident) -> str:
     are_all_job_ends = bool(incident.kinds) and all(late.has_deadline for late in incident.kinds)
     if not impacts or (incident.has_late_requests and not are_all_job_ends):
         impacts.append(_describe_waits(incident))
-    return ", and ".join(impacts)
+    *others, last = impacts
+    return f"{', '.join(others)}, and {last}" if others else last
 
 
 def _describe_waits(incident: Incident) -> str:

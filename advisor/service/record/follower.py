@@ -296,7 +296,9 @@ class Follower:
         request_waits = self._settle_requests(self._measure_requests(), progress.answered_at - _SETTLING_SECONDS)
         newly_observed = clip_windows(observed, start, now)
         recent_waits = (*progress.estimated_waits, *request_waits)
-        incidents = self._find_incidents(recent_waits, newly_observed, measure.calm_seconds, measure.risk_times)
+        incidents = self._find_incidents(
+            recent_waits, newly_observed, measure.calm_seconds, measure.risk_times, measure.restarted_at
+        )
         return self._make_entry(incidents, newly_observed, intervals, measure)
 
     def has_lost_trace(self, now: float) -> bool:
@@ -446,6 +448,7 @@ class Follower:
         observed: Sequence[Window],
         calm_seconds: float,
         risk_times: Sequence[Window],
+        restarted_at: float | None = None,
     ) -> list[MeasuredIncident]:
         """Group the settled and the recent late waits into incidents, and return these in order of time.
 
@@ -469,6 +472,7 @@ class Follower:
             observed=progress.observed,
             harms=progress.harms,
             risk_times=(*risk_times, Window(progress.jobs_at_risk_at, progress.jobs_at_risk_at)),
+            restarted_at=restarted_at,
         )
         waits = self._drop_waits_of_past_incidents((*progress.settled_waits, *recent_waits), now)
         known_until = None if self.ongoing is None else max(self.ongoing.last_late, progress.late_seen_at)

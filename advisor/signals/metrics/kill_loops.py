@@ -19,7 +19,7 @@ from advisor.signals.samples.instances import Instances
 from advisor.signals.samples.series_names import OOM_KILLED
 
 _CAUSE_BY_REASON: Final = {OOM_KILLED: kill_loop.MEMORY, "Completed": kill_loop.SIGNAL}
-_MAX_QUICK_RUN_SECONDS: Final = 120.0
+MAX_QUICK_RUN_SECONDS: Final = 120.0
 """Nobody rolls out an operator twice in a row after so short a run."""
 
 
@@ -72,7 +72,7 @@ def _join_starts(starts: Sequence[float], rollouts: Container[float]) -> Iterato
     """Yield the loops in the process starts behind one address."""
     run: list[Restart] = []
     for previous, start in pairwise(starts):
-        max_seconds = MAX_RUN_SECONDS if len(run) >= MIN_KILLS else _MAX_QUICK_RUN_SECONDS
+        max_seconds = MAX_RUN_SECONDS if len(run) >= MIN_KILLS else MAX_QUICK_RUN_SECONDS
         if start in rollouts or start - previous > max_seconds:
             yield from _join_restarts(run)
             run = []
