@@ -357,9 +357,11 @@ class Judge:
                 yield hold.subject, hold, now < hold.expires
 
     def _is_awaited(self, cluster: ObjectId) -> bool:
-        """Whether a RayJob waits for this RayCluster to be ready for the first time."""
+        """Whether a RayJob waits for this RayCluster to be ready for the first time, and its head is not."""
         known, owner = self._objects.get(cluster), self._objects.get(self.get_top(cluster))
-        return known is not None and owner is not None and known.state != "ready" and owner.state == "Initializing"
+        if known is None or owner is None or known.is_head_ready:
+            return False
+        return known.state != "ready" and owner.state == "Initializing"
 
     def _add_circumstance(self, held: ObjectId, hold: Hold, now: float, get_usual: _UsualSeconds) -> Hold:
         """Return a hold with what the rest of the input shows about the premise of its fix."""

@@ -13,6 +13,9 @@ SIDECAR = "ray-job-submitter"
 SIDECAR_MODE = {"submissionMode": "SidecarMode"}
 STAYS = "stays Initializing"
 COMPLETED = ended(200, 0, "Completed")
+SIDECAR_COMPLETED = condition(
+    "HeadPodReady", "False", 300, "Completed", f"containers with unready status: [{SIDECAR}]; {SIDECAR}: "
+)
 NO_NODE = "0/3 nodes are available: 3 Insufficient cpu."
 
 
@@ -102,9 +105,13 @@ def test_rays_own_exit_comes_before_the_sidecars():
     assert Cluster(*start_sidecar_job(), head).ongoing == ["container-oom-killed"]
 
 
+def test_outdated_condition_about_a_sidecar_yields_to_a_new_head_that_is_ready():
+    head = pod(container(running(20)), container(running(20), name=SIDECAR), ready=True, age=21)
+    assert Cluster(*start_sidecar_job(conditions=[SIDECAR_COMPLETED]), head).ongoing == []
+
+
 def test_pasted_job_alone_shows_the_sidecars_early_end():
-    message = f"containers with unready status: [{SIDECAR}]; {SIDECAR}: "
-    copied = {"conditions": [condition("HeadPodReady", "False", 300, "Completed", message)]}
+    copied = {"conditions": [SIDECAR_COMPLETED]}
     (reason,) = read(json.dumps(job(spec=SIDECAR_MODE, status={"rayClusterStatus": copied}))).reasons
     assert STAYS in reason.summary
 
