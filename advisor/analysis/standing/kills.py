@@ -16,7 +16,7 @@ _KEPT_SECONDS: Final = timedelta(days=7).total_seconds()
 """A weekly load has come again by then."""
 _RISK_KEPT_SECONDS: Final = timedelta(hours=1).total_seconds()
 """A probe that has killed nothing yet is only kept so that the advice does not come and go near its threshold."""
-_Kill = TypeVar("_Kill", MemoryKill, SlowProbe)
+_Kill = TypeVar("_Kill", bound=MemoryKill | SlowProbe)
 
 
 def follow_memory_kill(

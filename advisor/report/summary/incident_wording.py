@@ -253,7 +253,7 @@ def describe_delay(delay: Delay) -> str:
             return f"The metrics show no late request. {objective}"
         return f"The metrics show late requests for {late_percent:g}% of the time. {objective}"
 
-    if not delay.request_count:
+    if delay.request_count == 0:
         return f"No request was seen. {objective}"
     share_in_time = format_share(delay.met_ratio)
     worst_category = delay.worst
