@@ -43,7 +43,7 @@ class Picture(NamedTuple):
 
 
 SHOWN: Final = {
-    "page-fleet.png": Picture("/", 1440, 670),
+    "page-fleet.png": Picture("/", 1440, 656),
     "page-overview.png": Picture("/operators/kuberay", 1440, 960),
     "page-failed-jobs.png": Picture("/incidents/3", 1440, 958, story_seconds=_get_end("fixed")),
     "page-incident.png": Picture("/incidents/2", 1440, 836),
