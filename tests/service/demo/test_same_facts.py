@@ -238,13 +238,19 @@ def test_notices_of_each_incident(moments: list[Moment]) -> None:
             ends = [] if incident["until"] is None else sent[-1:]
             further = ["worse"] * (len(sent) - len(ends) - 1)
             assert [notice["kind"] for notice in sent] == ["new", *further, *["resolved"] * len(ends)]
-            assert len(further) < len(incident["phases"])
+            # A further phase can get a notice, and so does the first failed job.
+            assert len(further) < len(incident["phases"]) + len(incident["harms"])
             assert moment.get_figure(page, "notices") == f"{len(sent)} delivered"
             assert all(f"/incidents/{incident['id']}?began=" in notice["link"] for notice in sent)
             for end in ends:
                 for fact in ("since", "until", "cause", "request_count", "delay_seconds"):
                     assert end["incident"][fact] == incident[fact]
                 assert f"for {moment.get_figure(page, 'length')}, " in end["summary"]
+
+
+def test_failed_jobs_are_announced_once_before_their_incident_ends(moments: list[Moment]) -> None:
+    sent = [notice for notice in moments[-1].notices if notice["incident_id"] and notice["incident"]["harms"]]
+    assert [notice["kind"] for notice in sent] == ["worse", "resolved"]
 
 
 def test_recommended_values(moments: list[Moment]) -> None:
