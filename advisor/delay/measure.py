@@ -97,10 +97,9 @@ met. It can still show an incident."""
 _MAX_NAMED_OBJECTS: Final = 5
 """An incident names at most this many different objects: those that have waited longest."""
 _MAX_SCRAPE_AGE_SECONDS: Final = 15.0
-"""`Measure.is_down` takes a downtime to be still going on if it ends less than this long before `Measure.now`. In a
-watcher's list of requests and in an estimate from metrics, such a downtime ends exactly at `now`, however far apart the
-scrapes are. The allowance is for recordings with requests and for the watchers of earlier releases. There the downtime
-ends at its latest unanswered scrape, which is at most one scrape interval old."""
+"""`Measure.is_down` takes a downtime to be still going on if it ends less than this long before `Measure.now`. Usually
+such a downtime ends exactly at `now`, however far apart the scrapes are. The allowance is for the watchers of earlier
+releases. There the downtime ends at its latest unanswered scrape, which is at most one scrape interval old."""
 
 
 class LateWait(NamedTuple):

@@ -5,6 +5,7 @@ read first, and the object changes follow. This module restores the order. If th
 and the first change is at 20 s, the ledger gets the first two scrapes, then the change, and later the third scrape.
 """
 
+import math
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -70,13 +71,15 @@ class RecordedRequests:
         """Return the objects that the operator's delay has harmed. Call `finish` first."""
         return (*self._ledger.take_harms(), *self._ledger.list_starving())
 
-    def list_downtimes(self) -> tuple[tuple[float, float], ...]:
+    def list_downtimes(self, *, now: float = -math.inf) -> tuple[tuple[float, float], ...]:
         """Return the start and end of each time in which the operator was down. Call `finish` first.
+
+        A downtime that goes on reaches to ``now``, since the pacer may have made its last scrape a minute earlier.
 
         A silence as short as an ordinary restart does not count, and neither does the rest of a silence in which the
         operator was seen to work. `Downtimes` has the limits, and keeps only the latest times.
         """
-        return self._ledger.list_downtimes(0.0)
+        return self._ledger.list_downtimes(0.0, now=now)
 
     def list_risk_times(self) -> tuple[tuple[float, float], ...]:
         """Return start and end of each time in which the queue would have failed a job. Call `finish` first."""

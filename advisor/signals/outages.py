@@ -12,7 +12,7 @@ from typing import Final
 from advisor.model.signal import Window
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
-from advisor.signals.samples.curves import LONGEST_PAUSE
+from advisor.signals.samples.curves import LONGEST_PAUSE, get_nearby_pause
 
 _MIN_SECONDS: Final = 30.0
 """A usual restart is shorter: the new process waits 15 s for the lease, and then fills its caches."""
@@ -31,9 +31,12 @@ def find_outages(
         return
     # An operator that is still down has no scrape at the end of its gap.
     present = [incident.end for incident in incidents[-1:] if incident.end > scrapes[-1]]
-    for start, end in pairwise((*scrapes, *present)):
+    times = (*scrapes, *present)
+    for index, (start, end) in enumerate(pairwise(times)):
         if end - start <= max(_MIN_SECONDS, LONGEST_PAUSE * pause_seconds):
             continue
+        if end - start <= LONGEST_PAUSE * get_nearby_pause(times, index):
+            continue  # the scraper had slowed down
         # It may have worked for up to an interval after the last scrape, and before the next.
         gap, inner = Window(start, end), Window(start + pause_seconds, end - pause_seconds)
         if any(2.0 * gap.overlap(incident.start, incident.end) > incident.seconds for incident in incidents):

@@ -4,9 +4,7 @@ import gzip
 import json
 import shutil
 import sys
-from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -18,8 +16,8 @@ from advisor.sources.recordings.recording import RecordingSource
 from fakes.paths import shared_recordings
 from fakes.reports import UNSIMULATED
 from lab.scenario import load_scenario
-from lab.verdicts import Answer
 from tests.analysis.contradictions import find_contradictions
+from tests.analysis.keyed_recordings import recordings_with_verdict
 from tests.recorded_reports import report_on
 from tests.report import readability
 from tests.report.verdict.contradictions import check_moment
@@ -27,13 +25,6 @@ from tests.report.verdict.contradictions import check_moment
 ANSWER_FILES = ("expected.json",)
 OPERATORS_OWN = ("version", "args", "start", "end")
 """Of setup.json, what an operator knows about itself; everything else may be part of the answer key."""
-
-
-def recordings_with_verdict(shared: Path) -> Iterator[tuple[Path, Answer]]:
-    for folder in shared_recordings(shared).values():
-        key: dict[str, Any] = json.loads((folder / "expected.json").read_text(encoding="utf-8"))
-        if "primary" in key:
-            yield folder, Answer.of(key)
 
 
 def table(rows: list[tuple[str, Report, list[str]]]) -> str:

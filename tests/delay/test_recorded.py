@@ -60,3 +60,11 @@ def test_failed_scrapes_are_a_downtime_unless_a_leader_answers_or_works(answered
         recorded.add(change)
     recorded.finish(end)
     assert recorded.list_downtimes() == downtimes
+
+
+def test_present_downtime_lasts_to_the_end_although_its_last_scrape_is_a_minute_old():
+    up = Series("up", {}, array("d", (100, 160)), array("d", (0, 0)))
+    recorded = RecordedRequests(OperatorActivity(find_fault), SeriesStore([up]), Setup())
+    recorded.add(cluster(0))
+    recorded.finish(215)
+    assert recorded.list_downtimes(now=215) == ((100, 215),)

@@ -13,6 +13,7 @@ from advisor.cli.options.fleet_options import fleet_options
 from advisor.report.documents.fleet import HEADS
 from advisor.sources import fleet_file
 from advisor.sources.fleet_file import read_fleet
+from advisor.sources.metrics.scraping import DEFAULT_INTERVAL_SECONDS
 from fakes.paths import ROOT
 from scripts.manual_pages import read_section
 
@@ -61,7 +62,7 @@ def test_example_is_valid_and_has_every_key(tmp_path: Path) -> None:
 def test_documented_defaults_match_the_code() -> None:
     assert f"time range; default `{fleet_file.PrometheusSpec().last}`" in PAGE
     scrape = fleet_file.ScrapeSpec()
-    assert f"defaults `{scrape.duration}` and `{scrape.interval}`" in PAGE
+    assert f"defaults `{scrape.duration}` and `{DEFAULT_INTERVAL_SECONDS:g}s`" in PAGE
     assert yaml.safe_load(EXAMPLE)["schema"] == fleet_file.SCHEMA
 
 

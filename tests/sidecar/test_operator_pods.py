@@ -20,9 +20,10 @@ from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import OPERATOR_PODS
 from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
+from advisor.sources.metrics.pacing import PacingRules
 from advisor.sources.net.endpoint import Endpoint, ScrapeAccess
 from advisor.sources.recordings.sidecar import SidecarSource, find_leader, parse_sidecar_url
-from fakes.http.servers import FastClock, Handler, answer, serving
+from fakes.http.servers import FastClock, Handler, answer, hang, serving
 from fakes.kubernetes.api_server import ApiServer, raw, served, write_kubeconfig
 from fakes.ports import free_port
 from fakes.sidecar.processes import METRICS, line, samples, sidecar, value
@@ -118,6 +119,19 @@ def test_only_the_leader_is_scraped_once_it_is_found(role: str) -> None:
         assert [watcher.scrape() for _ in range(3)] == ["a", "a", "a"]
     assert [process.scrapes for process in processes] == [3, 1, 1]
     assert (watcher.pods.followed, watcher.count_restarts()) == ("kuberay/a", 0)
+
+
+def test_pod_that_is_gone_does_not_delay_the_scrapes_of_its_successor(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("advisor.sidecar.scraper.TIMEOUT_SECONDS", 0.5)
+    pods = OperatorPods()
+    with serving(hang) as server:
+        old = make_pod("old", server.endpoint.port)
+        put(pods, old)
+        scraper = Scraper(server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02), pods=pods, scrapes_pods=True)
+        scraper.once()
+    assert scraper.interval_seconds > 20.0
+    pods.add_change(Change(ChangeType.DELETE, ObjectDecoder(OPERATOR_PODS).object(json.dumps(old).encode()), None))
+    assert scraper.interval_seconds == 5.0
 
 
 def test_silent_leader_is_a_failed_scrape_until_another_pod_leads() -> None:

@@ -4,19 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.metrics.pacing import PacingRules, ScrapeAttempt, ScrapePacer
 from advisor.sources.metrics.scraping import ScrapePlan
-
-SMALL_PAGE_BYTES = 60_000
-# On a real node, an idle operator with 100m answers in about 24 ms. With 1,500 RayJobs it needs 70 ms of CPU for that.
-IDLE_SECONDS, SLOW_SECONDS, SLOW_CPU_SECONDS = 0.024, 0.65, 0.07
-
-
-def make_answer(began, seconds, size_bytes=SMALL_PAGE_BYTES, process_cpu_seconds=None):
-    samples = [] if process_cpu_seconds is None else [Sample("process_cpu_seconds_total", (), process_cpu_seconds)]
-    exposition = Exposition(samples, {}, 0, ended=True)
-    return ScrapeAttempt(began=began, seconds=seconds, exposition=exposition, size_bytes=size_bytes)
+from tests.sources.paced_scrapes import IDLE_SECONDS, SLOW_CPU_SECONDS, SLOW_SECONDS, list_scrape_times, make_answer
 
 
 class Reader:
@@ -138,17 +128,6 @@ class TestFailures:
         assert {reader.fail(0.01) for _ in range(20)} == {2.0}
 
 
-def list_scrape_times(plan, durations):
-    """Return when an observation scrapes an operator that answers after some durations; the last one repeats."""
-    pacer, tick, times = ScrapePacer(PacingRules.starting_at(plan.interval)), 0, []
-    while tick is not None:
-        seconds = durations[min(len(times), len(durations) - 1)]
-        times.append(tick * plan.interval)
-        pacer.charge(make_answer(times[-1], seconds))
-        tick = plan.find_next_tick(tick, pacer)
-    return times
-
-
 class TestObservation:
     @pytest.mark.parametrize("seconds", [30.0, 45.0, 75.0, 180.0])
     @pytest.mark.parametrize(
@@ -170,6 +149,14 @@ class TestObservation:
 
     def test_short_observation_gets_its_second_scrape_at_the_end(self):
         assert list_scrape_times(ScrapePlan.from_options(4.0, None), [3.0]) == [0.0, 4.0]
+
+    def test_only_a_second_answer_is_worth_a_scrape_beyond_the_budget(self):
+        reader, plan = Reader(default_seconds=2.0), ScrapePlan.from_options(24.0, None)
+        reader.get_answer(SLOW_SECONDS)
+        reader.fail(SLOW_SECONDS)
+        assert plan.find_next_tick(11, reader.pacer) is None
+        reader.get_answer(SLOW_SECONDS)
+        assert plan.find_next_tick(11, reader.pacer) is None
 
     @pytest.mark.parametrize("interval", [2.0, 120.0])
     def test_stated_interval_is_obeyed(self, interval):

@@ -4,7 +4,6 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from itertools import pairwise
 from typing import TYPE_CHECKING, Protocol, TypeAlias, runtime_checkable
 
 import msgspec
@@ -27,7 +26,7 @@ from advisor.model.start import ClusterStart
 from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.laws import Contradiction
 from advisor.signals.metrics.image_tags import is_misleading_tag
-from advisor.signals.samples.curves import LONGEST_PAUSE
+from advisor.signals.samples.curves import LONGEST_PAUSE, find_gaps
 from advisor.signals.samples.series_names import OPERATOR_INFO, SELECTION
 from advisor.signals.settings import list_conflicts, select_gap_fillers
 from advisor.sources.files.profiles import select_profile
@@ -336,12 +335,15 @@ def _list_omissions(observed: "Observations", origin: str) -> Iterator[ReadNote]
     if observed.controllers_left_out:
         message = f"controllers left out, those with the fewest samples: {observed.controllers_left_out}"
         yield ReadNote(where=origin, message=message)
-    longest = LONGEST_PAUSE * observed.usual_pause_seconds
-    for start, end in pairwise(observed.scrapes):
-        # Without metrics the usual pause is zero, and the two times are only those of the observation.
-        if 0.0 < longest < (pause := end - start):
-            when = format_clock(format_instant(start), observed.scrapes[-1])
-            yield ReadNote(where=origin, message=f"no samples for {pause:.0f} s after {when}; that time is left out")
+    if not observed.usual_pause_seconds:
+        return  # without metrics, the two times are only those of the observation
+    scrapes = observed.scrapes
+    for index in sorted(find_gaps(scrapes, LONGEST_PAUSE * observed.usual_pause_seconds)):
+        pause_seconds = scrapes[index + 1] - scrapes[index]
+        when = format_clock(format_instant(scrapes[index]), scrapes[-1])
+        yield ReadNote(
+            where=origin, message=f"no samples for {pause_seconds:.0f} s after {when}; that time is left out"
+        )
 
 
 def _list_losses(measured: Measurements, whole: Window) -> Iterator[ReadNote]:

@@ -83,7 +83,7 @@ class Replay:
             unfinished=tuple(unfinished),
             reasons=self.judge.list_reasons(window.start, window.end),
             unwatched=self._unwatched,
-            downtimes=self._requests.list_downtimes(),
+            downtimes=self._requests.list_downtimes(now=window.end),
             harms=(*self._requests.take_harms(), *self.judge.kills.list_harms(window.start, window.end)),
             risk_times=self._requests.list_risk_times(),
         )

@@ -51,7 +51,7 @@ _option = functools.partial(click.option, show_default=True)
     help="Scrape each of the operator's Pods at its own address, and follow the leader. --operator-metrics then gives "
     "scheme, path and default port, and is scraped itself only until a Pod is found.",
 )
-@_option("--scrape-interval", type=Duration(), default="5s", metavar="DURATION", help="Time between scrapes.")
+@_option("--scrape-interval", type=Duration(), default="5s", metavar="DURATION", help="Shortest time between scrapes.")
 @_option(
     "--operator-cpu-limit",
     type=NumberRange(0.0, 1024.0, min_open=True),

@@ -279,7 +279,7 @@ class CollectedData:
             unfinished=unfinished,
             reasons=self._blocked.list_reasons(start, end),
             unwatched=self._list_unwatched(start, end, self.requests.dropped_until),
-            downtimes=self.requests.list_downtimes(start),
+            downtimes=self.requests.list_downtimes(start, now=end),
             harms=(*self.requests.list_harms(start - _LEAD_SECONDS), *self._blocked.list_kills(start, end)),
             risk_times=self.requests.list_risk_times(start - _LEAD_SECONDS),
             requests_since=self.requests.dropped_until,

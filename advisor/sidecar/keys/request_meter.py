@@ -121,10 +121,10 @@ class RequestMeter:
         with self._lock:
             self._ledger.add_scrape(Scrape.from_failure(time))
 
-    def list_downtimes(self, since: float) -> tuple[tuple[float, float], ...]:
-        """Return start and end of the operator's downtimes that reach beyond a time."""
+    def list_downtimes(self, since: float, *, now: float = -math.inf) -> tuple[tuple[float, float], ...]:
+        """Return start and end of the operator's downtimes that reach beyond a time; one may last to ``now``."""
         with self._lock:
-            return self._ledger.list_downtimes(since)
+            return self._ledger.list_downtimes(since, now=now)
 
     def list_risk_times(self, since: float) -> tuple[tuple[float, float], ...]:
         """Return start and end of the times at risk that reach beyond a time."""

@@ -16,8 +16,8 @@ from advisor.model.inputs.work import Key
 from advisor.model.results.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
 from advisor.model.signal import Window, divide
 from advisor.signals.samples import series_names as names
-from advisor.signals.samples.binned_series import Intervals, get_nearby_pause, round_value
-from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, get_usual_pause, increase
+from advisor.signals.samples.binned_series import Intervals, round_value
+from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, get_nearby_pause, get_usual_pause, increase
 from advisor.signals.samples.instances import Instances, get_instance
 
 

@@ -8,11 +8,10 @@ from typing import Self
 
 from advisor.model.inputs.source_data import SeriesStore
 from advisor.model.signal import Window, divide
-from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, Gauge, get_usual_pause, increase, increases
+from advisor.signals.samples.curves import Curve, Gauge, find_gaps, increase, increases
 from advisor.signals.samples.instances import Instances
 
 _MAX_INTERVALS = 240
-_NEARBY_PAUSES = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,22 +39,13 @@ class Intervals:
         return [None if window is None else value for value, window in zip(counts, self.windows, strict=True)]
 
 
-def get_nearby_pause(times: Sequence[float], index: int) -> float:
-    """Return the usual pause before or after the one that begins at ``index``, whichever is longer; 0 if unknown.
-
-    The pause of a whole history says little, since old samples are thinned and a scrape interval can change.
-    """
-    sides = (times[max(0, index - _NEARBY_PAUSES) : index + 1], times[index + 1 : index + _NEARBY_PAUSES + 2])
-    return max((get_usual_pause(side) for side in sides if len(side) > _NEARBY_PAUSES), default=0.0)
-
-
 def _cut(times: Sequence[float], max_intervals: int) -> tuple[list[float], set[float]]:
     """Return the bounds of the intervals, and the starts of gaps between scrapes."""
     step = math.ceil((len(times) - 1) / max_intervals)
-    longest = max(LONGEST_PAUSE * get_usual_pause(times), (times[-1] - times[0]) / _MAX_INTERVALS)
+    gap_indices = find_gaps(times, (times[-1] - times[0]) / _MAX_INTERVALS)
     bounds, gaps, pauses = [times[0]], set(), 0
     for index, (earlier, later) in enumerate(pairwise(times)):
-        if later - earlier > longest and later - earlier > LONGEST_PAUSE * get_nearby_pause(times, index):
+        if index in gap_indices:
             gaps.add(earlier)
             bounds += [later] if pauses == 0 else [earlier, later]
             pauses = 0

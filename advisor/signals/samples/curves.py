@@ -8,7 +8,7 @@ sample is the start of the curve.
 
 from array import array
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from itertools import compress, islice, pairwise
 from operator import add, gt, mul, sub
 
@@ -17,6 +17,7 @@ from advisor.model.signal import Window
 
 LONGEST_PAUSE = 3.0
 """Longest pause between known samples, as a multiple of the usual pause."""
+_NEARBY_PAUSES = 5
 _MIN_ONSET_FACTOR = 4.0
 """Events have an onset if they are this many times as frequent after it as before. The value is assumed."""
 _MIN_CALM_SECONDS = 60.0
@@ -225,20 +226,20 @@ def sum_gauges(series: Sequence[Series]) -> Gauge:
 def combine_gauges(gauges: Sequence[Gauge], function: Callable[[Iterable[float]], float] = sum) -> Gauge:
     """Combine gauges with different sample times into one, at all of their times.
 
-    Each keeps its value until its next sample, unless that is much later than usual. It has no value before its first
+    Each keeps its value until its next sample, unless a gap lies between them. It has no value before its first
     and after its last sample, so that a process that ended no longer counts.
     """
     if len(gauges) == 1:
         return gauges[0]
-    longest = [LONGEST_PAUSE * get_usual_pause(gauge.times) for gauge in gauges]
+    gaps = [find_gaps(gauge.times) for gauge in gauges]
     times = merge_times(gauge.times for gauge in gauges)
     return Gauge(
         times,
         (
             function(
                 value
-                for gauge, pause in zip(gauges, longest, strict=True)
-                if (value := _get_held_value(gauge, time, pause)) is not None
+                for gauge, own_gaps in zip(gauges, gaps, strict=True)
+                if (value := _get_held_value(gauge, time, own_gaps)) is not None
             )
             for time in times
         ),
@@ -256,6 +257,31 @@ def get_usual_pause(times: Sequence[float]) -> float:
     return pauses[len(pauses) // 2] if pauses else 0.0
 
 
+def get_nearby_pause(times: Sequence[float], index: int) -> float:
+    """Return the usual pause before, around or after the one at ``index``, whichever is longest; 0 if unknown.
+
+    The pause of a whole history says little, since old samples are thinned and a scrape interval can change.
+    """
+    firsts = (index - _NEARBY_PAUSES, index - _NEARBY_PAUSES // 2, index + 1)
+    sides = (times[first : first + _NEARBY_PAUSES + 1] for first in firsts if first >= 0)
+    return max((get_usual_pause(side) for side in sides if len(side) > _NEARBY_PAUSES), default=0.0)
+
+
+def find_gaps(times: Sequence[float], min_seconds: float = 0.0) -> set[int]:
+    """Return the index of the sample before each gap.
+
+    A gap is longer than ``min_seconds``, and much longer than both the usual pause and the pauses nearby. So a scraper
+    that has slowed down leaves none:
+
+    >>> find_gaps([*range(0, 40, 2), *range(40, 100, 10)]), find_gaps([0, 2, 4, 14, 16, 18])
+    (set(), {2})
+    """
+    longest = max(min_seconds, LONGEST_PAUSE * get_usual_pause(times))
+    pauses = enumerate(later - earlier for earlier, later in pairwise(times))
+    long_pauses = ((index, pause) for index, pause in pauses if pause > longest)
+    return {index for index, pause in long_pauses if pause > LONGEST_PAUSE * get_nearby_pause(times, index)}
+
+
 def _indices(sampled: Sequence[float], times: Sequence[float]) -> Sequence[int]:
     """Return the index of the last sample at or before each time, or -1."""
     if sampled == times:
@@ -263,13 +289,13 @@ def _indices(sampled: Sequence[float], times: Sequence[float]) -> Sequence[int]:
     return [bisect_right(sampled, time) - 1 for time in times]
 
 
-def _get_held_value(gauge: Gauge, time: float, longest_pause: float) -> float | None:
-    """Return the gauge's value at ``time``; None too long after its last sample."""
+def _get_held_value(gauge: Gauge, time: float, gaps: Container[int]) -> float | None:
+    """Return the gauge's value at ``time``; None in a gap, and after its last sample."""
     index = bisect_right(gauge.times, time) - 1
     if index < 0:
         return None
     sampled = gauge.times[index]
-    if sampled < time and (index + 1 == len(gauge.times) or gauge.times[index + 1] - sampled > longest_pause):
+    if sampled < time and (index + 1 == len(gauge.times) or index in gaps):
         return None
     return gauge.values[index]
 

@@ -143,7 +143,8 @@ class ScrapePacer:
 
     Attributes:
         interval_seconds: from the start of the last scrape to that of the next.
-        answers_in_a_row: how many of the latest scrapes have all been answered.
+        answer_count: how many scrapes were answered.
+        was_last_answered: whether the latest one was.
     """
 
     def __init__(self, rules: PacingRules) -> None:
@@ -153,7 +154,8 @@ class ScrapePacer:
         # As time in which the budget earns it, so that it stays right when the CPU limit changes. Debt is negative.
         self._saved_seconds = _FIRST_SAVINGS_SECONDS
         self.interval_seconds = rules.default_seconds
-        self.answers_in_a_row = 0
+        self.answer_count = 0
+        self.was_last_answered = False
 
     @property
     def is_over_budget(self) -> bool:
@@ -169,12 +171,13 @@ class ScrapePacer:
         rules = self._rules
         previous_began, self._last_began = self._last_began, attempt.began
         passed_seconds = 0.0 if previous_began is None else attempt.began - previous_began
-        self.answers_in_a_row = 0 if attempt.exposition is None else self.answers_in_a_row + 1
+        self.was_last_answered = attempt.exposition is not None
+        self.answer_count += self.was_last_answered
         max_saved_seconds = 0.0 if attempt.is_abandoned else rules.longest_seconds
         saved_seconds = min(max_saved_seconds, self._saved_seconds + passed_seconds)
         cpu_seconds = self._cost.estimate(attempt, rules, passed_seconds)
         price_seconds = cpu_seconds / (rules.cpu_share * rules.cpu_limit_cores)
-        if previous_began is None and attempt.exposition is not None:
+        if previous_began is None and self.was_last_answered:
             price_seconds = min(price_seconds, _MAX_FIRST_PRICE_SECONDS)
         self._saved_seconds = max(-rules.longest_seconds, saved_seconds - price_seconds)
         wanted_seconds = round(max(attempt.seconds, -self._saved_seconds), 3)

@@ -78,14 +78,16 @@ class ScrapePlan:
     def find_next_tick(self, tick: int, pacer: ScrapePacer) -> int | None:
         """Return the tick of the scrape after that of ``tick``; None if the observation has no room for another.
 
-        The first scrapes come as early as the pacer allows. The others are spread evenly, so that the last one shows
-        the end of the observation. A rate takes two scrapes, so the second one is made at the end at the latest.
+        The first scrapes, and one after a failure, come as early as the pacer allows. The others are spread evenly, so
+        that the last one shows the end of the observation. A rate takes two answers, so the second one is asked for at
+        the end at the latest.
         """
         left = self.ticks - 1 - tick
         step = math.ceil(pacer.interval_seconds / self.interval) if self.is_paced else 1
         if step > left:
-            return tick + left if pacer.answers_in_a_row == 1 and left > 0 else None
-        if pacer.answers_in_a_row < _EARLY_SCRAPES:
+            needs_second = pacer.was_last_answered and pacer.answer_count == 1
+            return tick + left if needs_second and left > 0 else None
+        if pacer.answer_count < _EARLY_SCRAPES or not pacer.was_last_answered:
             return tick + step
         scrape_count = left // step
         return tick + left // scrape_count
